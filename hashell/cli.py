@@ -9,9 +9,9 @@ import os
 import sys
 from typing import TYPE_CHECKING
 
-from hashell.model.text.terminal import sanitize_stream
+from hashell.model.text.control_characters import sanitize_stream
 from hashell.shell.global_options import parse_options, usage_error
-from hashell.shell.programs import PROGRAMS, run_program
+from hashell.shell.standalone_subcommands import PROGRAMS, run_program
 from hashell.stack.python_invocation import python_command, sanitize_path
 
 if TYPE_CHECKING:
@@ -58,7 +58,7 @@ def main(argv: list[str] | None = None) -> int:
                 file=sys.stderr,
             )
             return 74
-        from hashell.shell.crash import report_crash
+        from hashell.shell.crash_reports import report_crash
 
         print(report_crash(error), file=sys.stderr)
         return 70

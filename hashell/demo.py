@@ -39,9 +39,9 @@ from hashell.settings import embedded_dir
 from hashell.stack.embedded import EmbeddedCluster
 from hashell.stack.python_invocation import python_command
 from hashell.stack.supervisor.process_cleanup import NODE_VARIABLE
-from hashell.status.board.build import read_board
-from hashell.status.board.problems import problems_of
-from hashell.status.board.views import Board
+from hashell.status.dashboard.build import read_board
+from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.dashboard.status_model import Board
 
 NODES = 3
 # Number of ports to try, starting at the script's, because 8080 is often in use.

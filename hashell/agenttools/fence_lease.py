@@ -18,7 +18,7 @@ from hashell.client.cluster_source import LiveSource
 from hashell.client.connect import open_cluster
 from hashell.model.diagnostics import HashellError
 from hashell.model.lease_policy.agent_classification import ADDRESSES, Trait, trait_of
-from hashell.model.lease_policy.overrides import Overrides
+from hashell.model.lease_policy.resource_overrides import Overrides
 from hashell.model.query import Attributes, CibQuery
 from hashell.model.query.agents import read_agent
 from hashell.settings import NodeSettings

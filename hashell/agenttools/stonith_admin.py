@@ -22,8 +22,8 @@ from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.wire.stonithd.client import FenceOutcome, FencerClient
 from hashell.stack.wire.stonithd.messages import CallOption
-from hashell.status.board.build import build_board
 from hashell.status.crm_mon.fencing import describe_event, fence_event
+from hashell.status.dashboard.build import build_board
 from hashell.status.membership.membership_queries import connected
 
 _TOOL = "stonith_admin"

@@ -12,7 +12,7 @@ from hashell.client.diagnostics import Refused
 from hashell.client.transient_attributes import clear_transient, clear_transient_if_false
 from hashell.client.undo.change import Change, revert_changes
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit import nodes, nvpairs, placement, roles
+from hashell.grammar.edit import move_and_ban, nodes, nvpairs, roles
 from hashell.model.diagnostics import HashellError
 
 if TYPE_CHECKING:
@@ -36,9 +36,9 @@ def cib_edit_for(action: Action) -> Callable[[Cib], object] | None:
     """Return the CIB edit that implements an action, or None if it needs a request to a daemon."""
     subject, argument = action.subject, action.argument
     table: dict[str, Callable[[Cib], object]] = {
-        "move": lambda cib: placement.prefer(cib, subject, argument),
-        "ban": lambda cib: placement.ban(cib, subject, argument),
-        "clear": lambda cib: placement.clear(cib, subject, argument),
+        "move": lambda cib: move_and_ban.prefer(cib, subject, argument),
+        "ban": lambda cib: move_and_ban.ban(cib, subject, argument),
+        "clear": lambda cib: move_and_ban.clear(cib, subject, argument),
         "start": lambda cib: roles.set_target_role(cib, subject, "Started", follow=False),
         "stop": lambda cib: roles.set_target_role(cib, subject, "Stopped"),
         "promote": lambda cib: roles.set_promotion(cib, subject, "Promoted"),

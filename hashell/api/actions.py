@@ -23,8 +23,8 @@ from hashell.grammar.cib import Cib
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit.nodes import find_transient_pairs
 from hashell.model.values.scalars import is_true
-from hashell.status.board.build import build_board
-from hashell.status.simulation.cleared_failures import without_failures
+from hashell.status.dashboard.build import build_board
+from hashell.status.simulation.failure_cleanup import without_failures
 
 Element = etree._Element
 

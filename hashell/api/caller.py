@@ -21,7 +21,7 @@ from hashell.model.cib import acl
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.stack.wire.pacemaker.users import unix_groups
-from hashell.status.board.acl_filter import has_history
+from hashell.status.dashboard.acl_filter import has_history
 
 
 class Caller(Context):

@@ -14,7 +14,7 @@ from hashell.api.conversion import convert_board, convert_explanation, convert_r
 from hashell.api.events import follow_events
 from hashell.api.proposal import TextRequest, propose
 from hashell.api.results import Configuration, Event, Explanation, Health, Plan, Result, Status
-from hashell.authoring.desired.edited_text import compute_revision, render_editable
+from hashell.authoring.desired.config_text_editing import compute_revision, render_editable
 from hashell.authoring.workspace import Workspace
 from hashell.client.cluster_source import FileSource, Source, find_source
 from hashell.client.diagnostics import ChangeImpossible, failed

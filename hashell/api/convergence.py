@@ -21,10 +21,10 @@ from hashell.api.proposal import Proposal, TextRequest, build_stopping_cib, prop
 from hashell.api.results import DISRUPTIONS, Plan
 from hashell.api.waiting import take_baseline
 from hashell.authoring.agents import ClusterAgents
-from hashell.authoring.desired.edited_text import compute_revision, render_editable
+from hashell.authoring.desired.config_text_editing import compute_revision, render_editable
 from hashell.client.cluster_source import LiveSource
 from hashell.client.diagnostics import Conflict, failed
-from hashell.client.progress import DEFAULT_SECONDS
+from hashell.client.transition_progress import DEFAULT_SECONDS
 from hashell.deploy.secrets.changes import ClusterSecrets
 from hashell.grammar.configuration import Configuration
 from hashell.model.diagnostics import HashellError

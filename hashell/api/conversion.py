@@ -6,17 +6,17 @@ from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
 from hashell.api import results
-from hashell.authoring.desired.masking import mask_text
+from hashell.authoring.desired.secret_masking import mask_text
 from hashell.lightclass import replace
 from hashell.model.diagnostics import Diagnostic, Place, printable
-from hashell.status.board.notices import notices_of
-from hashell.status.board.problems import problems_of
+from hashell.status.dashboard.notices import notices_of
+from hashell.status.dashboard.problem_detection import problems_of
 
 if TYPE_CHECKING:
     from hashell.health.results import Report
     from hashell.model.events import Event
-    from hashell.status.board.problem import Problem
-    from hashell.status.board.views import Board
+    from hashell.status.dashboard.problem import Problem
+    from hashell.status.dashboard.status_model import Board
     from hashell.status.why.explanation_model import Cause, Explanation
 
 

@@ -9,7 +9,7 @@ from hashell.client.diagnostics import failed
 
 if TYPE_CHECKING:
     from hashell.grammar.syntax_tree import Statement
-    from hashell.status.board.views import Board
+    from hashell.status.dashboard.status_model import Board
 
 
 def refuse_deleting_unclean(board: Board, gone: Collection[str]) -> None:

@@ -12,7 +12,7 @@ from hashell.api.conversion import convert_event
 from hashell.api.results import Event
 from hashell.client.diagnostics import NeedsLiveCluster
 from hashell.model.diagnostics import HashellError
-from hashell.status.board.snapshot import Snapshot
+from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.live.events import events_between
 from hashell.status.live.snapshot_reader import Reader
 

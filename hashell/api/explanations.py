@@ -9,16 +9,16 @@ from hashell.client.cluster_source import LiveSource
 from hashell.client.dc_wait_conditions import read_waits
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.fencing.history import FencingEvent
-from hashell.status.board.acl_filter import is_partial
-from hashell.status.board.fencing_problems import STARTING
+from hashell.status.dashboard.acl_filter import is_partial
+from hashell.status.dashboard.fencing_problems import STARTING
 from hashell.status.fencing_reasons import ask_fencing_history
 from hashell.status.history.replay import replay_of
-from hashell.status.membership.advice import CANNOT_JOIN
 from hashell.status.membership.lease import expected_lease
 from hashell.status.membership.membership_queries import read_excluded_nodes, read_membership, voters_of
 from hashell.status.membership.peer_diagnosis import inspect_absent_nodes
+from hashell.status.membership.troubleshooting_advice import CANNOT_JOIN
 from hashell.status.why import build_explanation
-from hashell.status.why.controller_waits import add_waits
+from hashell.status.why.dc_wait_explanation import add_waits
 from hashell.status.why.excluded_nodes import mark_excluded_nodes
 from hashell.status.why.explanation_model import Explanation
 from hashell.status.why.node_explanation import explain_node, explain_voter, is_node

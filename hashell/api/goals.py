@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.grammar.cib import Cib
-    from hashell.status.board.views import Board, ResourceView
+    from hashell.status.dashboard.status_model import Board, ResourceView
 
 
 class State(Enum):

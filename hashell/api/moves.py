@@ -8,9 +8,9 @@ from hashell.api.context import Context
 from hashell.api.goals import Goal, State
 from hashell.api.waiting import take_baseline, wait_for_transition
 from hashell.client.diagnostics import failed
-from hashell.deploy.transaction import uninterrupted
+from hashell.deploy.interrupt_handling import uninterrupted
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit import placement
+from hashell.grammar.edit import move_and_ban
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.status.resource_move import Move
@@ -43,11 +43,11 @@ class MoveRequest(NamedTuple):
     def edit(self, cib: Cib) -> None:
         """Add the location constraints that move the resource to the CIB."""
         if self.node:
-            placement.prefer(cib, self.resource, self.node, self.lifetime)
+            move_and_ban.prefer(cib, self.resource, self.node, self.lifetime)
         if (not self.node or self.force) and not self.is_in_place:
             for origin in self.origins:
                 if origin != self.node:
-                    placement.ban(cib, self.resource, origin, self.lifetime, as_primary=self.is_promoted)
+                    move_and_ban.ban(cib, self.resource, origin, self.lifetime, as_primary=self.is_promoted)
 
 
 def prepare_move(

@@ -9,10 +9,10 @@ from hashell.api.conversion import convert_diagnostics
 from hashell.api.errors import Refused
 from hashell.api.results import Change, Kept, Plan, Step
 from hashell.authoring.desired.comparison import index_objects
-from hashell.authoring.desired.edited_text import compute_revision
-from hashell.authoring.desired.masking import build_masked_copy, mask_attribute
+from hashell.authoring.desired.config_text_editing import compute_revision
 from hashell.authoring.desired.reconciliation import Leftovers
 from hashell.authoring.desired.runtime_settings import list_volatile_pairs
+from hashell.authoring.desired.secret_masking import build_masked_copy, mask_attribute
 from hashell.client.diagnostics import Warned, failed
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.syntax_tree import keyword_of

@@ -18,7 +18,7 @@ from hashell.api.secrets import SecretSync, read_secret_directory
 from hashell.api.statements import parse_files, refuse_secret_aliases, refuse_secret_values
 from hashell.api.steps import find_risks, join_transitions, predict_steps
 from hashell.authoring.deletion_checks import resources_of
-from hashell.authoring.desired.edited_text import apply_edited, compute_revision, render_editable
+from hashell.authoring.desired.config_text_editing import apply_edited, compute_revision, render_editable
 from hashell.authoring.desired.reconciliation import Leftovers, reconcile
 from hashell.authoring.desired.runtime_settings import find_lost_constraints
 from hashell.authoring.workspace import Workspace, downgrade_to_warning
@@ -33,8 +33,8 @@ from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_primitives
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
-from hashell.status.board.build import build_board
-from hashell.status.board.views import Board
+from hashell.status.dashboard.build import build_board
+from hashell.status.dashboard.status_model import Board
 from hashell.status.simulation.resulting_cib import cib_after_transition
 
 Element = etree._Element

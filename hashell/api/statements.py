@@ -9,7 +9,7 @@ from lxml import etree
 from hashell.api.caller import deny
 from hashell.api.deletions import refuse_empty_input
 from hashell.authoring.desired.comparison import Key, identify
-from hashell.authoring.desired.masking import mask_attribute
+from hashell.authoring.desired.secret_masking import mask_attribute
 from hashell.client.diagnostics import failed
 from hashell.grammar.edit.defaults import statement_error
 from hashell.grammar.parse.parser import CrmParser, ParseResult

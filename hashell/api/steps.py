@@ -16,8 +16,8 @@ from hashell.model.values.ids import base_name
 from hashell.status.membership.lease import read_expired_leases
 from hashell.status.remote_address_changes import find_readdressed_remotes, warning
 from hashell.status.simulation.forecast import forecast_of
-from hashell.status.simulation.impact import describe_disconnect_risk, predict_maintenance_end
-from hashell.status.simulation.plans import Plan
+from hashell.status.simulation.outage_prediction import describe_disconnect_risk, predict_maintenance_end
+from hashell.status.simulation.transition_preview import Plan
 
 Element = etree._Element
 

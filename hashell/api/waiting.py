@@ -10,14 +10,14 @@ from typing import NamedTuple
 from hashell.api.context import Context
 from hashell.api.goals import Goal, derive_goals, find_unmet_goals
 from hashell.client.diagnostics import Warned, failed
-from hashell.client.progress import DEFAULT_SECONDS, follow_transition
+from hashell.client.transition_progress import DEFAULT_SECONDS, follow_transition
 from hashell.grammar.checks.order_cycles import list_order_cycles
 from hashell.grammar.cib import Cib
 from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.status.board.problems import problems_of
-from hashell.status.board.views import Board
+from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.dashboard.status_model import Board
 from hashell.status.fencing_reasons import FencingReasons, diagnose_fencing
 
 _POLL_SECONDS = 0.2
@@ -111,7 +111,7 @@ def _is_outdated(context: Context, cib: Cib) -> bool:
 
 def _refuse_stalled_transition(cib: Cib) -> None:
     """Raise HashellError if the DC is idle only because the remaining actions wait for each other."""
-    from hashell.status.simulation.plans import plan_of
+    from hashell.status.simulation.transition_preview import plan_of
 
     cycles = list_order_cycles(cib)
     if cycles and (remaining := plan_of(cib.root).possible):

@@ -232,7 +232,7 @@ class Workspace:
     def _warn(self, before: Element) -> None:
         """Warn about errors in the objects that were just changed."""
         from hashell.grammar.checks.semantic import check
-        from hashell.grammar.selection import find_changed_objects
+        from hashell.grammar.object_selectors import find_changed_objects
 
         if self._is_restricted_by_acls():
             return
@@ -322,7 +322,7 @@ class Workspace:
         from hashell.grammar.checks.files import check_files_exist, check_interfaces_exist
         from hashell.grammar.checks.schema_rules import find_schema_errors
         from hashell.grammar.checks.semantic import check
-        from hashell.grammar.selection import find_changed_objects
+        from hashell.grammar.object_selectors import find_changed_objects
 
         elements = self.config.objects() if everything else find_changed_objects(self.config, self.original)
         found = self._downgrade_existing_errors(check(self.config, elements))
@@ -343,7 +343,7 @@ class Workspace:
         These are resources whose parent or constraints were changed or deleted.
         """
         from hashell.grammar.checks.semantic import check_objects
-        from hashell.grammar.selection import find_indirectly_affected
+        from hashell.grammar.object_selectors import find_indirectly_affected
 
         beside = find_indirectly_affected(self.config, self.original)
         if not beside:
@@ -444,7 +444,7 @@ class Workspace:
 
         with self._connection.deferring_caveats(to_outer=True):  # a change that is in effect keeps its secrets
             if cluster.live and has_secrets(self.config.root):
-                from hashell.client.secrets.commit import SecretDelivery
+                from hashell.client.secrets.pre_commit_delivery import SecretDelivery
 
                 old, new, forced = self.present(), self.outcome(replace=replace), force or self._choices.forced
                 SecretDelivery(self._connection, old, new, self._dialogue.tell, force=forced).commit(
@@ -493,7 +493,7 @@ class Workspace:
     def _show_conflicts(self, base: Element, mine: Element, current: Element) -> None:
         """Print a diff for each object that was changed both here and by a concurrent commit."""
         from hashell.authoring.object_diff import changed_lines, statement_lines
-        from hashell.grammar.selection import find_changed_objects
+        from hashell.grammar.object_selectors import find_changed_objects
 
         before, ours, theirs = (Configuration(c, self.agents, self.parser) for c in (base, mine, current))
         touched = {

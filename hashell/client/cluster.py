@@ -17,7 +17,7 @@ from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 if TYPE_CHECKING:
     from hashell.client.fencing.device_check import FenceTest
     from hashell.client.fencing.history import FencingEvent
-    from hashell.client.undo.record import Record
+    from hashell.client.undo.history_file import Record
     from hashell.grammar.cib import Cib
     from hashell.stack.wire.cib.storage_report import StorageReport
 
@@ -57,7 +57,7 @@ class Cluster(ABC):
     def record(self) -> Record:
         """The user's on-disk history of changes committed to this cluster, kept for rolling them back."""
         if self._record is None:
-            from hashell.client.undo.record import Record
+            from hashell.client.undo.history_file import Record
 
             self._record = Record(self.source)
         return self._record

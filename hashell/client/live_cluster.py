@@ -29,7 +29,12 @@ from hashell.client.diagnostics import (
     Refused,
     failed,
 )
-from hashell.client.durability import ChangeNotStored, ChangeProvisional, ChangeUnconfirmed, find_storage_failure
+from hashell.client.durability_diagnostics import (
+    ChangeNotStored,
+    ChangeProvisional,
+    ChangeUnconfirmed,
+    find_storage_failure,
+)
 from hashell.client.fencing.device_check import FenceTest, probe_device
 from hashell.client.fencing.history import FencingEvent
 from hashell.client.peer_fallback import wait_for_fencing_result
@@ -595,7 +600,7 @@ class LiveCluster(Cluster):
             where, installed = str(self.source), not self.settings.embedded and is_real_tool("pacemakerd")
             installed = installed and not _OURS_AT_BOOT.is_symlink()
             from hashell.client.hosts import in_cluster
-            from hashell.client.voter import nodes_to_ask
+            from hashell.client.voter_detection import nodes_to_ask
 
             ask, member = nodes_to_ask(self.settings), in_cluster(self.settings)
             embedded = not (ask or member) and bool(embedded_nodes(embedded_dir(os.environ)))

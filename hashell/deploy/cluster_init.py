@@ -22,18 +22,18 @@ from hashell.client.hosts import (
     read_local_conf,
     this_host,
 )
-from hashell.deploy import node
+from hashell.deploy import node_control
 from hashell.deploy.corosync import conf_updates
 from hashell.deploy.corosync.conf_validation import validate_conf
 from hashell.deploy.corosync.quorum_device import server_setup_step, strip_login
-from hashell.deploy.events import ProgressCallback, note, warn
 from hashell.deploy.local_cluster import LocalCluster, cluster_property
 from hashell.deploy.machines import scheduling_latency, ssh_keys
 from hashell.deploy.machines.addresses import address_in_same_subnet, check_address_free, find_local_address
 from hashell.deploy.machines.system_integration import NODE_SECONDS, START, enable_running, prepare
-from hashell.deploy.node import is_cluster_running
+from hashell.deploy.node_control import is_cluster_running
 from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan, Step, note_step
+from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.sbd import rollout
 from hashell.deploy.sbd.host_operations import disable_if_unconfigured
 from hashell.deploy.sbd.setup import Setup
@@ -311,7 +311,7 @@ def _announce(text: CorosyncText, options: Options, tell: ProgressCallback) -> N
 
 def first_start(running: LocalCluster, options: Options, tell: ProgressCallback) -> ExitCode:
     """Start and enable the local node, and set the initial properties of a new cluster."""
-    node.start(tell)
+    node_control.start(tell)
     code = running.settle()
     enable_running(tell, this_host())
     if cluster_property(running, "stonith-enabled") is None:

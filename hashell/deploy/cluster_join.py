@@ -28,18 +28,18 @@ from hashell.client.hosts import (
     read_local_conf,
     this_host,
 )
-from hashell.deploy import node
+from hashell.deploy import node_control
 from hashell.deploy.corosync import certificates, conf_updates
 from hashell.deploy.corosync.conf_validation import validate_conf
-from hashell.deploy.events import ProgressCallback, note
 from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.lock import lock_node_list
 from hashell.deploy.machines import ssh_keys
 from hashell.deploy.machines.addresses import find_local_address, is_reachable
 from hashell.deploy.machines.system_integration import enable_running, prepare
-from hashell.deploy.node import is_cluster_running
+from hashell.deploy.node_control import is_cluster_running
 from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan, Step, execute_plan
+from hashell.deploy.progress_events import ProgressCallback, note
 from hashell.deploy.sbd import host_operations as sbdmachine
 from hashell.deploy.sbd import rollout
 from hashell.deploy.sbd.setup import Setup, setup_for_joining_host
@@ -394,7 +394,7 @@ def _undo_peer_update(joining: JoinTarget) -> None:
 def _start(running: LocalCluster, joining: JoinTarget, tell: ProgressCallback) -> ExitCode:
     try:
         if not is_cluster_running(NodeSettings()):
-            node.start(tell)
+            node_control.start(tell)
         code = ExitCode.OK if joining.voter else settle(tell, running)
     except BaseException:
         with suppress(HashellError):  # the rollback follows and reports its own failures

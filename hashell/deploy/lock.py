@@ -10,7 +10,7 @@ from contextlib import contextmanager
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host
-from hashell.deploy.events import ProgressCallback, note
+from hashell.deploy.progress_events import ProgressCallback, note
 
 _LOCK = "/run/hashell-nodes.lock"  # in a directory where only root can create files
 _REACHED, _HELD = b"reached", b"held"

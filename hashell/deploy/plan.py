@@ -12,9 +12,9 @@ from pathlib import Path
 
 from hashell.client.diagnostics import HostChanged
 from hashell.client.hosts import Host
-from hashell.deploy.events import ProgressCallback, mark_changed, note
+from hashell.deploy.interrupt_handling import all_or_nothing, uninterrupted
+from hashell.deploy.progress_events import ProgressCallback, mark_changed, note
 from hashell.deploy.snapshot import Snapshot
-from hashell.deploy.transaction import all_or_nothing, uninterrupted
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.exit_codes import ExitCode

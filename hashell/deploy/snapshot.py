@@ -11,8 +11,8 @@ from pathlib import Path
 from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line
-from hashell.deploy.events import ProgressCallback, mark_changed, note, warn
 from hashell.deploy.machines.system_integration import NODE_SECONDS, RELEASE_UNITS, UNIT
+from hashell.deploy.progress_events import ProgressCallback, mark_changed, note, warn
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings

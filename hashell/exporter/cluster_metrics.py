@@ -11,16 +11,16 @@ from typing import TYPE_CHECKING
 from prometheus_client.core import GaugeMetricFamily
 
 from hashell.model.values.scores import score
-from hashell.status.board.notices import notices_of
-from hashell.status.board.problem import Problem
-from hashell.status.board.problems import problems_of
+from hashell.status.dashboard.notices import notices_of
+from hashell.status.dashboard.problem import Problem
+from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.metrics import Metrics, collect_metrics
 
 if TYPE_CHECKING:
     from lxml import etree
 
     from hashell.status.crm_mon.report_input import Facts
-    from hashell.status.membership.view import RingView, Votes
+    from hashell.status.membership.ring_status import RingView, Votes
 
 PREFIX = "ha_cluster_"
 

@@ -14,7 +14,7 @@ from hashell.client.cluster_source import LiveSource, Source
 from hashell.client.connect import open_cluster
 from hashell.exporter import drbd, sbd
 from hashell.exporter.cluster_metrics import PREFIX, corosync_families, pacemaker_families
-from hashell.exporter.programs import find_program
+from hashell.exporter.storage_tool_runner import find_program
 from hashell.model.diagnostics import HashellError
 from hashell.status.crm_mon.report_input import gather
 from hashell.status.listing.display_options import Display

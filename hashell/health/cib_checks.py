@@ -9,9 +9,9 @@ from hashell.health.context import Context
 from hashell.health.results import Check, State, conclude
 from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.model.unresponsive_daemons import EXECUTOR
-from hashell.status.board.notices import notices_of
-from hashell.status.board.problem import Problem
-from hashell.status.board.problems import problems_of
+from hashell.status.dashboard.notices import notices_of
+from hashell.status.dashboard.problem import Problem
+from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.eligible_nodes import find_missing_replicas
 from hashell.status.membership.lease import uses_dlm
 

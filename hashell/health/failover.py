@@ -13,7 +13,7 @@ from hashell.health.results import Check, State, conclude
 from hashell.model.values.ids import base_name
 from hashell.stack.pengine.enums import Variant
 from hashell.stack.pengine.state import Resource
-from hashell.status.board.problem import abbreviate_names
+from hashell.status.dashboard.problem import abbreviate_names
 from hashell.status.simulation.fault_tolerance import PROMOTED, FaultSimulator, Outcome
 
 _ID = "failover"

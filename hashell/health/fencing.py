@@ -11,7 +11,7 @@ from hashell.health.context import Context
 from hashell.health.results import Check, State, conclude
 from hashell.model.query.fencing import has_fence_device, has_watchdog_fencing
 from hashell.model.timing_checks import TimingSettings, read_settings
-from hashell.status.board.fencing_problems import nodes_with_failed_devices
+from hashell.status.dashboard.fencing_problems import nodes_with_failed_devices
 
 
 def check_fencing(context: Context) -> Iterator[Check]:

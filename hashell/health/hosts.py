@@ -13,8 +13,8 @@ from lxml import etree
 
 from hashell.client.hosts import Host, last_line
 from hashell.health.context import Context
+from hashell.health.host_prerequisites import Requirement, Requirements, list_storage_requirements
 from hashell.health.mounts import list_mount_requirements
-from hashell.health.requirements import Requirement, Requirements, list_storage_requirements
 from hashell.health.results import Check, State, conclude
 from hashell.model.diagnostics import HashellError, printable
 from hashell.model.values.ids import base_name

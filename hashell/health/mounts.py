@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from shlex import quote
 
-from hashell.health.requirements import Requirement
+from hashell.health.host_prerequisites import Requirement
 from hashell.health.results import Check, State
 
 _READ_ONLY_TYPES = ("cramfs", "erofs", "iso9660", "squashfs", "udf")

@@ -13,9 +13,9 @@ from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.text_reader import is_open
 from hashell.stack.wire.corosync.clients import CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
-from hashell.status.membership.advice import CANNOT_JOIN
 from hashell.status.membership.lease import expected_lease
 from hashell.status.membership.membership_queries import quorum, read_excluded_nodes, read_map, read_membership
+from hashell.status.membership.troubleshooting_advice import CANNOT_JOIN
 
 _CRYPTO = ("totem.transport", "totem.secauth", "totem.crypto_hash", "totem.crypto_cipher")
 _STALE_ADVICE = (

@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from hashell.client.cluster_source import LiveSource
 from hashell.client.connection import Connection
-from hashell.client.voter import nodes_to_ask
-from hashell.deploy.corosync.removed_node import detect_local_removal
+from hashell.client.voter_detection import nodes_to_ask
+from hashell.deploy.corosync.removed_node_detection import detect_local_removal
 from hashell.health import cib_checks, consistency, failover, fence_devices, fencing, hosts, network
 from hashell.health.context import Context, Scope
 from hashell.health.results import Check, Report, State

@@ -10,7 +10,7 @@ from hashell.health.hosts import inspect_hosts
 from hashell.health.results import Check, State
 from hashell.model.diagnostics import HashellError
 from hashell.model.values.ids import base_name
-from hashell.status.simulation.cleared_failures import members
+from hashell.status.simulation.failure_cleanup import members
 
 #: Seconds for each command on a host. A user is waiting, and a host that does not answer is skipped.
 _TIMEOUT = 3.0

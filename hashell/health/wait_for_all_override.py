@@ -18,12 +18,12 @@ from hashell.client.fencing.devices import fencing_of_nodes
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.values.durations import milliseconds
-from hashell.status.board.build import read_board, read_node_state
-from hashell.status.board.views import Board
+from hashell.status.dashboard.build import read_board, read_node_state
+from hashell.status.dashboard.status_model import Board
 from hashell.status.membership.errors import translate_errors
 from hashell.status.membership.membership_queries import cancel_wait_for_all, quorum, read_membership, voters_of
 from hashell.status.membership.peer_diagnosis import inspect_absent_nodes
-from hashell.status.simulation.plans import plan_of
+from hashell.status.simulation.transition_preview import plan_of
 
 _TIMEOUT = 120.0
 _SSH_TIMEOUT = 15.0

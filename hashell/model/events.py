@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from enum import StrEnum
 
 from hashell.lightclass import dataclass, field
-from hashell.model.text.terminal import strip_controls
+from hashell.model.text.control_characters import strip_controls
 
 #: Separates the message of a log line from its event.
 MARKER = " | event="

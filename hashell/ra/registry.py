@@ -17,7 +17,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.operation import OperationResult
 from hashell.model.secrets import PLACEHOLDER
 from hashell.ra.agent import AgentId, AgentJob
-from hashell.ra.classes import AgentClass
+from hashell.ra.agent_class_interface import AgentClass
 from hashell.ra.diagnostics import MetadataFailed, UnknownAgentClass
 from hashell.ra.environment import daemon_environment
 from hashell.ra.fence import FenceAgents

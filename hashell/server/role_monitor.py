@@ -12,7 +12,7 @@ from hashell.model.cib.document import CallOption, move_to_new_document
 from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
 from hashell.server.clock import read_clock
-from hashell.server.role_checks import Observation, RoleGate
+from hashell.server.load_balancer_checks import Observation, RoleGate
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib.client import CibClient, CibError
 from hashell.stack.wire.corosync.clients import CmapClient, CorosyncError, VotequorumClient
@@ -20,7 +20,7 @@ from hashell.stack.wire.corosync.votequorum import INFO_QUORATE
 from hashell.stack.wire.crmd.client import CrmdClient
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import Denied
-from hashell.status.local_roles import LocalRoles, read_local_roles
+from hashell.status.local_resource_roles import LocalRoles, read_local_roles
 from hashell.status.membership.membership_queries import connected
 
 #: What a stopped or hung daemon can raise in its client.

@@ -11,7 +11,7 @@ from hashell import api
 from hashell.server import request_bodies
 from hashell.server.handlers import changes, checks, events, metrics, queries, sessions
 from hashell.server.tokens import PLAN, READ, WRITE
-from hashell.status.local_roles import ROLES
+from hashell.status.local_resource_roles import ROLES
 
 PUBLIC = "public"
 

@@ -15,7 +15,7 @@ from hashell.server.app import create_app, create_checks_app
 from hashell.server.authentication import Authenticator
 from hashell.server.context import Services
 from hashell.server.listener import listen
-from hashell.server.role_checks import RoleGate
+from hashell.server.load_balancer_checks import RoleGate
 from hashell.server.role_monitor import monitor_roles
 from hashell.server.tokens import TokenStore
 from hashell.server.watcher import Watcher

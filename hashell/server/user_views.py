@@ -22,11 +22,11 @@ from hashell.model.secrets import redact_pair_value
 from hashell.server import limits
 from hashell.server.responses import HttpError, encode_json
 from hashell.stack.wire.pacemaker.users import unix_groups
-from hashell.status.board.acl_filter import has_history
-from hashell.status.board.build import with_daemon_state
-from hashell.status.board.daemon_state import DaemonState
-from hashell.status.board.hung_controller import with_hung_controller
-from hashell.status.board.snapshot import Snapshot
+from hashell.status.dashboard.acl_filter import has_history
+from hashell.status.dashboard.build import with_daemon_state
+from hashell.status.dashboard.daemon_state import DaemonState
+from hashell.status.dashboard.hung_controller import with_hung_controller
+from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.live.event_log import ObservedEvents
 from hashell.status.live.snapshot_reader import Reader
 

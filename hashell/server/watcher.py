@@ -14,7 +14,7 @@ from hashell.server.responses import HttpError
 from hashell.server.role_monitor import DAEMON_ERRORS
 from hashell.server.user_views import ClusterState, View, ViewBuilder, find_restriction
 from hashell.stack.wire.corosync.clients import VotequorumClient
-from hashell.status.board.daemon_state import DaemonState, query_daemon_state
+from hashell.status.dashboard.daemon_state import DaemonState, query_daemon_state
 from hashell.status.membership.membership_queries import connected
 
 #: The status is stale if the CIB manager or the membership daemon has not answered for this many seconds.

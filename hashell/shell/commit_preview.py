@@ -6,13 +6,13 @@ from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import Warned
 from hashell.model.diagnostics import HashellError
-from hashell.shell.lease import read_expired_node_ids, read_lease_state
+from hashell.shell.fencing_lease_state import read_expired_node_ids, read_lease_state
 from hashell.shell.session import Session
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.status.simulation.plans import Plan
+    from hashell.status.simulation.transition_preview import Plan
 
 
 def show_plan(session: Session) -> None:
@@ -48,7 +48,7 @@ def print_plan(session: Session, plan: Plan, *, replace: bool = False) -> None:
     workspace = session.workspace
     warn_of_duplicate_starts(session, workspace.present(), workspace.outcome(replace=replace))
     if plan.stopped and not session.terminal:  # at a terminal, the user is asked instead
-        from hashell.status.simulation.impact import describe_disconnect_risk
+        from hashell.status.simulation.outage_prediction import describe_disconnect_risk
 
         if harm := describe_disconnect_risk(workspace.present(), workspace.outcome(replace=replace)):
             session.tell(Warned(message=harm))
@@ -79,7 +79,7 @@ def _compute_plan(session: Session, cib: _Element) -> Plan | None:
     """
     if cib.find("status/node_state") is None:
         return None
-    from hashell.status.simulation.cleared_failures import plan_after_cleanup
+    from hashell.status.simulation.failure_cleanup import plan_after_cleanup
 
     try:
         return plan_after_cleanup(cib, read_expired_node_ids(session, cib))

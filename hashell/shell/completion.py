@@ -20,7 +20,7 @@ from hashell.shell.command_options import (
 from hashell.shell.command_types import Argument, Command, Level
 from hashell.shell.completion_values import SessionValues
 from hashell.shell.global_options import GLOBAL_OPTIONS
-from hashell.shell.programs import PROGRAMS
+from hashell.shell.standalone_subcommands import PROGRAMS
 
 _COMMON = (
     ("help", "show help for a command"),

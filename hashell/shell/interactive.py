@@ -27,7 +27,7 @@ from hashell.authoring.highlighting import Span, first_error_span, paint
 from hashell.authoring.partial_input import join_continuations, needs_continuation, split_partial
 from hashell.client.diagnostics import Warned
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.selection import changed_statements
+from hashell.grammar.object_selectors import changed_statements
 from hashell.grammar.tokenizer import LogicalLine, logical_lines
 from hashell.model.exit_codes import ExitCode
 from hashell.model.secrets import has_secret_argument

@@ -7,7 +7,7 @@ from lxml import etree
 from hashell.client.hosts import local_hostname
 from hashell.model.query import CibQuery
 from hashell.ra.agent import AgentId, AgentJob
-from hashell.status.times import host_now
+from hashell.status.time_formats import host_now
 
 
 def build_local_job(primitive: etree._Element, action: str, timeout: float) -> AgentJob:

@@ -11,7 +11,7 @@ from typing import TextIO, TypeVar
 
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity, printable
-from hashell.model.text.terminal import show_controls
+from hashell.model.text.control_characters import show_controls
 from hashell.shell.diagnostics import OutputLost
 
 T = TypeVar("T")

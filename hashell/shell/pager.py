@@ -8,7 +8,7 @@ import shutil
 import subprocess
 from typing import TextIO
 
-from hashell.model.text.terminal import show_controls
+from hashell.model.text.control_characters import show_controls
 
 
 def pager_command(preferred: str = "") -> list[str]:

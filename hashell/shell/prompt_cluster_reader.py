@@ -9,9 +9,9 @@ from hashell.grammar.configuration import Configuration
 from hashell.model.diagnostics import HashellError
 from hashell.shell.completion_values import SessionValues
 from hashell.shell.session import Options, Session
-from hashell.status.board.notices import notices_of
-from hashell.status.board.problem import abbreviate_names
-from hashell.status.board.problems import problems_of
+from hashell.status.dashboard.notices import notices_of
+from hashell.status.dashboard.problem import abbreviate_names
+from hashell.status.dashboard.problem_detection import problems_of
 
 _RESTRICTED_VIEW = "ACLs hide part of the cluster"
 

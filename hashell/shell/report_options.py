@@ -14,7 +14,7 @@ from hashell.model.values.patterns import PatternError
 from hashell.shell.command_options import Arguments
 from hashell.shell.commandtable.report_help import REPORT_OPTIONS, REPORT_USAGE
 from hashell.shell.diagnostics import WrongArguments
-from hashell.status.times import parse_time
+from hashell.status.time_formats import parse_time
 
 # Compression method by file name suffix.
 COMPRESSION_BY_SUFFIX = {".tar.gz": "gz", ".tgz": "gz", ".tar.bz2": "bz2", ".tar.xz": "xz", ".tar": ""}

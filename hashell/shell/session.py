@@ -22,7 +22,7 @@ from hashell.shell.preferences import Preferences
 if TYPE_CHECKING:
     from hashell.api.goals import Goal
     from hashell.authoring.workspace import Workspace, WorkspaceOptions
-    from hashell.status.history.records import Records
+    from hashell.status.history.history_files import Records
     from hashell.status.simulation.editable_status import TrialStatus
 
 

@@ -306,7 +306,7 @@ def _wants_graph(options: argparse.Namespace) -> bool:
 
 def _run(options: argparse.Namespace) -> ExitCode:
     cib = _read_input(options)
-    from hashell.status.times import host_now
+    from hashell.status.time_formats import host_now
 
     now = host_now()
     request = _build_request(options, now)

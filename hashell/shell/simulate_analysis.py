@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.model.values.dates import DateTime
-    from hashell.status.membership.view import RingView
+    from hashell.status.membership.ring_status import RingView
     from hashell.status.simulation.fault_tolerance import Outcome
 
 _FORMS = ("text", "json", "xml")

@@ -20,7 +20,7 @@ from lxml import etree
 
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
-from hashell.stack.background import BackgroundTasks
+from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.effects import (
     AckClient,
     CancelTimer,
@@ -43,7 +43,7 @@ from hashell.stack.wire.pacemaker.users import create_user_quotas
 if TYPE_CHECKING:
     from hashell.stack.wire.cib.client import CibClient
     from hashell.stack.wire.peers.cache import Peer
-    from hashell.stack.wire.peers.link import ClusterLink
+    from hashell.stack.wire.peers.cpg_connection import ClusterLink
 
 
 class Part(Protocol):
@@ -158,7 +158,7 @@ class Daemon(Generic[Core]):
 
         The options are passed to `ClusterLink`. The subclass's `start` must connect the link.
         """
-        from hashell.stack.wire.peers.link import ClusterLink  # a remote node has no peers
+        from hashell.stack.wire.peers.cpg_connection import ClusterLink  # a remote node has no peers
 
         self.link = self.own(
             ClusterLink(

@@ -25,10 +25,10 @@ from hashell.stack.python_invocation import python_command, sanitize_path, with_
 from hashell.stack.supervisor import startup_checks
 from hashell.stack.supervisor.core import DAEMONS, MEMBERSHIP, QDEVICE, DaemonSpec
 from hashell.stack.supervisor.directories import make_node_directories
-from hashell.stack.supervisor.forked_check import run_forked
 from hashell.stack.supervisor.pid_file_lock import SUPERVISOR, NodeLock
 from hashell.stack.supervisor.preload import import_daemons
 from hashell.stack.supervisor.settings_file import read_settings
+from hashell.stack.supervisor.subprocess_check_runner import run_forked
 from hashell.stack.wire.ipc.connection_files import remove_stale_dirs
 
 if TYPE_CHECKING:

@@ -8,7 +8,7 @@ import logging
 import socket
 
 from hashell.model.events import Event, encode_line
-from hashell.model.text.terminal import strip_controls
+from hashell.model.text.control_characters import strip_controls
 
 SOCKET = "/run/systemd/journal/socket"
 _MESSAGE_LENGTH = 4096

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from hashell.model.dc_wait_reasons import Expiry, Wait, WaitReason
-from hashell.status.times import format_span
+from hashell.status.time_formats import format_span
 
 #: Shorter waits, in seconds, are part of every transition.
 NOTICEABLE = 5.0

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
-from hashell.status.board.build import build_board
-from hashell.status.board.views import Board, FailureView
+from hashell.status.dashboard.build import build_board
+from hashell.status.dashboard.status_model import Board, FailureView
 
 if TYPE_CHECKING:
     from hashell.client.cluster_source import Source
@@ -80,7 +80,7 @@ def _load_saved_snapshot(source: Source, start: float, names: Collection[str]) -
 
     Inputs older than `start` are ignored. The result is [(time, failures)], or empty.
     """
-    from hashell.status.history.records import PeInput, read_input
+    from hashell.status.history.history_files import PeInput, read_input
     from hashell.status.history.replay import replay_of
 
     def failures(saved: PeInput) -> list[FailureView]:

@@ -21,8 +21,8 @@ from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of
 from hashell.stack.pengine.enums import OnFail
 from hashell.stack.pengine.operations.op_config import find_op, op_meta, parse_on_fail
-from hashell.status.board.build import read_status
-from hashell.status.board.views import failure_text
+from hashell.status.dashboard.build import read_status
+from hashell.status.dashboard.status_model import failure_text
 
 if TYPE_CHECKING:
     from lxml import etree

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from hashell.lightclass import dataclass
 from hashell.model.query.agents import read_agent
 from hashell.stack.pengine.enums import Role, Variant
-from hashell.stack.pengine.queries import is_active
+from hashell.stack.pengine.resource_queries import is_active
 from hashell.stack.pengine.unpack.history.failcounts import failcount
 from hashell.status.listing.attributes import shown_attributes
 from hashell.status.listing.failures import node_histories

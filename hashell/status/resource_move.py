@@ -15,11 +15,11 @@ from lxml import etree
 from hashell.client.diagnostics import Note, Warned, failed
 from hashell.client.fencing.coverage import fencing_gap_warnings_for_edit
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit import placement
+from hashell.grammar.edit import move_and_ban
 from hashell.model.cib.three_way_merge import are_elements_equal
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.status.board.build import read_board
-from hashell.status.simulation.plans import plan_of
+from hashell.status.dashboard.build import read_board
+from hashell.status.simulation.transition_preview import plan_of
 
 if TYPE_CHECKING:
     from hashell.client.cluster import Cluster
@@ -85,7 +85,7 @@ class Move:
     def _restore_constraints(self, cib: Cib) -> bool:
         """Restore the location constraints that existed before the move, and return whether the CIB changed."""
         made = self._changed_constraints(cib)
-        placement.remove_constraints(cib, made)
+        move_and_ban.remove_constraints(cib, made)
         missing = self._before.keys() - _constraints(cib).keys()
         cib.section("constraints").extend(deepcopy(e) for name, e in self._before.items() if name in missing)
         return bool(made or missing)
@@ -117,7 +117,7 @@ class Move:
         arrived = Note(message=f"{self._name} {'is promoted' if self._is_led else 'runs'} on {' '.join(nodes)}")
         cib = Cib(await self._cluster.cib())
         made, without = self._changed_constraints(cib), Cib(deepcopy(cib.root))
-        placement.remove_constraints(without, made)
+        move_and_ban.remove_constraints(without, made)
         if plan_of(without.root) != plan_of(cib.root):
             stays = Warned(
                 message=f"without its constraint {self._name} would move again, so {_describe_remaining(made)}",
@@ -129,7 +129,7 @@ class Move:
                 stays,
                 *fencing_gap_warnings_for_edit(without if self._origin is None else self._origin, cib),
             ]
-        await self._cluster.change(lambda cib: placement.remove_constraints(cib, made))
+        await self._cluster.change(lambda cib: move_and_ban.remove_constraints(cib, made))
         return [arrived, Note(message=_describe_removed(made))]
 
     def _is_there(self, nodes: list[str]) -> bool:

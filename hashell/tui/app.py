@@ -21,9 +21,9 @@ from textual.widgets import Input, Static, TabbedContent, TabPane
 
 from hashell.client.cluster_source import LiveSource
 from hashell.model.query.agents import is_fence_agent
-from hashell.model.text.terminal import strip_controls
-from hashell.status.board.pending_starts import group_pending_starts
-from hashell.status.board.snapshot import Snapshot
+from hashell.model.text.control_characters import strip_controls
+from hashell.status.dashboard.pending_starts import group_pending_starts
+from hashell.status.dashboard.snapshot import Snapshot
 from hashell.tui.actions.navigation_actions import NavigationActions
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.connection_failover import EndpointSelector
@@ -31,10 +31,10 @@ from hashell.tui.keys import COMMANDS, TABS, commands_for_tab
 from hashell.tui.panes.detail_pane import Beside, DetailRequest
 from hashell.tui.panes.header import cluster_summary_text, footer_text, header_text, problems_text
 from hashell.tui.panes.tabs import COLUMNS, rows_of
-from hashell.tui.rows.board_rows import board_columns, board_rows
+from hashell.tui.rows.status_table_rows import board_columns, board_rows
 from hashell.tui.screens.cluster_list import urgency
 from hashell.tui.screens.details import StoryView
-from hashell.tui.sources.feed import Feed
+from hashell.tui.sources.snapshot_feed import Feed
 from hashell.tui.sources.targets import MonitorTarget
 from hashell.tui.themes import THEMES, NoColourFilter, palette, stale_palette, themes_for
 from hashell.tui.widgets.grid import Grid

@@ -8,14 +8,14 @@ from collections.abc import Iterable
 from hashell.authoring.draft.command_log import LoggedCommand, format_script, redact_command
 from hashell.client.cluster_source import LiveSource
 from hashell.model.events import Event
-from hashell.status.board.notices import attribute_to_author, merge_by_urgency, notices_of
-from hashell.status.board.problem import Problem
-from hashell.status.board.problems import problems_of
-from hashell.status.board.snapshot import Snapshot
+from hashell.status.dashboard.notices import attribute_to_author, merge_by_urgency, notices_of
+from hashell.status.dashboard.problem import Problem
+from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.history.operation_statistics import OperationLog
 from hashell.status.live.event_log import ObservedEvents
 from hashell.status.live.events import add_start_times, events_of
-from hashell.tui.rows.board_rows import Folds, RowCache
+from hashell.tui.rows.status_table_rows import Folds, RowCache
 from hashell.tui.sources.targets import MonitorTarget
 
 

@@ -8,12 +8,12 @@ from collections.abc import Sequence
 
 from hashell.client.cluster_source import LiveSource
 from hashell.client.diagnostics import UNREACHABLE_CODES, Refused
-from hashell.client.voter import nodes_to_ask
+from hashell.client.voter_detection import nodes_to_ask
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.status.live.event_log import is_settled
 from hashell.tui.cluster_view import ClusterView
-from hashell.tui.sources.feed import SnapshotSource
+from hashell.tui.sources.snapshot_feed import SnapshotSource
 from hashell.tui.sources.targets import MonitorTarget
 
 # Seconds before the next endpoint is tried in parallel.

@@ -10,7 +10,7 @@ import sys
 from hashell.client.cluster_source import Source
 from hashell.model.unresponsive_daemons import CONTROLLER
 from hashell.status.live.stream_frames import KEEPALIVE_FRAME, cib_frame, fencing_frame
-from hashell.tui.sources.feed import COALESCE_SECONDS, PULSE_SECONDS, SnapshotSource, run_until_first_done
+from hashell.tui.sources.snapshot_feed import COALESCE_SECONDS, PULSE_SECONDS, SnapshotSource, run_until_first_done
 from hashell.tui.sources.targets import target_for_source
 
 

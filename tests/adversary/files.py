@@ -27,7 +27,7 @@ from hashell.stack.membership import daemon as membership
 from hashell.stack.membership.resolver import NameResolver
 from hashell.stack.membership.storage import RingStorage
 from hashell.stack.schedulerd.saved_inputs import InputStore
-from hashell.status.history.records import read_input
+from hashell.status.history.history_files import read_input
 from tests.adversary import cib
 from tests.adversary.limits import processor_seconds
 from tests.adversary.richcib import rich_cib

@@ -13,7 +13,14 @@ from hashell.stack.membership.cpg import messages as cpg
 from hashell.stack.membership.effects import SendPacket
 from hashell.stack.membership.sync.messages import Barrier, ServiceBuild
 from hashell.stack.membership.totem import packets as p
-from hashell.stack.membership.totem.packing import GROUP_SERVICES, GROUP_SYNC, HEAD, Frame, encode_frame, wrap_group
+from hashell.stack.membership.totem.message_packing import (
+    GROUP_SERVICES,
+    GROUP_SYNC,
+    HEAD,
+    Frame,
+    encode_frame,
+    wrap_group,
+)
 from hashell.stack.membership.totem.ring_state import State
 from hashell.stack.membership.votequorum import messages as votes
 from tests.adversary.absurd import Change, field_changes

@@ -17,10 +17,10 @@ from hashell.grammar.cib import Cib
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.status.board.snapshot import snapshot_of
-from hashell.status.board.views import Board
-from tests.status.board.test_inactive_resources import without
+from hashell.status.dashboard.snapshot import snapshot_of
+from hashell.status.dashboard.status_model import Board
 from tests.status.clusters import cluster
+from tests.status.dashboard.test_inactive_resources import without
 
 NOW = 1_700_000_100.0
 

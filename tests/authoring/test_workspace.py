@@ -15,7 +15,7 @@ from hashell.grammar.edit.apply import Mode
 from hashell.grammar.edit.nvpairs import set_parameter
 from hashell.grammar.edit.objects import delete
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.status.simulation.plans import plan_of
+from hashell.status.simulation.transition_preview import plan_of
 from tests.status.clusters import cluster
 
 

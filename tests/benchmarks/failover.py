@@ -24,7 +24,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.embedded import EmbeddedCluster
 from hashell.stack.supervisor.process_cleanup import NODE_VARIABLE, marked_processes
-from hashell.status.board.build import read_board
+from hashell.status.dashboard.build import read_board
 from tests.benchmarks import memory
 from tests.lab.harness import peerlab
 from tests.lab.harness.peerlab import HOME, Host, wait_for

@@ -39,7 +39,7 @@ from hashell.stack.crmd.failover.scheduler_input import (
 )
 from hashell.stack.crmd.transition.graph import Action, Transition, unpack
 from hashell.stack.pengine import schedule
-from hashell.stack.pengine.unpack.upgrade import upgrade
+from hashell.stack.pengine.unpack.schema_upgrade import upgrade
 from tests.conformance.scheduler_runner import cases_dir, load
 
 #: The time of day of a case that does not tell its own.

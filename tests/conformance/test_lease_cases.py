@@ -15,7 +15,7 @@ from lxml import etree
 from hashell.model.lease_policy import SchedulerInputPreparer, find_covered
 from hashell.model.values.dates import local_now
 from hashell.stack.pengine import Schedule, schedule
-from hashell.stack.pengine.unpack.upgrade import upgrade
+from hashell.stack.pengine.unpack.schema_upgrade import upgrade
 from tests.conformance.scheduler_runner import cases_dir, load
 
 _EVERY = 16

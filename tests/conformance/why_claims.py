@@ -21,7 +21,7 @@ from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import schedule
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import Variant
-from hashell.stack.pengine.unpack.upgrade import upgrade
+from hashell.stack.pengine.unpack.schema_upgrade import upgrade
 from hashell.status.why.explain import CauseTracer, answers_about
 from hashell.status.why.explanation_model import Answer
 from tests.conformance.scheduler_runner import cases_dir, load

@@ -11,7 +11,7 @@ import pytest
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, is_local_address
-from hashell.deploy import cluster_init, cluster_join, node
+from hashell.deploy import cluster_init, cluster_join, node_control
 from hashell.deploy.cluster_init import conf_text, ensure_authkey
 from hashell.deploy.cluster_join import JoinTarget
 from hashell.deploy.corosync.conf_validation import validate_conf
@@ -25,7 +25,7 @@ from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.template import generate_corosync_conf
 from hashell.stack.corosyncconf.text_reader import CorosyncText, parse_configured_cluster
 from hashell.status.membership.output import status_json
-from hashell.status.membership.view import RingView, Votes
+from hashell.status.membership.ring_status import RingView, Votes
 from tests.deploy.machines.test_system_integration import Machine
 from tests.hashellcommand import parse_words
 
@@ -36,7 +36,7 @@ def test_the_reason_of_a_start_is_not_that_of_an_earlier_one(tmp_path: Path, mon
     """The journal is asked for what came since the start."""
     conf = tmp_path / "corosync.conf"
     conf.touch()
-    monkeypatch.setattr(node, "NodeSettings", lambda: NodeSettings(corosync_conf=conf))
+    monkeypatch.setattr(node_control, "NodeSettings", lambda: NodeSettings(corosync_conf=conf))
     asked: list[list[str]] = []
 
     def run(words: list[str], **_: object) -> subprocess.CompletedProcess[str]:
@@ -45,9 +45,9 @@ def test_the_reason_of_a_start_is_not_that_of_an_earlier_one(tmp_path: Path, mon
         return subprocess.CompletedProcess(words, int(words[0] == "systemctl"), said, "")
 
     monkeypatch.setattr(subprocess, "run", run)
-    monkeypatch.setattr(node, "has_unit", lambda: True)
+    monkeypatch.setattr(node_control, "has_unit", lambda: True)
     with pytest.raises(HashellError, match="no reason was given"):
-        node.start(lambda _: None)
+        node_control.start(lambda _: None)
     assert [words[0] for words in asked[:2]] == ["systemctl", "journalctl"]
 
 
@@ -183,7 +183,7 @@ def test_the_others_expect_no_vote_of_a_node_that_did_not_start(monkeypatch: pyt
     def refuse(_: object) -> None:
         raise failed("no start")
 
-    monkeypatch.setattr(cluster_join.node, "start", refuse)
+    monkeypatch.setattr(cluster_join.node_control, "start", refuse)
     with pytest.raises(HashellError, match="no start"):
         cluster_join._start(cast("LocalCluster", None), found, lambda _: None)
     assert read == ([contact] if state == "dead" else [])

@@ -11,7 +11,7 @@ import pytest
 
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.hosts import Host
-from hashell.client.undo.record import FORGET
+from hashell.client.undo.history_file import FORGET
 from hashell.deploy import cluster_remove
 from hashell.deploy.local_cluster import LocalCluster
 from hashell.model.diagnostics import Diagnostic, HashellError

@@ -12,10 +12,10 @@ import pytest
 from hashell.client.diagnostics import HostChanged, Note, failed
 from hashell.client.hosts import Host
 from hashell.deploy import cluster_init, cluster_remove
-from hashell.deploy.events import ProgressCallback, note
 from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan, Step, execute_plan
+from hashell.deploy.progress_events import ProgressCallback, note
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings

@@ -13,7 +13,7 @@ import pytest
 from hashell.grammar.parse.parser import CrmParser
 from hashell.shell.command_types import Command, Level
 from hashell.shell.commandtable.root import root_level
-from hashell.shell.programs import PROGRAMS
+from hashell.shell.standalone_subcommands import PROGRAMS
 from tests.docs.walkthroughs import Walkthrough
 from tests.readme.reader import PAGES as TYPED
 from tools.site.contents import REPO, manual_pages

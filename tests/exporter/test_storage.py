@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from hashell.client.cluster_source import LiveSource
-from hashell.exporter import drbd, programs, sbd
+from hashell.exporter import drbd, sbd, storage_tool_runner
 from hashell.exporter.collector import ClusterCollector
 from hashell.settings import NodeSettings
 from tests.exporter import storage
@@ -38,7 +38,7 @@ def scrape(*, embedded: bool = False) -> dict[str, float]:
 
 def test_failed_and_hung_sbd_disks_do_not_hide_the_healthy_one(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sbd, "read_variables", lambda: {"SBD_DEVICE": "/dev/hung;/dev/gone;/dev/good"})
-    monkeypatch.setattr(programs, "TIMEOUT", 2.0)
+    monkeypatch.setattr(storage_tool_runner, "TIMEOUT", 2.0)
     assert {name: value for name, value in scrape().items() if name.startswith("sbd_")} == {
         "sbd_devices /dev/hung unhealthy": 1,
         "sbd_devices /dev/gone unhealthy": 1,

@@ -9,8 +9,8 @@ from hashell.grammar.cib import Cib
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit.nvpairs import set_option
 from hashell.grammar.edit.roles import in_maintenance
+from hashell.grammar.object_selectors import find_indirectly_affected
 from hashell.grammar.parse.parser import CrmParser
-from hashell.grammar.selection import find_indirectly_affected
 
 
 def test_the_default_set_says_what_a_property_is_and_gets_the_change() -> None:

@@ -14,8 +14,8 @@ from hashell.grammar.edit.apply import Mode, apply_statements
 from hashell.grammar.edit.objects import delete, erase, rename
 from hashell.grammar.edit.operations import add_monitor
 from hashell.grammar.ids import IdStore
+from hashell.grammar.object_selectors import select
 from hashell.grammar.parse.parser import CrmParser
-from hashell.grammar.selection import select
 from hashell.model.diagnostics import HashellError
 from tests.conformance import crm_vectors
 

@@ -8,7 +8,7 @@ import subprocess
 import pytest
 from lxml import etree
 
-from hashell.health.requirements import Requirements
+from hashell.health.host_prerequisites import Requirements
 from hashell.model.query import CibQuery
 from hashell.ra import tool_launchers
 from hashell.settings import NodeSettings

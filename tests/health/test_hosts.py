@@ -16,8 +16,8 @@ from hashell.client.hosts import Host
 from hashell.deploy.migration.version_skew import Release
 from hashell.health import consistency, fence_devices, fencing, hosts, network
 from hashell.health.context import Context
+from hashell.health.host_prerequisites import Requirement, Requirements, list_storage_requirements
 from hashell.health.mounts import list_mount_requirements
-from hashell.health.requirements import Requirement, Requirements, list_storage_requirements
 from hashell.health.results import Check, State
 from hashell.health.targeted_host_checks import inspect_subject
 from hashell.model.query import CibQuery

@@ -16,8 +16,8 @@ from hashell.health import failover
 from hashell.health.context import Context, Scope
 from hashell.health.results import Report, State
 from hashell.health.runner import run_checks
-from hashell.status.board.build import build_board
-from hashell.status.board.problems import problems_of
+from hashell.status.dashboard.build import build_board
+from hashell.status.dashboard.problem_detection import problems_of
 from hashell.tui.sources.health_watch import HealthWatch
 from tests.hashellcommand import Hashell
 from tests.health.conftest import Settle

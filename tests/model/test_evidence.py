@@ -13,7 +13,7 @@ from hashell.model.operation import Operation, OperationResult, failure_records
 from hashell.model.operation.history import AgentTraits, record
 from hashell.model.text.output_excerpts import MAX_LENGTH, MAX_LINES, extract_excerpt, summarize
 from hashell.ra.redaction import extract_evidence
-from hashell.status.board.recent_fencing import find_causes
+from hashell.status.dashboard.recent_fencing import find_causes
 
 
 def fail(output: str, action: str = "stop", **parameters: str) -> Operation:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.deploy.migration import cib_markers
+from hashell.deploy.migration import standby_and_maintenance
 from hashell.grammar.cib import Cib
 from hashell.model.rolling_upgrade_markers import RollingMarker, find_rolling_markers, in_maintenance, in_standby
 from tests.deploy.migration.world import World
@@ -13,20 +13,20 @@ from tests.deploy.migration.world import World
 @pytest.mark.parametrize("turn", [RollingMarker("node2", "hashell", "node1"), RollingMarker("node1", "run", "")])
 def test_a_node_in_its_turn(turn: RollingMarker) -> None:
     cib: Cib = World().cib
-    cib_markers.set_standby(cib, RollingMarker(turn.node, "pacemaker", "node3"))
-    cib_markers.set_standby(cib, turn)
+    standby_and_maintenance.set_standby(cib, RollingMarker(turn.node, "pacemaker", "node3"))
+    standby_and_maintenance.set_standby(cib, turn)
     assert (
         find_rolling_markers(cib.root) == [turn]
         and in_standby(cib.root) == [turn.node]
         and not in_maintenance(cib.root)
     )
-    cib_markers.end_standby(cib, turn.node)
+    standby_and_maintenance.end_standby(cib, turn.node)
     assert not find_rolling_markers(cib.root)
 
 
 def test_a_cluster_that_is_left_alone() -> None:
     cib, turn = World().cib, RollingMarker("", "install", "node3")
-    cib_markers.set_maintenance(cib, turn)
+    standby_and_maintenance.set_maintenance(cib, turn)
     assert find_rolling_markers(cib.root) == [turn] and in_maintenance(cib.root) and not in_standby(cib.root)
-    cib_markers.end_maintenance(cib)
+    standby_and_maintenance.end_maintenance(cib)
     assert not find_rolling_markers(cib.root)

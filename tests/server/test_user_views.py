@@ -4,7 +4,7 @@ from lxml import etree
 
 from hashell.server import limits
 from hashell.server.user_views import Backlog, ClusterState, ViewBuilder
-from hashell.status.board.daemon_state import DaemonState
+from hashell.status.dashboard.daemon_state import DaemonState
 from tests.status.clusters import cluster
 
 

@@ -12,7 +12,7 @@ from hashell.shell.command_types import Command, load_handler
 from hashell.shell.commandtable.root import root_level
 from hashell.shell.execute import help_text, level_help
 from hashell.shell.output import format_table
-from hashell.shell.programs import PROGRAMS
+from hashell.shell.standalone_subcommands import PROGRAMS
 
 COMMANDS = [("/".join((*path, c.name)), c) for path, level in root_level().walk() for c in level.commands]
 

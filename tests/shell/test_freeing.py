@@ -16,8 +16,8 @@ from hashell.grammar.edit import nodes, nvpairs, roles
 from hashell.model.diagnostics import HashellError
 from hashell.shell.commands.confirmations.maintenance_end import confirm_edit
 from hashell.shell.session import Session
-from hashell.status.simulation.effects import effects
-from hashell.status.simulation.impact import check_leaves_nothing, describe_stop_risk, find_fenced_by_stop
+from hashell.status.simulation.change_effects import effects
+from hashell.status.simulation.outage_prediction import check_leaves_nothing, describe_stop_risk, find_fenced_by_stop
 from tests.hashellcommand import Hashell
 from tests.shell.runningcib import let_run
 

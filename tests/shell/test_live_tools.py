@@ -16,8 +16,8 @@ import pytest
 from hashell.cli import main
 from hashell.model.release import VERSION
 from hashell.shell.session import Session
+from hashell.status.history.history_files import Records
 from hashell.status.history.log_parser import LogLine
-from hashell.status.history.records import Records
 from hashell.status.membership.membership_queries import NodeVotes, Quorum
 from tests.hashellcommand import Result
 from tests.patience import DEADLINE

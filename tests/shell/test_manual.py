@@ -12,7 +12,7 @@ import pytest
 
 from hashell.shell.command_types import Command, iter_unique_levels
 from hashell.shell.commandtable.root import root_level
-from hashell.shell.programs import PROGRAMS
+from hashell.shell.standalone_subcommands import PROGRAMS
 from tests.hashellcommand import CIB, Hashell
 from tests.lab.harness.examples import WALK, machine_examples
 from tests.shell.walk import prepare

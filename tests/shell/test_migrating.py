@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from hashell.client.hosts import Host
-from hashell.deploy.migration.saved_job import RollingJob
+from hashell.deploy.migration.resume_state import RollingJob
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.shell.commands.cluster import migration, upgrade

@@ -10,7 +10,7 @@ from lxml import etree
 from hashell.grammar.cib import Cib
 from hashell.shell.local_agent_calls import build_local_job
 from hashell.stack.pengine.operations.parameters import parameters
-from hashell.status.simulation.plans import schedule_cib
+from hashell.status.simulation.transition_preview import schedule_cib
 from tests.hashellcommand import Hashell, Result
 
 DUMMY = "ocf:pacemaker:Dummy"

@@ -7,7 +7,7 @@ from lxml import etree
 from hashell.model.cib.document import copy_tree
 from hashell.model.values.dates import local_now
 from hashell.stack.pengine import schedule
-from hashell.stack.pengine.unpack.upgrade import upgrade
+from hashell.stack.pengine.unpack.schema_upgrade import upgrade
 
 _EPOCH = 1_795_431_600.0
 

@@ -7,9 +7,9 @@ from dataclasses import replace
 import pytest
 from lxml import etree
 
-from hashell.status.board.daemon_state import DaemonState
-from hashell.status.board.problems import problems_of
 from hashell.status.crm_mon.report_input import facts_of
+from hashell.status.dashboard.daemon_state import DaemonState
+from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.failover_summary import changed_takeovers, takeovers
 from hashell.status.listing.display_options import Display
 from hashell.status.membership.lease import LeaseView

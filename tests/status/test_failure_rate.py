@@ -11,8 +11,8 @@ from lxml import etree
 
 from hashell.client.cluster_source import LiveSource
 from hashell.settings import NodeSettings
-from hashell.status.board.build import build_board
-from hashell.status.board.problems import problems_of
+from hashell.status.dashboard.build import build_board
+from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.failure_rate import PERIOD, FailureRateTracker
 from tests.stack.pengine.cibs import cib, entry, primitive, ran, state
 

@@ -10,7 +10,7 @@ import pytest
 from hashell.client.cib_file import CibFile
 from hashell.client.cluster_source import FileSource
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit.placement import ban, prefer
+from hashell.grammar.edit.move_and_ban import ban, prefer
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import pretty
 from hashell.status.resource_move import Move

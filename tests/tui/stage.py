@@ -21,9 +21,9 @@ from hashell.client.diagnostics import Refused
 from hashell.client.fencing.history import FencingEvent
 from hashell.client.undo.change import Change, change_between
 from hashell.model.diagnostics import HashellError
-from hashell.status.board.snapshot import Snapshot, snapshot_of
+from hashell.status.dashboard.snapshot import Snapshot, snapshot_of
 from hashell.status.history.replay import Replay
-from hashell.status.membership.view import LinkView, RingView, Votes
+from hashell.status.membership.ring_status import LinkView, RingView, Votes
 from hashell.tui.app import Monitor
 from hashell.tui.changes.progress import ProgressCallback
 from hashell.tui.sources.targets import MonitorTarget

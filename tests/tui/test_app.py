@@ -59,7 +59,7 @@ async def test_a_lost_connection_is_said_at_once_and_its_return_too() -> None:
 
 
 async def test_a_frozen_daemon_is_stale_until_it_answers(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("hashell.tui.sources.feed.SILENCE_SECONDS", DEADLINE)
+    monkeypatch.setattr("hashell.tui.sources.snapshot_feed.SILENCE_SECONDS", DEADLINE)
     stage = Stage()
     async with stage.open() as (app, pilot):
         stage.frozen = True

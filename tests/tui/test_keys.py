@@ -13,11 +13,11 @@ from textual.widgets import Label
 
 from hashell.api.action_edits import Action
 from hashell.model.text.xml_format import pretty
-from hashell.status.history.records import stored_records
+from hashell.status.history.history_files import stored_records
 from hashell.status.history.replay import Replay
 from hashell.tui.app import Monitor
 from hashell.tui.changes.progress import ProgressCallback
-from hashell.tui.editor.pages import FencingScreen
+from hashell.tui.editor.graph_and_fencing_screens import FencingScreen
 from hashell.tui.editor.screen import Studio
 from hashell.tui.history.history_screen import PastView
 from hashell.tui.keys import COMMANDS, TABS, help_lines, replace_commands_with_keys, with_key
@@ -25,7 +25,7 @@ from hashell.tui.screens.cluster_list import ClusterList
 from hashell.tui.screens.details import StoryView
 from hashell.tui.screens.dialogs import Choose, Confirm, TypeName
 from hashell.tui.screens.text_pages import Help, Page
-from hashell.tui.search.find_box import FindBox
+from hashell.tui.search.search_dialog import FindBox
 from tests.status.clusters import cluster
 from tests.tui.stage import Stage, drawn, header, press, rows, until
 

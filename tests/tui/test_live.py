@@ -18,7 +18,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.stack.embedded.cluster import EmbeddedCluster
 from hashell.stack.embedded.layout import own_agents
 from hashell.stack.supervisor.process_cleanup import marked_processes
-from hashell.status.board.build import read_board
+from hashell.status.dashboard.build import read_board
 from hashell.tui.app import Monitor
 from hashell.tui.changes.executor import ClusterChangeExecutor
 from hashell.tui.sources.targets import target_for_source

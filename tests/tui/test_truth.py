@@ -8,8 +8,8 @@ import pytest
 from lxml import etree
 
 from hashell.client.cluster_source import FileSource
-from hashell.status.board.pending_starts import GRACE, group_pending_starts
-from hashell.status.board.snapshot import Snapshot
+from hashell.status.dashboard.pending_starts import GRACE, group_pending_starts
+from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.live.snapshot_reader import Reader
 from hashell.tui.app import Monitor
 from hashell.tui.panes.detail_pane import Beside
@@ -17,10 +17,10 @@ from hashell.tui.panes.header import problems_text
 from hashell.tui.sources.targets import target_for_source
 from tests.stack.pengine.cibs import cib as made
 from tests.stack.pengine.cibs import primitive
-from tests.status.board.test_inactive_resources import dead, without
-from tests.status.board.test_pending_starts import NOW as JUST_NOW
-from tests.status.board.test_pending_starts import committed
 from tests.status.clusters import cluster
+from tests.status.dashboard.test_inactive_resources import dead, without
+from tests.status.dashboard.test_pending_starts import NOW as JUST_NOW
+from tests.status.dashboard.test_pending_starts import committed
 from tests.tui.screen import lines
 from tests.tui.stage import Stage, header, press, text_of, until
 
@@ -175,7 +175,7 @@ async def test_a_start_that_does_not_come_becomes_a_problem_by_itself(monkeypatc
         return shot
 
     monkeypatch.setattr("tests.tui.stage.Source.snapshot", look)
-    monkeypatch.setattr("hashell.tui.sources.feed.GRACE", -1)
+    monkeypatch.setattr("hashell.tui.sources.snapshot_feed.GRACE", -1)
     stage = Stage(cib)
     async with stage.open() as (app, pilot):
         await until(pilot, lambda: "vip is not running" in text_of(app, "#problems-line"))

@@ -12,7 +12,7 @@ from hashell.exporter import drbd, health, sbd
 from hashell.exporter.cluster_metrics import corosync_families
 from hashell.exporter.collector import COLLECTOR_TIMEOUT, ClusterCollector
 from hashell.exporter.main import PORT
-from hashell.status.membership.view import LinkView, RingView, Votes
+from hashell.status.membership.ring_status import LinkView, RingView, Votes
 from tools.pages.markdown import GENERATED, code_list, table
 
 _HEAD = f"""# Metrics

@@ -12,7 +12,7 @@ from hashell.agenttools.errors import ToolError
 from hashell.client.cluster import Cluster
 from hashell.client.cluster_source import find_source
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit import nvpairs, placement, roles
+from hashell.grammar.edit import move_and_ban, nvpairs, roles
 from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.ids import base_name
@@ -119,7 +119,7 @@ def _edit_placement(cib: Cib, given: argparse.Namespace) -> list[str]:
         raise ToolError(f"--{given.command} applies to a clone, not to its instance {name}", ExitCode.INVALID_PARAM)
     if given.command == "clear":
         before = _location_ids(cib)
-        placement.clear(cib, name, given.node)
+        move_and_ban.clear(cib, name, given.node)
         return [f"Removing constraint: {removed}" for removed in sorted(before - _location_ids(cib))]
     places = locate(cib, name)
     current = [node for node, promoted in places.items() if promoted] or list(places)
@@ -130,12 +130,12 @@ def _edit_placement(cib: Cib, given: argparse.Namespace) -> list[str]:
         current = []
     if current == [given.node] and not given.force:
         raise ToolError(f"{name} is already on {given.node}; --force adds the constraint anyway", ExitCode.EXISTS)
-    placement.prefer(cib, name, given.node, given.lifetime, as_primary=given.promoted)
+    move_and_ban.prefer(cib, name, given.node, given.lifetime, as_primary=given.promoted)
     return [_ban(cib, current[0], given)] if given.force and len(current) == 1 and current != [given.node] else []
 
 
 def _ban(cib: Cib, node: str, given: argparse.Namespace) -> str:
-    placement.ban(cib, given.resource, node, given.lifetime, as_primary=given.promoted)
+    move_and_ban.ban(cib, given.resource, node, given.lifetime, as_primary=given.promoted)
     effect = "be promoted" if given.promoted else "run"
     return f"WARNING: {given.resource} cannot {effect} on {node}, even as the last node; --clear removes the ban"
 

@@ -19,7 +19,7 @@ from hashell.model.values.scalars import integer_of
 from hashell.stack.pengine.state import Resource
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.stack.pengine.working_set import WorkingSet
-from hashell.status.board.build import build_board, read_status
+from hashell.status.dashboard.build import build_board, read_status
 from hashell.status.listing.display_options import Display
 from hashell.status.listing.nested_list_writer import Outline
 from hashell.status.listing.resource_line import primitive_line

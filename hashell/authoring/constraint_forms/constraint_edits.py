@@ -24,7 +24,7 @@ from hashell.grammar.constraint_text.constraint_fields import (
     PREFERS,
     WITH,
 )
-from hashell.grammar.constraint_text.fragments import Values, key
+from hashell.grammar.constraint_text.sentence_fragments import Values, key
 
 # The statement keyword for each relation.
 KEYWORDS: Mapping[str, str] = {

@@ -12,7 +12,7 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.constraint_text import constraint_descriptions
 from hashell.grammar.constraint_text.conditions import BUILT_IN, DATE, DATE_TESTS, TESTS, TYPES, describe_operator
 from hashell.grammar.constraint_text.constraint_fields import BY_RULE, INFINITY, NODES_WHERE
-from hashell.grammar.constraint_text.fragments import Values, key
+from hashell.grammar.constraint_text.sentence_fragments import Values, key
 from hashell.grammar.syntax_tree import keyword_of
 from hashell.lightclass import dataclass
 from hashell.model.values.scores import add_scores, score, score_text

@@ -14,7 +14,7 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.constraint_text.constraint_descriptions import build_sentence_fragments, sentence
 from hashell.grammar.constraint_text.constraint_fields import read_constraint_fields
 from hashell.grammar.constraint_text.crm_syntax import render_constraint
-from hashell.grammar.constraint_text.fragments import Piece, join_pieces
+from hashell.grammar.constraint_text.sentence_fragments import Piece, join_pieces
 from hashell.grammar.diagnostics import ObjectFault
 from hashell.grammar.render.clauses import comments_of
 from hashell.grammar.syntax_tree import CONSTRAINTS, CONTAINERS

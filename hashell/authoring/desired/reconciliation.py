@@ -22,9 +22,9 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import CheckWarning
 from hashell.grammar.edit.apply import Mode, apply_statements
 from hashell.grammar.edit.defaults import statement_error
+from hashell.grammar.edit.group_change_warnings import LostRestriction
 from hashell.grammar.edit.legacy_syntax_conversion import convert_legacy
 from hashell.grammar.edit.objects import keep_order
-from hashell.grammar.edit.regrouping_warnings import LostRestriction
 from hashell.grammar.ids import IdStore
 from hashell.grammar.syntax_tree import (
     CONTAINERS,

@@ -19,7 +19,13 @@ from hashell.authoring.draft.differences import differences
 from hashell.client.cluster_source import Source
 from hashell.client.diagnostics import failed
 from hashell.client.undo.change import change_between
-from hashell.client.undo.record import change_from_xml, change_to_xml, read_owned_file, record_directory, record_name
+from hashell.client.undo.history_file import (
+    change_from_xml,
+    change_to_xml,
+    read_owned_file,
+    record_directory,
+    record_name,
+)
 from hashell.client.user_identity import describe_user
 from hashell.grammar.cib import Cib
 from hashell.lightclass import dataclass, replace

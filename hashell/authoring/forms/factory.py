@@ -5,8 +5,8 @@ from __future__ import annotations
 from hashell.authoring.forms.acl_forms import member_form, role_form
 from hashell.authoring.forms.alert_forms import alert_form
 from hashell.authoring.forms.cluster_forms import new_options_form, node_form, options_form, tag_form, topology_form
-from hashell.authoring.forms.containers import container_form, new_container_form
 from hashell.authoring.forms.form import Form
+from hashell.authoring.forms.group_clone_bundle_forms import container_form, new_container_form
 from hashell.authoring.forms.resources import new_resource_form, resource_form
 from hashell.authoring.forms.wizard_forms import wizard_form
 from hashell.grammar.agents import AgentDirectory

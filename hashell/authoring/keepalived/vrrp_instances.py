@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 
 from hashell.authoring.keepalived.addresses import INTERFACE, convert_address
 from hashell.authoring.keepalived.reader import Item
-from hashell.authoring.keepalived.services import find_checked_service, is_safe_to_manage
+from hashell.authoring.keepalived.tracked_services import find_checked_service, is_safe_to_manage
 from hashell.client.diagnostics import Warned
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import Place

@@ -18,10 +18,10 @@ from hashell.deploy.corosync.conf_validation import (
     runs_bundled,
     validate_conf,
 )
-from hashell.deploy.events import ProgressCallback, mark_changed, warn
 from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.options import check_name
 from hashell.deploy.plan import Plan, Step, note_step
+from hashell.deploy.progress_events import ProgressCallback, mark_changed, warn
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.decoding import encode_text

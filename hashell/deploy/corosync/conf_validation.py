@@ -13,7 +13,7 @@ from collections.abc import Collection, Iterator, Sequence
 
 from hashell.client.diagnostics import CommandFailed, Warned
 from hashell.client.hosts import Host, local_hostname, map_hosts
-from hashell.deploy.events import ProgressCallback, warn
+from hashell.deploy.progress_events import ProgressCallback, warn
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.diagnostics import NotSupported, UnknownKey

@@ -10,13 +10,13 @@ from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line, local_or_first, parse_ssh_host
 from hashell.deploy.corosync import certificates, conf_updates
 from hashell.deploy.corosync.conf_validation import hosts_in_conf, validate_conf
-from hashell.deploy.events import ProgressCallback, note
+from hashell.deploy.interrupt_handling import uninterrupted
 from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.lock import lock_node_list
 from hashell.deploy.machines.addresses import is_port_open
-from hashell.deploy.node import control_nodes
+from hashell.deploy.node_control import control_nodes
 from hashell.deploy.plan import Plan, Step, execute_plan
-from hashell.deploy.transaction import uninterrupted
+from hashell.deploy.progress_events import ProgressCallback, note
 from hashell.model.exit_codes import ExitCode
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.text_reader import CorosyncText

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line, map_hosts, this_host
-from hashell.deploy.events import ProgressCallback, mark_changed, note
+from hashell.deploy.progress_events import ProgressCallback, mark_changed, note
 from hashell.lightclass import dataclass, replace
 from hashell.model.release import VERSION
 

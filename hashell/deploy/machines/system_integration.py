@@ -13,7 +13,7 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line
-from hashell.deploy.events import ProgressCallback, mark_changed, note, warn
+from hashell.deploy.progress_events import ProgressCallback, mark_changed, note, warn
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 

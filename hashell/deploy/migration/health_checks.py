@@ -7,8 +7,8 @@ from collections.abc import Collection, Sequence
 from typing import Protocol
 
 from hashell.client.diagnostics import failed
-from hashell.deploy.events import ProgressCallback, note
 from hashell.deploy.local_cluster import LocalCluster
+from hashell.deploy.progress_events import ProgressCallback, note
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 

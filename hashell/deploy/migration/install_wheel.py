@@ -15,9 +15,9 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line
-from hashell.deploy.events import ProgressCallback, note
 from hashell.deploy.migration import stack_control
 from hashell.deploy.migration.stack_control import HASHELL, Stack
+from hashell.deploy.progress_events import ProgressCallback, note
 from hashell.stack.python_invocation import python_command
 
 _SECONDS = 600.0

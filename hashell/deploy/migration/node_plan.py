@@ -10,12 +10,12 @@ from functools import partial
 from typing import Protocol
 
 from hashell.client.hosts import Host
-from hashell.deploy.events import ProgressCallback, note
-from hashell.deploy.migration import cib_markers, stack_control
+from hashell.deploy.migration import stack_control, standby_and_maintenance
 from hashell.deploy.migration.health_checks import MonitoredCluster, wait_drained, wait_online
-from hashell.deploy.migration.saved_job import RollingJob
+from hashell.deploy.migration.resume_state import RollingJob
 from hashell.deploy.migration.stack_control import Stack
 from hashell.deploy.plan import Plan, Step
+from hashell.deploy.progress_events import ProgressCallback, note
 from hashell.model.rolling_upgrade_markers import RollingMarker
 
 
@@ -79,13 +79,13 @@ def _drain_node(
     name = host.name
     if cluster.movable(name):
         note(tell, f"{name}: moving its resources to other nodes")
-    cluster.ask(lambda one: one.change(lambda cib: cib_markers.set_standby(cib, turn)))
+    cluster.ask(lambda one: one.change(lambda cib: standby_and_maintenance.set_standby(cib, turn)))
     wait_drained(cluster, name)
 
 
 def _end_standby(cluster: MonitoredCluster, name: str) -> None:
     cluster.settle()
-    cluster.ask(lambda one: one.change(lambda cib: cib_markers.end_standby(cib, name)))
+    cluster.ask(lambda one: one.change(lambda cib: standby_and_maintenance.end_standby(cib, name)))
 
 
 def _change(cluster: MonitoredCluster, host: Host, work: NodeOperation, tell: ProgressCallback) -> None:

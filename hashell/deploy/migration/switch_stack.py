@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from hashell.client.hosts import Host
-from hashell.deploy.events import ProgressCallback
 from hashell.deploy.machines.system_integration import prepare
 from hashell.deploy.migration import stack_control
 from hashell.deploy.migration.stack_control import HASHELL, Stack, other_than
+from hashell.deploy.progress_events import ProgressCallback
 
 
 class SwitchStack:

@@ -13,12 +13,12 @@ from pathlib import Path
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, parse_ssh_host
 from hashell.deploy.corosync.conf_updates import read_cluster_conf
-from hashell.deploy.events import ProgressCallback, note, warn
 from hashell.deploy.local_cluster import LocalCluster, configuration
 from hashell.deploy.machines import ssh_keys
 from hashell.deploy.machines.addresses import is_port_open, resolve_address
 from hashell.deploy.machines.system_integration import open_firewall
 from hashell.deploy.plan import Plan, Step
+from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.remotes import connection, credentials, fencing, remote_host
 from hashell.deploy.remotes.credentials import Credentials
 from hashell.deploy.remotes.remote_host import RemoteHost

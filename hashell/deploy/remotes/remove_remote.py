@@ -8,10 +8,10 @@ from functools import partial
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line, parse_ssh_host
-from hashell.deploy.events import ProgressCallback, note, warn
 from hashell.deploy.local_cluster import LocalCluster, configuration
 from hashell.deploy.machines.addresses import is_port_open, resolve_address
 from hashell.deploy.plan import Plan, Step
+from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.remotes import connection, fencing, remote_host
 from hashell.deploy.remotes.remote_host import RemoteHost
 from hashell.model.cib.node_kinds import NodeKind, RemoteNode, remote_nodes

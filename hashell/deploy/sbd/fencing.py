@@ -6,8 +6,8 @@ from collections.abc import Sequence
 
 from lxml import etree
 
-from hashell.deploy.events import ProgressCallback, warn
 from hashell.deploy.local_cluster import LocalCluster, cluster_property
+from hashell.deploy.progress_events import ProgressCallback, warn
 from hashell.deploy.sbd.settings import RACE_SECONDS, Timeouts, stonith_timeout
 from hashell.grammar.cib import Cib
 from hashell.grammar.configuration import Configuration

@@ -10,8 +10,8 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line
-from hashell.deploy.events import ProgressCallback, note
 from hashell.deploy.machines.system_integration import UNIT
+from hashell.deploy.progress_events import ProgressCallback, note
 from hashell.deploy.sbd.settings import Header, Timeouts, read_dump, unit_seconds
 from hashell.lightclass import dataclass
 from hashell.model.text.decoding import decode_text, encode_text

@@ -9,13 +9,13 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 
 from hashell.client.hosts import Host, map_hosts
-from hashell.deploy.events import ProgressCallback, note, warn
+from hashell.deploy.interrupt_handling import all_or_nothing
 from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.plan import Plan, Step, note_step
+from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.sbd import fencing, host_operations
 from hashell.deploy.sbd.settings import RACE_SECONDS, start_delay
 from hashell.deploy.sbd.setup import Setup, disk_differs_error, has_quorum_device, read_active_settings
-from hashell.deploy.transaction import all_or_nothing
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.decoding import encode_text
 from hashell.stack.corosyncconf.parser import parse_conf

@@ -19,10 +19,10 @@ from hashell.client.secrets.files import Copy, write_copies
 from hashell.client.secrets.inventory import Inventory
 from hashell.client.secrets.nodes import Nodes
 from hashell.client.secrets.update import Update
-from hashell.deploy.events import ProgressCallback, note, warn
+from hashell.deploy.interrupt_handling import all_or_nothing, uninterrupted
 from hashell.deploy.lock import lock_node_list
+from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.secrets.parameter import Parameter
-from hashell.deploy.transaction import all_or_nothing, uninterrupted
 from hashell.grammar.cib import Cib
 from hashell.model.cib import secret_references
 from hashell.model.cib.secret_references import Secret

@@ -12,8 +12,8 @@ from hashell.client.hosts import Host, last_line
 from hashell.client.secrets.files import Copy, read_copies, write_copies
 from hashell.client.secrets.inventory import Inventory
 from hashell.client.secrets.nodes import Nodes
-from hashell.deploy.events import ProgressCallback, warn
 from hashell.deploy.plan import Step
+from hashell.deploy.progress_events import ProgressCallback, warn
 from hashell.model.cib.secret_references import Secret
 from hashell.model.text.xml_format import parse
 

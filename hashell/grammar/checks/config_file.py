@@ -18,8 +18,8 @@ from hashell.grammar.cib import Cib, object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import CheckError, WordedFault, diagnose_error_limit
 from hashell.grammar.edit.apply import Mode, apply_statements
+from hashell.grammar.object_selectors import find_changed_objects
 from hashell.grammar.parse.parser import CrmParser
-from hashell.grammar.selection import find_changed_objects
 from hashell.grammar.syntax_tree import CHILD_REF, CONSTRAINTS, REFERENCES, Statement
 from hashell.grammar.tokenizer import Word
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity

@@ -31,9 +31,9 @@ from hashell.grammar.checks.fencing import (
     check_topology,
     check_watchdog_fencing,
 )
+from hashell.grammar.checks.ignored_id_refs import find_ignored_references
 from hashell.grammar.checks.order_cycles import find_order_cycles
 from hashell.grammar.checks.pacemaker_escaping_bug import check_old_pacemaker_values
-from hashell.grammar.checks.references import find_ignored_references
 from hashell.grammar.checks.remote_nodes import check_remote_conflicts
 from hashell.grammar.checks.storage_order import check_storage_order
 from hashell.grammar.checks.values import (

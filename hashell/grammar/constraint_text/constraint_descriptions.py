@@ -22,7 +22,7 @@ from hashell.grammar.constraint_text.constraint_fields import (
     clause_prefixes,
     read_constraint_fields,
 )
-from hashell.grammar.constraint_text.fragments import Piece, Values, join_pieces, join_with_and, key
+from hashell.grammar.constraint_text.sentence_fragments import Piece, Values, join_pieces, join_with_and, key
 
 # Wording of each relation after a singular subject.
 RELATIONS = {

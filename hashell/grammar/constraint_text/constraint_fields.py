@@ -12,7 +12,7 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.grammar.constraint_text.conditions import read_conditions
-from hashell.grammar.constraint_text.fragments import Values, key
+from hashell.grammar.constraint_text.sentence_fragments import Values, key
 from hashell.grammar.render.constraints import resource_words
 from hashell.grammar.syntax_tree import attributes, keyword_of
 from hashell.model.query import CibQuery

@@ -19,7 +19,7 @@ from hashell.grammar.constraint_text.constraint_fields import (
     clause_prefixes,
     read_constraint_fields,
 )
-from hashell.grammar.constraint_text.fragments import Values, key
+from hashell.grammar.constraint_text.sentence_fragments import Values, key
 from hashell.grammar.syntax_tree import CONSTRAINTS
 from hashell.lightclass import dataclass
 from hashell.model.query import CibQuery

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 
-from hashell.model.text.terminal import strip_controls
+from hashell.model.text.control_characters import strip_controls
 from hashell.model.text.xml_format import replace_invalid_xml
 
 MAX_LINES = 10

@@ -17,8 +17,8 @@ from hashell.model.secrets import HIDDEN, is_secret, redact_url_password
 from hashell.server.context import SERVICES, current_view, run_blocking
 from hashell.server.responses import HttpError
 from hashell.server.user_views import View
-from hashell.status.board.acl_filter import has_history
 from hashell.status.crm_mon.report_input import facts_of
+from hashell.status.dashboard.acl_filter import has_history
 from hashell.status.listing.display_options import Display
 
 

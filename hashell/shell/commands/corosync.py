@@ -18,7 +18,7 @@ from hashell.stack.corosyncconf.text_reader import CorosyncText
 from hashell.stack.local_files import read_text
 
 if TYPE_CHECKING:
-    from hashell.status.membership.view import RingView
+    from hashell.status.membership.ring_status import RingView
 
 T = TypeVar("T")
 
@@ -91,7 +91,7 @@ def status(session: Session, words: list[str]) -> None:
         view = _view(session, settings)
         session.out({"text": output.status_text, "json": output.status_json, "xml": output.status_xml}[form](view))
         if form == "text" and len(view.names) > 1 and len(view.members) == 1:
-            from hashell.deploy.corosync.removed_node import detect_local_removal
+            from hashell.deploy.corosync.removed_node_detection import detect_local_removal
 
             removed = detect_local_removal(session.environ())
             session.tell(*([removed] if removed is not None else []))

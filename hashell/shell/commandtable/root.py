@@ -6,7 +6,7 @@ from hashell.shell.command_options import Option
 from hashell.shell.command_types import Argument, Command, LazyLevel, Level
 from hashell.shell.commandtable.report_help import REPORT_HELP, REPORT_OPTIONS
 from hashell.shell.commandtable.status import status_commands
-from hashell.shell.programs import PROGRAMS
+from hashell.shell.standalone_subcommands import PROGRAMS
 
 _WORDS = Argument("OPTION", optional=True, repeat=True)
 _STRICT = Option("--strict", "fail the check on warnings as well as errors")

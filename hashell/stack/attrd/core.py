@@ -39,8 +39,8 @@ from hashell.model.values.scalars import is_true
 from hashell.stack.attrd import messages, restart_recovery
 from hashell.stack.attrd.attributes import Attribute, AttributeTable, Value, failure_pattern, parse_dampening
 from hashell.stack.attrd.cib_writes import CibWrites
+from hashell.stack.attrd.sync_point_waiters import Waitlist
 from hashell.stack.attrd.updates import expand_update
-from hashell.stack.attrd.waitlist import Waitlist
 from hashell.stack.effects import AckClient, CancelTimer, Effect, LogLine, ReplyClient, SendPeer, SetTimer
 from hashell.stack.election.core import TIMER as ELECTION_TIMER
 from hashell.stack.election.core import Age, Election, ElectionOutcome, ElectionState, Outcome

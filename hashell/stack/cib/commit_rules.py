@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import Enum, auto
 
-from hashell.stack.cib.admin_epoch_term import LEAD
+from hashell.stack.cib.admin_epoch_increments import LEAD
 from hashell.stack.cib.replication_receipts import Receipt
 
 

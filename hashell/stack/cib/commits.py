@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from lxml import etree
 
 from hashell.model.cib.document import Rc
-from hashell.stack.cib import admin_epoch_term, patchset_checks, replication_receipts
+from hashell.stack.cib import admin_epoch_increments, patchset_checks, replication_receipts
 from hashell.stack.cib.commit_rules import Partition, Tally, Verdict
 from hashell.stack.effects import Effect, SendPeer, SetTimer
 from hashell.stack.wire.cib import messages
@@ -192,9 +192,9 @@ class Commits:
         match verdict:
             case Verdict.RAISE_TERM:
                 # Legacy nodes ignore the fingerprint, and equal copies must all apply the request or all refuse it.
-                increment = admin_epoch_term.build_increment(own.version, "" if tally.legacy else own.fingerprint)
+                increment = admin_epoch_increments.build_increment(own.version, "" if tally.legacy else own.fingerprint)
                 if not tally.legacy:
-                    increment.set(admin_epoch_term.ALLOWED_BY, label)
+                    increment.set(admin_epoch_increments.ALLOWED_BY, label)
                 return [SendPeer(increment, None), *self._ask(self._polls.pop(label))]
             case Verdict.COMMITTED:
                 return self._finish(label, Rc.OK, "")

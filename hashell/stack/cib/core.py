@@ -56,13 +56,19 @@ from hashell.model.request.apply import (
 from hashell.model.request.status_fast_path import execute_request
 from hashell.model.schema import upgrade_target
 from hashell.model.values.scalars import integer
-from hashell.stack.cib import admin_epoch_term, legacy_modify, patchset_checks, replication_receipts, split_transactions
+from hashell.stack.cib import (
+    admin_epoch_increments,
+    modify_request_compat,
+    patchset_checks,
+    replication_receipts,
+    split_transactions,
+)
 from hashell.stack.cib.clients import LocalClient, group_subscribers
 from hashell.stack.cib.commits import SETTLE_TIMER, TICK_TIMER, Commits, HeldChange
 from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, WriteDisk
-from hashell.stack.cib.legacy_resync import LegacyResyncs
+from hashell.stack.cib.full_cib_transfers import Transfers
+from hashell.stack.cib.outdated_peer_resync import LegacyResyncs
 from hashell.stack.cib.peer_versions import PeerVersions
-from hashell.stack.cib.transfers import Transfers
 from hashell.stack.effects import AckClient, CancelTimer, Effect, Exit, LogLine, ReplyClient, SendPeer, SetTimer
 from hashell.stack.wire.cib import messages, storage_report
 from hashell.stack.wire.crmd.client_names import CONTROLLER_NAMES
@@ -187,8 +193,8 @@ class CibCore:
         host = element.get("cib_host")
         if not kind.local and (kind.modifies or (host and not self._is_us(host))):
             element.set("cib_delegated_from", self.node)
-            legacy_modify.wrap_in_section(self.document, element)
-            admin_epoch_term.update_saved_term(element, CibVersion.of(self.document), self._user_admin_epoch)
+            modify_request_compat.wrap_in_section(self.document, element)
+            admin_epoch_increments.update_saved_term(element, CibVersion.of(self.document), self._user_admin_epoch)
             return [SendPeer(element, host)]
         return self._process_local(client, kind, element, now)
 
@@ -406,10 +412,14 @@ class CibCore:
             return self._answer(element, Rc.DIFF_RESYNC, None) if ours else []
         if request.op == "cib_apply_diff" and self.meetings.behind:  # nodes with a newer CIB would reject the patch
             return [*self._request_resync(), *(self._answer(element, Rc.DIFF_RESYNC, None) if ours else [])]
-        label = element.get(admin_epoch_term.ALLOWED_BY)
-        if admin_epoch_term.is_increment(element) and label and (request.source, label) not in self._issuer.answered:
+        label = element.get(admin_epoch_increments.ALLOWED_BY)
+        if (
+            admin_epoch_increments.is_increment(element)
+            and label
+            and (request.source, label) not in self._issuer.answered
+        ):
             return []
-        if admin_epoch_term.is_for_other_copy(element, self.document):
+        if admin_epoch_increments.is_for_other_copy(element, self.document):
             return []
         # A clock that was set back must not suppress digests until it catches up.
         stale = self._patch_digest_at is None or not 0 <= now - self._patch_digest_at < _PATCH_DIGEST_SECONDS
@@ -551,7 +561,7 @@ class CibCore:
         """
         if after.admin_epoch == before.admin_epoch:
             return []
-        if admin_epoch_term.is_increment(element):
+        if admin_epoch_increments.is_increment(element):
             self.meetings.taken(after, before)  # otherwise a late greeting would set the version back
             return [LogLine("info", f"the CIB's admin_epoch was automatically raised to {after.admin_epoch}")]
         self._commits.partition.base_term = after.admin_epoch

@@ -59,7 +59,7 @@ from hashell.stack.crmd.transition.abort_detection import (
 )
 from hashell.stack.crmd.transition.engine import ACTION_TIMER, RECHECK_TIMER
 from hashell.stack.crmd.transition.remote_batching import TIMER as REMOTE_BATCH_TIMER
-from hashell.stack.crmd.transition.slow_remotes import TIMER as SLOW_REMOTES_TIMER
+from hashell.stack.crmd.transition.slow_remote_connections import TIMER as SLOW_REMOTES_TIMER
 from hashell.stack.crmd.transition.throttle import Mode, NodeLoad
 from hashell.stack.effects import Effect, Exit
 from hashell.stack.election.core import TIMER as ELECTION_TIMER

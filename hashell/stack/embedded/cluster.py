@@ -24,7 +24,7 @@ from hashell.settings import NodeSettings, embedded_dir
 from hashell.stack.embedded import layout
 from hashell.stack.embedded.initial_cib import first_cib
 from hashell.stack.embedded.layout import Plan
-from hashell.stack.embedded.remotes import Remotes
+from hashell.stack.embedded.remote_nodes import Remotes
 from hashell.stack.python_invocation import python_command, with_hashell_pythonpath
 from hashell.stack.supervisor.process_cleanup import NODE_VARIABLE, kill_marked, marked_processes
 from hashell.stack.supervisor.startup_checks import running_pid

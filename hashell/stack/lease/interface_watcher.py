@@ -12,8 +12,8 @@ import socket
 from contextlib import suppress
 from pathlib import Path
 
-from hashell.stack.background import BackgroundTasks
-from hashell.stack.lease.address_guard import adopt
+from hashell.stack.background_tasks import BackgroundTasks
+from hashell.stack.lease.address_registration import adopt
 from hashell.stack.lease.address_tracker import AddressTracker
 from hashell.stack.lease.duplicate_addresses import DuplicateAddresses
 from hashell.stack.lease.filter import HOME, Filter

@@ -7,11 +7,11 @@ import logging
 
 from hashell.model.diagnostics import HashellError
 from hashell.ra.address.dispatcher import AddressDispatcher
-from hashell.ra.classes import AgentClass
+from hashell.ra.agent_class_interface import AgentClass
 from hashell.ra.ocf import OcfClass
 from hashell.ra.stonith import StonithClass
 from hashell.settings import NodeSettings
-from hashell.stack.lease.address_guard import LeaseGuard
+from hashell.stack.lease.address_registration import LeaseGuard
 from hashell.stack.lrmd.executor_base import ExecutorBase
 from hashell.stack.lrmd.fencing import FenceResources
 

@@ -10,7 +10,7 @@ import time
 from hashell.model.diagnostics import HashellError
 from hashell.model.operation import OperationResult
 from hashell.ra.agent import AgentId
-from hashell.ra.classes import AgentClass
+from hashell.ra.agent_class_interface import AgentClass
 from hashell.ra.orphaned_processes import AgentRecord
 from hashell.ra.registry import AgentRegistry, standard_classes
 from hashell.ra.secrets import secrets_folder

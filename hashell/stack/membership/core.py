@@ -21,8 +21,7 @@ from hashell.stack.membership.quorum.core import Quorum
 from hashell.stack.membership.sync.core import Sync, SyncService
 from hashell.stack.membership.totem.config import TotemConfig
 from hashell.stack.membership.totem.core import Totem
-from hashell.stack.membership.totem.packets import NO_RING, RingId
-from hashell.stack.membership.totem.packing import (
+from hashell.stack.membership.totem.message_packing import (
     GROUP_SERVICES,
     GROUP_SYNC,
     MAX_MESSAGE,
@@ -30,6 +29,7 @@ from hashell.stack.membership.totem.packing import (
     Packer,
     unwrap_groups,
 )
+from hashell.stack.membership.totem.packets import NO_RING, RingId
 from hashell.stack.membership.totem.ring_state import State
 from hashell.stack.membership.votequorum.core import VoteQuorum
 from hashell.stack.membership.votequorum.quorum_calculation import VoteConfig

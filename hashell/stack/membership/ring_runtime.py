@@ -14,7 +14,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack import effects as common
-from hashell.stack.background import BackgroundTasks
+from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.corosyncconf.non_reloadable_options import is_restart_only
 from hashell.stack.effects import Effect
 from hashell.stack.internal_errors import internal_error, is_refused

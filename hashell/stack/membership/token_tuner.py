@@ -8,7 +8,7 @@ import os
 import time
 
 from hashell.model.timing import CONSENSUS_KEY, TOKEN_KEY
-from hashell.stack.background import BackgroundTasks
+from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.effects import Effect
 from hashell.stack.membership.autotoken.core import CommonToken
 from hashell.stack.membership.autotoken.estimator import TokenEstimator

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from hashell.stack.pengine.create.actions import find_actions
 from hashell.stack.pengine.enums import Role, Variant
-from hashell.stack.pengine.queries import current_node
+from hashell.stack.pengine.resource_queries import current_node
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Action, Node, Resource

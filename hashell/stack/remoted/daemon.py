@@ -21,14 +21,14 @@ from lxml import etree
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.query.agents import is_fence_agent
-from hashell.ra.classes import AgentClass
+from hashell.ra.agent_class_interface import AgentClass
 from hashell.settings import NodeSettings
 from hashell.stack.effects import Effect, ReplyClient, SendEvent
 from hashell.stack.lrmd.executor_base import ExecutorBase
 from hashell.stack.remoted import schemas
-from hashell.stack.remoted.endpoints import Endpoints
+from hashell.stack.remoted.ipc_proxy_servers import Endpoints
+from hashell.stack.remoted.ipc_proxy_sessions import Relay
 from hashell.stack.remoted.logs import configure_logging
-from hashell.stack.remoted.relay import Relay
 from hashell.stack.remoted.watchdog import is_watchdog_sufficient
 from hashell.stack.supervisor.systemd_notify import ServiceManager
 from hashell.stack.wire.remote.credentials import read_credentials

@@ -27,9 +27,9 @@ from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.text.xml_format import replace_invalid_xml
 from hashell.stack.effects import CancelTimer, Effect, LogLine, SendPeer, SetTimer
 from hashell.stack.stonithd import watchdog_wait
-from hashell.stack.stonithd.device_offers import Offer, read_offers
+from hashell.stack.stonithd.coordinator_state import TIMEOUT_SHARE, OwnedOperation, PeerAnswer, command_for, end
 from hashell.stack.stonithd.membership_view import MembershipView
-from hashell.stack.stonithd.owned_operation import TIMEOUT_SHARE, OwnedOperation, PeerAnswer, command_for, end
+from hashell.stack.stonithd.peer_device_capabilities import Offer, read_offers
 from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED
 from hashell.stack.stonithd.self_fencing import AGENT
 from hashell.stack.wire.stonithd import messages

@@ -29,10 +29,10 @@ from hashell.ra.agent import AgentId, FenceResult
 from hashell.stack.effects import AckClient, Effect, LogLine, ReplyClient, SendPeer
 from hashell.stack.stonithd import coordinator, history_sync, watchdog_wait
 from hashell.stack.stonithd.client_requests import Call, Caller
+from hashell.stack.stonithd.clock_and_randomness import InputContext
 from hashell.stack.stonithd.configuration import FencingConfiguration
 from hashell.stack.stonithd.device import FENCING_ACTIONS
 from hashell.stack.stonithd.device_registry import DeviceSpec
-from hashell.stack.stonithd.input_context import InputContext
 from hashell.stack.stonithd.operations import Operations
 from hashell.stack.stonithd.process_identity import ALREADY_REBOOTED, Process
 from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED

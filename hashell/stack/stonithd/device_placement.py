@@ -34,7 +34,7 @@ def locate_devices(cib: etree._Element, wall: float) -> tuple[WorkingSet, list[R
     """Run the scheduler's location stage, and return its working set and the fence devices. Modifies `cib`."""
     # Imported late: the scheduler is most of this daemon's memory, and is not needed without fence devices.
     from hashell.stack.pengine import new_working_set, run
-    from hashell.stack.pengine.unpack.upgrade import upgrade
+    from hashell.stack.pengine.unpack.schema_upgrade import upgrade
 
     upgrade(cib)
     ws = new_working_set(cib, now=from_epoch(int(wall)))

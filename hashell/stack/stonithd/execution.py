@@ -15,10 +15,10 @@ from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent import FenceResult
 from hashell.stack.effects import Effect, LogLine
+from hashell.stack.stonithd.clock_and_randomness import InputContext
 from hashell.stack.stonithd.device import Device
 from hashell.stack.stonithd.device_registry import DeviceTable, Found
 from hashell.stack.stonithd.history import History
-from hashell.stack.stonithd.input_context import InputContext
 from hashell.stack.stonithd.node_ids import NodeIds
 from hashell.stack.stonithd.query_reply import device_list
 from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED, RedundancyTracker

@@ -16,13 +16,13 @@ from hashell.model.values.scalars import integer_of
 from hashell.stack.effects import CancelTimer, Effect, LogLine, ReplyClient, SendPeer
 from hashell.stack.stonithd import coordinator
 from hashell.stack.stonithd.client_requests import Call, Callers, timeout_events
+from hashell.stack.stonithd.coordinator_state import TIMEOUT_SHARE, TIMERS, OwnedOperation, end
 from hashell.stack.stonithd.device_queues import RunQueue
 from hashell.stack.stonithd.device_registry import DeviceTable
 from hashell.stack.stonithd.execution import DEFAULT_TIMEOUT, Execution
 from hashell.stack.stonithd.history import History
 from hashell.stack.stonithd.membership_view import MembershipView
 from hashell.stack.stonithd.node_ids import NodeIds
-from hashell.stack.stonithd.owned_operation import TIMEOUT_SHARE, TIMERS, OwnedOperation, end
 from hashell.stack.stonithd.process_identity import PeerIdentities
 from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED, TARGET_REJOINED, RedundancyTracker
 from hashell.stack.stonithd.self_fencing import SelfFencing

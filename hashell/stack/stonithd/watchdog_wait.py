@@ -15,7 +15,7 @@ from math import ceil
 
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.stack.effects import CancelTimer, Effect, LogLine, SendPeer, SetTimer
-from hashell.stack.stonithd.owned_operation import TIMEOUT_SHARE, OwnedOperation, command_for, end
+from hashell.stack.stonithd.coordinator_state import TIMEOUT_SHARE, OwnedOperation, command_for, end
 from hashell.stack.stonithd.process_identity import ALREADY_REBOOTED, Process
 from hashell.stack.stonithd.self_fencing import DEVICE
 from hashell.stack.wire.stonithd import messages

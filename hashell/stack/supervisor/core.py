@@ -76,7 +76,7 @@ DAEMONS: tuple[DaemonSpec, ...] = (
         on_ring=True,
         priority=-5,
         services=("cib_rw", "cib_ro", "cib_shm"),
-        first_use=("hashell.stack.wire.peers.link",),  # used by every daemon with peers
+        first_use=("hashell.stack.wire.peers.cpg_connection",),  # used by every daemon with peers
     ),
     DaemonSpec(
         "stonithd",

@@ -10,17 +10,17 @@ from lxml import etree
 
 from hashell.lightclass import replace
 from hashell.model.text.xml_format import pretty
-from hashell.status.board.build import read_status
-from hashell.status.board.notices import notices_of
-from hashell.status.board.problem import Problem
-from hashell.status.board.problems import problems_of
-from hashell.status.board.views import NOT_SEEN
 from hashell.status.crm_mon.fencing import write_fencing
 from hashell.status.crm_mon.json_output import report_json
 from hashell.status.crm_mon.report_input import Facts
-from hashell.status.crm_mon.sections import write_bans, write_operations, write_tickets
+from hashell.status.crm_mon.report_sections import write_bans, write_operations, write_tickets
 from hashell.status.crm_mon.summary import write_summary
 from hashell.status.crm_mon.xml_report import report_xml
+from hashell.status.dashboard.build import read_status
+from hashell.status.dashboard.notices import notices_of
+from hashell.status.dashboard.problem import Problem
+from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.dashboard.status_model import NOT_SEEN
 from hashell.status.listing.attributes import write_attributes
 from hashell.status.listing.display_options import Display
 from hashell.status.listing.failures import shown_failures, write_failcounts, write_failed_actions

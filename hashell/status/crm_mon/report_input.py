@@ -11,12 +11,12 @@ from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.stack.pengine.unpack.constraints import unpack_constraint_section
-from hashell.status.board.build import board_of, build_board, read_status
-from hashell.status.board.config_only import mark_config_only
-from hashell.status.board.config_warnings import with_warnings
-from hashell.status.board.daemon_state import DaemonState, query_daemon_state
-from hashell.status.board.hung_controller import with_hung_controller
-from hashell.status.board.pending_starts import with_pending_starts
+from hashell.status.dashboard.build import board_of, build_board, read_status
+from hashell.status.dashboard.config_only import mark_config_only
+from hashell.status.dashboard.config_warnings import with_warnings
+from hashell.status.dashboard.daemon_state import DaemonState, query_daemon_state
+from hashell.status.dashboard.hung_controller import with_hung_controller
+from hashell.status.dashboard.pending_starts import with_pending_starts
 from hashell.status.failure_rate import FailureRateTracker
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from hashell.client.cluster import Cluster
     from hashell.client.saved_cib import SavedCib
     from hashell.stack.pengine.working_set import WorkingSet
-    from hashell.status.board.views import Board
+    from hashell.status.dashboard.status_model import Board
     from hashell.status.listing.display_options import Display
 
 

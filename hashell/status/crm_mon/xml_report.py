@@ -12,7 +12,7 @@ from hashell.model.values.scalars import integer
 from hashell.stack.pengine.unpack.health import health_class
 from hashell.stack.pengine.unpack.history.failcounts import failcount
 from hashell.status.crm_mon.fencing import add_fencing
-from hashell.status.crm_mon.sections import bans, histories
+from hashell.status.crm_mon.report_sections import bans, histories
 from hashell.status.crm_mon.summary import build_summary_fields
 from hashell.status.crm_mon.xml_resources import add_primitive, add_resources, bool_text
 from hashell.status.listing.attributes import expected_value, shown_attributes

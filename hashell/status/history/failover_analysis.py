@@ -12,7 +12,7 @@ from enum import StrEnum
 from hashell.lightclass import dataclass, field
 from hashell.model.events import Event, EventId
 from hashell.model.values.scalars import integer
-from hashell.status.history.cib_names import Names
+from hashell.status.history.cib_name_lookup import Names
 from hashell.status.history.log_parser import LogLine
 
 RING = "ring"  # the actor shown for cluster-wide steps

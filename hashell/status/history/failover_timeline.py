@@ -7,7 +7,7 @@ from collections.abc import Collection, Sequence
 from typing import Any
 
 from hashell.model.values.dates import format_local_time
-from hashell.status.board.recent_fencing import describe_failure
+from hashell.status.dashboard.recent_fencing import describe_failure
 from hashell.status.history.failover_analysis import NAME_SEPARATOR, RING, Loss, Stage, Step
 
 _WIDTH = 24  # width in columns of the time axis, which ends when the last resource is up

@@ -15,7 +15,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.dates import format_local_time
 from hashell.model.values.scalars import integer
-from hashell.status.history.records import read_input, records_in_place
+from hashell.status.history.history_files import read_input, records_in_place
 
 if TYPE_CHECKING:
     from hashell.client.cluster_source import Source

@@ -11,7 +11,7 @@ from hashell.model.query.agents import read_agent
 from hashell.model.values.durations import readable_interval
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer
-from hashell.status.times import host_moment
+from hashell.status.time_formats import host_moment
 
 if TYPE_CHECKING:
     from lxml import etree

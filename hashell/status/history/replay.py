@@ -10,9 +10,9 @@ from hashell.client.diagnostics import failed
 from hashell.client.hosts import local_hostname, read_local_node_name
 from hashell.lightclass import replace
 from hashell.model.values.scalars import integer
-from hashell.status.board.snapshot import Snapshot, snapshot_of
+from hashell.status.dashboard.snapshot import Snapshot, snapshot_of
+from hashell.status.history.history_files import PeInput, Records, read_input, records_in_place, stored_records
 from hashell.status.history.log_parser import nearest_lines
-from hashell.status.history.records import PeInput, Records, read_input, records_in_place, stored_records
 
 # Maximum number of log lines shown, and the search window around a point in time, in seconds.
 LOG_LINES = 30

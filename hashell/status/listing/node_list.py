@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.queries import current_node
+from hashell.stack.pengine.resource_queries import current_node
 from hashell.stack.pengine.unpack.health import health_class
 from hashell.status.listing.resource_counts import write_briefly
 from hashell.status.listing.resource_line import is_hidden, primitive_line, resource_class

@@ -9,7 +9,7 @@ from hashell.model.agent_result_codes import describe_exit_code
 from hashell.model.query.agents import read_agent
 from hashell.model.values.scalars import is_true
 from hashell.stack.pengine.enums import Role, Variant, parse_role
-from hashell.stack.pengine.queries import current_node
+from hashell.stack.pengine.resource_queries import current_node
 from hashell.stack.pengine.unpack.history.entry import Entry
 from hashell.status.listing.display_options import Display
 

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 from hashell.lightclass import replace
 from hashell.model.events import Event
-from hashell.status.board.snapshot import Snapshot
-from hashell.status.board.views import Board
+from hashell.status.dashboard.snapshot import Snapshot
+from hashell.status.dashboard.status_model import Board
 from hashell.status.live.events import events_between, events_of
 
 # Maximum number of events kept.

@@ -14,9 +14,9 @@ from hashell.model.operation.history import is_failure
 from hashell.model.query.agents import read_agent
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer
-from hashell.status.board.problem import Problem
-from hashell.status.board.problems import MAINTENANCE, NO_DC, NO_QUORUM
-from hashell.status.board.views import Board, ResourceView, failure_text
+from hashell.status.dashboard.problem import Problem
+from hashell.status.dashboard.problem_detection import MAINTENANCE, NO_DC, NO_QUORUM
+from hashell.status.dashboard.status_model import Board, ResourceView, failure_text
 
 if TYPE_CHECKING:
     from lxml import etree

@@ -6,8 +6,8 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable
 
-from hashell.status.board.hung_controller import ANSWER_SECONDS, with_hung_controller
-from hashell.status.board.views import Board
+from hashell.status.dashboard.hung_controller import ANSWER_SECONDS, with_hung_controller
+from hashell.status.dashboard.status_model import Board
 
 # Polling interval in seconds.
 PAUSE = 5.0

@@ -18,7 +18,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import parse
 from hashell.model.values.scalars import clamp_epoch, integer, integer_of
 from hashell.status.crm_mon.fencing import fence_event
-from hashell.status.membership.view import RingView, Votes
+from hashell.status.membership.ring_status import RingView, Votes
 
 # Maximum frame size.
 MAX_FRAME_BYTES = 64 * 1024 * 1024

@@ -28,7 +28,7 @@ from hashell.stack.wire.corosync.votequorum import INFO_QDEVICE_ALIVE, INFO_QDEV
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.status.membership.absent_nodes import Membership
 from hashell.status.membership.node_list_comparison import NodeLists, node_lists
-from hashell.status.membership.view import (
+from hashell.status.membership.ring_status import (
     MEMBER_STATUS,
     REJECTED,
     SHUT_OUT,

@@ -12,7 +12,15 @@ from hashell.stack.wire.corosync.clients import CfgClient, CorosyncError, Votequ
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.status.membership.membership_queries import RING_QUERY_TIMEOUT, connected, read_map
 from hashell.status.membership.node_list_comparison import node_lists
-from hashell.status.membership.view import SHOWN_SETTINGS, WAIT_FOR_ALL, LinkView, RingView, Votes, listed_nodes, view
+from hashell.status.membership.ring_status import (
+    SHOWN_SETTINGS,
+    WAIT_FOR_ALL,
+    LinkView,
+    RingView,
+    Votes,
+    listed_nodes,
+    view,
+)
 
 _SETTINGS = (*SHOWN_SETTINGS, WAIT_FOR_ALL, "totem.token", "totem.token_coefficient")
 _OF_A_LINK = (

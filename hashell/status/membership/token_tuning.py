@@ -15,7 +15,7 @@ from collections.abc import Iterator
 
 from hashell.lightclass import dataclass
 from hashell.stack.corosyncconf.timing import FAST_TOKEN_MS, SAFE_TOKEN_MS
-from hashell.status.membership.view import RingView
+from hashell.status.membership.ring_status import RingView
 
 MAX_TOKEN_SECONDS = 30.0
 MIN_MEASURED_MINUTES = 10  # minutes of measurements required for a proposal

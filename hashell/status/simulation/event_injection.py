@@ -22,7 +22,7 @@ from hashell.stack.pengine.unpack import unpack_cluster
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.status.listing.nested_list_writer import Outline
 from hashell.status.simulation.status_recorder import Recorder
-from hashell.status.times import host_now
+from hashell.status.time_formats import host_now
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

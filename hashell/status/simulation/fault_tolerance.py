@@ -24,9 +24,9 @@ from hashell.stack.pengine.operations.digests import operation_digests
 from hashell.stack.pengine.operations.op_config import configured_ops
 from hashell.stack.pengine.transition_summary import resource_changes
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
-from hashell.stack.pengine.unpack.upgrade import upgrade
-from hashell.status.board.build import build_board
-from hashell.status.board.fencing_problems import nodes_with_failed_devices, report_failed_devices
+from hashell.stack.pengine.unpack.schema_upgrade import upgrade
+from hashell.status.dashboard.build import build_board
+from hashell.status.dashboard.fencing_problems import nodes_with_failed_devices, report_failed_devices
 from hashell.status.simulation.status_recorder import Recorder, as_if_down
 from hashell.status.simulation.summary import node_actions
 
@@ -36,8 +36,8 @@ if TYPE_CHECKING:
     from hashell.model.values.dates import DateTime
     from hashell.stack.pengine.state import Resource
     from hashell.stack.pengine.working_set import WorkingSet
-    from hashell.status.board.views import Board
-    from hashell.status.membership.view import RingView
+    from hashell.status.dashboard.status_model import Board
+    from hashell.status.membership.ring_status import RingView
 
 # Suffix to a clone's name that denotes its promoted role.
 PROMOTED = " (promoted)"

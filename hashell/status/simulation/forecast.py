@@ -18,16 +18,23 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import parse
 from hashell.stack.pengine.transition_summary import ResourceChange
 from hashell.status.live.stream_frames import decode_ring
-from hashell.status.membership.view import RingView
-from hashell.status.simulation.cleared_failures import schedule_after_cleanup
+from hashell.status.membership.ring_status import RingView
+from hashell.status.simulation.failure_cleanup import schedule_after_cleanup
 from hashell.status.simulation.fault_tolerance import FaultSimulator, rank
 from hashell.status.simulation.fault_tolerance_report import table_lines
-from hashell.status.simulation.plans import BLOCKED, Plan, Step, plan_from, reclassify_failovers, summary_of
 from hashell.status.simulation.resulting_cib import cib_after_transition
 from hashell.status.simulation.start_order import sort_by_start_order
 from hashell.status.simulation.status_recorder import as_if_up
 from hashell.status.simulation.summary import NodeAction
-from hashell.status.times import host_now
+from hashell.status.simulation.transition_preview import (
+    BLOCKED,
+    Plan,
+    Step,
+    plan_from,
+    reclassify_failovers,
+    summary_of,
+)
+from hashell.status.time_formats import host_now
 
 # The summary categories of steps that involve a start.
 _BEGINNING = ("starts", "moves", "restarts")

@@ -16,7 +16,7 @@ from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_fence_device
 from hashell.status.simulation.resulting_cib import cib_after_transition
 from hashell.status.simulation.status_recorder import PLACEHOLDER_NODES, Recorder, as_if_up
-from hashell.status.times import host_now
+from hashell.status.time_formats import host_now
 
 
 def as_if_started(configuration: etree._Element) -> tuple[etree._Element, tuple[str, ...]]:

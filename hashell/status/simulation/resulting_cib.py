@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from hashell.model.operation.history import was_active
 from hashell.status.simulation.run import Request, Simulation
-from hashell.status.times import host_now
+from hashell.status.time_formats import host_now
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

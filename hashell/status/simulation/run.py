@@ -17,7 +17,7 @@ from hashell.model.values.scalars import integer_of, scan_integer
 from hashell.stack.pengine import Schedule, new_working_set, run
 from hashell.stack.pengine.gc_pause import collector_paused
 from hashell.stack.pengine.unpack import unpack_cluster
-from hashell.stack.pengine.unpack.upgrade import upgrade
+from hashell.stack.pengine.unpack.schema_upgrade import upgrade
 from hashell.status.listing.nested_list_writer import Outline
 from hashell.status.listing.status import write_status
 from hashell.status.simulation.events import Injections

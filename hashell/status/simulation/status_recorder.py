@@ -19,7 +19,7 @@ from hashell.model.lease_policy.unclean_nodes import is_member
 from hashell.model.operation import Operation, OperationResult, TransitionKey
 from hashell.model.operation.history import NO_UUID, AgentTraits, record
 from hashell.model.values.scalars import integer
-from hashell.status.times import host_now
+from hashell.status.time_formats import host_now
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

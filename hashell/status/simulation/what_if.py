@@ -10,18 +10,18 @@ from hashell.client.diagnostics import Refused
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.model.values.scalars import integer_of
-from hashell.status.board.snapshot import Snapshot, snapshot_of
+from hashell.status.dashboard.snapshot import Snapshot, snapshot_of
 from hashell.status.failover_summary import takeovers
-from hashell.status.simulation.effects import describe_no_effects, effects, format_name_list
+from hashell.status.simulation.change_effects import describe_no_effects, effects, format_name_list
 from hashell.status.simulation.fault_tolerance import PROMOTED, FaultSimulator, Loss, Outcome, current_or_planned_node
 from hashell.status.simulation.run import Request, Simulation
-from hashell.status.times import host_now
+from hashell.status.time_formats import host_now
 
 if TYPE_CHECKING:
     from lxml import etree
 
     from hashell.status.membership.lease import LeaseView
-    from hashell.status.membership.view import RingView
+    from hashell.status.membership.ring_status import RingView
 
 
 @dataclass(frozen=True)

@@ -13,11 +13,11 @@ from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import redact_diff
 from hashell.model.values.dates import format_local_time
-from hashell.status.board.build import build_board
-from hashell.status.history.records import PeInput, read_input
+from hashell.status.dashboard.build import build_board
+from hashell.status.history.history_files import PeInput, read_input
 from hashell.status.live.events import events_between
 from hashell.status.simulation.run import Request, Simulation
-from hashell.status.times import host_now
+from hashell.status.time_formats import host_now
 
 # Maximum seconds between an event and the transition that it triggers.
 _REACTION_SECONDS = 5.0

@@ -10,10 +10,10 @@ from hashell.model.events import EventId
 from hashell.model.values.dates import format_local_time
 from hashell.status.history.failover_analysis import find_losses
 from hashell.status.history.failover_timeline import render_timeline
+from hashell.status.history.history_files import PeInput, Records, read_input
 from hashell.status.history.log_parser import nearest_lines
-from hashell.status.history.records import PeInput, Records, read_input
 from hashell.status.history.transition_log import TransitionLog, is_step
-from hashell.status.simulation.plans import plan_of
+from hashell.status.simulation.transition_preview import plan_of
 from hashell.status.timeline.comparison import diff_configurations
 from hashell.status.timeline.loader import TimelineLoader
 from hashell.status.timeline.timeline_entries import Kind, TimelineEntry, mention_pattern

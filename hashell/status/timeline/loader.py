@@ -12,14 +12,14 @@ from pathlib import Path
 from hashell.client.cluster_source import FileSource, LiveSource, Source
 from hashell.client.hosts import Host
 from hashell.client.undo.change import Change
-from hashell.client.undo.record import Record
+from hashell.client.undo.history_file import Record
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.status.history.cib_names import Names
+from hashell.status.history.cib_name_lookup import Names
 from hashell.status.history.fetcher import Progress
-from hashell.status.history.live_cluster_records import LiveRecords, hosts_with_records
-from hashell.status.history.records import PeInput, Records, read_input, stored_records
+from hashell.status.history.history_files import PeInput, Records, read_input, stored_records
+from hashell.status.history.live_cluster_history import LiveRecords, hosts_with_records
 from hashell.status.history.replay import replay_of
 from hashell.status.timeline.timeline_entries import TimelineEntry, from_logs
 from hashell.status.timeline.transition_entries import decisions, placeholder_entry

@@ -14,9 +14,9 @@ from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import replace
 from hashell.model.dc_wait_reasons import Wait
 from hashell.model.operation.history import is_failure
-from hashell.status.board.build import build_board
-from hashell.status.board.daemon_state import DaemonState
-from hashell.status.why.controller_waits import add_waits
+from hashell.status.dashboard.build import build_board
+from hashell.status.dashboard.daemon_state import DaemonState
+from hashell.status.why.dc_wait_explanation import add_waits
 from hashell.status.why.excluded_nodes import mark_excluded_nodes
 from hashell.status.why.explain import explain_resource
 from hashell.status.why.explanation_model import INCIDENT, Explanation

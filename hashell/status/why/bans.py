@@ -11,7 +11,7 @@ from hashell.model.lease_policy.pending_stops import stopping_resource_of_ban
 from hashell.model.values.scores import score_text
 from hashell.stack.pengine.decision_log import Entry, Kind
 from hashell.stack.pengine.enums import INF, Variant
-from hashell.stack.pengine.nodes import utilization_value
+from hashell.stack.pengine.node_ranking import utilization_value
 from hashell.status.node_health import describe_health, worst_health
 from hashell.status.why.colocations import (
     ColocationPartner,
@@ -22,12 +22,12 @@ from hashell.status.why.colocations import (
 )
 from hashell.status.why.explanation_model import AVOIDED, Cause, is_soft_cause, shortest_first
 from hashell.status.why.failures import failure_causes
-from hashell.status.why.scheduled_cib import is_ban
+from hashell.status.why.scheduler_decisions import is_ban
 from hashell.status.why.unavailable_nodes import node_causes
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.status.why.scheduled_cib import SchedulerDecisions
+    from hashell.status.why.scheduler_decisions import SchedulerDecisions
 
 MAX_CAUSE_DEPTH = 6  # maximum length of the colocation chains that are followed
 

@@ -6,15 +6,15 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.decision_log import Kind
-from hashell.stack.pengine.nodes import is_node_available
+from hashell.stack.pengine.node_ranking import is_node_available
 from hashell.status.why.bans import MAX_CAUSE_DEPTH, ban_causes
 from hashell.status.why.colocations import ColocationPartner, find_colocation_partner, is_on
 from hashell.status.why.explanation_model import Cause
-from hashell.status.why.scheduled_cib import is_ban
+from hashell.status.why.scheduler_decisions import is_ban
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.status.why.scheduled_cib import SchedulerDecisions
+    from hashell.status.why.scheduler_decisions import SchedulerDecisions
 
 
 def colocation_causes(

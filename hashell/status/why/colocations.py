@@ -11,7 +11,7 @@ from hashell.status.why.explanation_model import Cause
 if TYPE_CHECKING:
     from hashell.stack.pengine.decision_log import Entry
     from hashell.stack.pengine.state import Colocation, Node, Resource
-    from hashell.status.why.scheduled_cib import SchedulerDecisions
+    from hashell.status.why.scheduler_decisions import SchedulerDecisions
 
 #: The roles that a colocation may demand of the other resource.
 _ROLES = {Role.PROMOTED: "promoted", Role.UNPROMOTED: "unpromoted"}

@@ -18,18 +18,18 @@ from hashell.model.text.output_excerpts import find_further_lines
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.dates import format_local_time
 from hashell.model.values.scalars import integer_of
-from hashell.status.board.notices import describe_pending_node
+from hashell.status.dashboard.notices import describe_pending_node
 from hashell.status.history.operation_statistics import operation_name, runs_of
-from hashell.status.simulation.cleared_failures import members
-from hashell.status.times import host_moment
+from hashell.status.simulation.failure_cleanup import members
+from hashell.status.time_formats import host_moment
 from hashell.status.why.explain import explain_resource
 from hashell.status.why.fencing import describe_fencing, headline
 from hashell.status.why.remedies import list_manual_repairs, suggest_commands
 
 if TYPE_CHECKING:
     from hashell.client.fencing.history import FencingEvent
-    from hashell.status.board.snapshot import Snapshot
-    from hashell.status.history.records import Records
+    from hashell.status.dashboard.snapshot import Snapshot
+    from hashell.status.history.history_files import Records
 
 
 # A start within this many seconds after a fencing is attributed to it.

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 from hashell.lightclass import replace
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import Variant
-from hashell.stack.pengine.queries import current_node
-from hashell.status.board.acl_filter import is_partial
-from hashell.status.board.build import build_board
+from hashell.stack.pengine.resource_queries import current_node
+from hashell.status.dashboard.acl_filter import is_partial
+from hashell.status.dashboard.build import build_board
 from hashell.status.listing.resource_line import is_lost
 from hashell.status.why.action_dependencies import blocked_start_causes, pending_inputs, restart_causes
 from hashell.status.why.bans import ban_causes, clone_max_cause, location_name
@@ -21,8 +21,8 @@ from hashell.status.why.explanation_model import Answer, Cause, Explanation, is_
 from hashell.status.why.failures import describe_last, repeated_failures
 from hashell.status.why.pending_operations import MIGRATING, describe_pending_operation, describe_pending_probes
 from hashell.status.why.placement import candidates, explain_chosen_node, leave_causes, not_there_causes
-from hashell.status.why.roles import role_answer
-from hashell.status.why.scheduled_cib import SchedulerDecisions
+from hashell.status.why.promotion_explanation import role_answer
+from hashell.status.why.scheduler_decisions import SchedulerDecisions
 from hashell.status.why.stopped_resources import stopped_causes, unmanaged_causes
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from hashell.status.failover_summary import takeovers
 from hashell.status.simulation.fault_tolerance import FaultSimulator, Loss, current_or_planned_node
-from hashell.status.times import host_now
+from hashell.status.time_formats import host_now
 from hashell.status.why.explanation_model import Answer, Cause
 
 if TYPE_CHECKING:

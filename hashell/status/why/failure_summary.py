@@ -11,9 +11,9 @@ from hashell.model.query.agents import is_fence_agent
 from hashell.model.text.output_excerpts import find_further_lines
 from hashell.model.values.dates import format_local_time
 from hashell.model.values.ids import base_name
-from hashell.status.board.recent_fencing import describe_failure, find_causes
-from hashell.status.board.views import Board, FailureView, failure_text
-from hashell.status.simulation.cleared_failures import members
+from hashell.status.dashboard.recent_fencing import describe_failure, find_causes
+from hashell.status.dashboard.status_model import Board, FailureView, failure_text
+from hashell.status.simulation.failure_cleanup import members
 from hashell.status.why.explanation_model import INCIDENT, Answer, Cause, Explanation, walk
 from hashell.status.why.fencing import headline
 

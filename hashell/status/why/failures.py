@@ -12,14 +12,14 @@ from hashell.model.values.scalars import integer
 from hashell.stack.pengine.decision_log import Entry, Kind
 from hashell.stack.pengine.enums import INF
 from hashell.stack.pengine.unpack.history.failcounts import failcount
-from hashell.status.board.failures import infer_exit_reason
+from hashell.status.dashboard.failures import infer_exit_reason
 from hashell.status.why.explanation_model import Answer, Cause
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.status.why.scheduled_cib import SchedulerDecisions
+    from hashell.status.why.scheduler_decisions import SchedulerDecisions
 
 _TIMEOUT, _NO_AGENT = "2", "7"  # op-status values
 

@@ -9,17 +9,17 @@ from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.values.dates import format_local_time
 from hashell.model.values.ids import base_name
-from hashell.status.history.cib_names import Names
+from hashell.status.history.cib_name_lookup import Names
 from hashell.status.history.failover_analysis import NAME_SEPARATOR, Loss, Stage, fencing_seconds, find_losses
-from hashell.status.history.records import read_input
-from hashell.status.simulation.effects import format_name_list
-from hashell.status.simulation.plans import plan_of
+from hashell.status.history.history_files import read_input
+from hashell.status.simulation.change_effects import format_name_list
+from hashell.status.simulation.transition_preview import plan_of
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.client.fencing.history import FencingEvent
-    from hashell.status.history.records import Records
+    from hashell.status.history.history_files import Records
 
 # The search window around a fencing event in seconds, and the maximum number of scheduler inputs read.
 _AROUND = 600.0

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
 from hashell.model.cib.node_kinds import remote_nodes
-from hashell.status.board.build import build_board, find_connection_attempt
-from hashell.status.board.recent_fencing import find_causes
+from hashell.status.dashboard.build import build_board, find_connection_attempt
+from hashell.status.dashboard.recent_fencing import find_causes
 from hashell.status.node_health import describe_health, is_banned_by_health
 from hashell.status.why.explain import CauseTracer, explain_resource
 from hashell.status.why.explanation_model import Answer, Cause, Explanation
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from hashell.client.fencing.history import FencingEvent
     from hashell.model.values.dates import DateTime
     from hashell.stack.pengine.state import Node
-    from hashell.status.history.records import Records
+    from hashell.status.history.history_files import Records
 
 
 def is_node(cib: _Element, name: str) -> bool:

@@ -8,13 +8,13 @@ from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.operation.timeouts import Timeouts
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of
-from hashell.status.times import format_clock
+from hashell.status.time_formats import format_clock
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.status.why.scheduled_cib import SchedulerDecisions
+    from hashell.status.why.scheduler_decisions import SchedulerDecisions
 
 _DONE = {"start": "started", "stop": "stopped", "promote": "promoted", "demote": "demoted"}
 MIGRATING = ("migrate_to", "migrate_from")

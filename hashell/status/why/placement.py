@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from hashell.model.values.scores import score_text
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import INF
-from hashell.stack.pengine.nodes import is_node_available
+from hashell.stack.pengine.node_ranking import is_node_available
 from hashell.status.why.bans import ban_causes, contributions
 from hashell.status.why.colocated_placement import colocation_causes
 from hashell.status.why.explanation_model import AVOIDED, Cause, is_soft_cause
@@ -15,7 +15,7 @@ from hashell.status.why.failures import name_of
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
-    from hashell.status.why.scheduled_cib import SchedulerDecisions
+    from hashell.status.why.scheduler_decisions import SchedulerDecisions
 
 
 def score_on(rsc: Resource, node: Node) -> int:

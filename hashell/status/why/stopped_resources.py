@@ -16,7 +16,7 @@ from hashell.status.why.unavailable_nodes import maintenance
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Resource
-    from hashell.status.why.scheduled_cib import SchedulerDecisions
+    from hashell.status.why.scheduler_decisions import SchedulerDecisions
 
 
 def target_cause(case: SchedulerDecisions, rsc: Resource) -> Cause | None:

@@ -8,10 +8,10 @@ from textual.notifications import SeverityLevel
 from textual.widgets import TabbedContent
 from textual.worker import WorkerFailed
 
-from hashell.status.board.views import NodeView, ResourceView
+from hashell.status.dashboard.status_model import NodeView, ResourceView
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.keys import key_for, replace_commands_with_keys
-from hashell.tui.sources.feed import Feed
+from hashell.tui.sources.snapshot_feed import Feed
 from hashell.tui.typeahead import TypeAhead
 from hashell.tui.widgets.grid import Grid, Row
 

@@ -13,13 +13,13 @@ from hashell.api.action_edits import Action, check_possible, shell_command_for
 from hashell.authoring.draft.command_log import ROLLBACK, redact_command
 from hashell.client.cluster_source import LiveSource
 from hashell.client.commit_confirm import UnconfirmedChange, confirm_change, list_unconfirmed
-from hashell.client.progress import POLL_SECONDS
+from hashell.client.transition_progress import POLL_SECONDS
 from hashell.client.undo.change import Change
 from hashell.client.user_identity import describe_user
 from hashell.model.command_traits import CommandTraits
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import redact_configuration
-from hashell.status.board.views import NodeView, ResourceView
+from hashell.status.dashboard.status_model import NodeView, ResourceView
 from hashell.tui.actions.base import MonitorBase
 from hashell.tui.changes import allowlist
 from hashell.tui.changes.executor import ChangeExecutor

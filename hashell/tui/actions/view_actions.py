@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, TypeVar
 from textual.widgets import Input, TabbedContent
 
 from hashell.model.diagnostics import HashellError
-from hashell.status.board.problem import Problem
-from hashell.status.board.snapshot import Snapshot
+from hashell.status.dashboard.problem import Problem
+from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.membership.lease import expected_lease
 from hashell.status.simulation.what_if import WhatIfResult, fail_resource, lose_node
 from hashell.status.why.details import DetailReport

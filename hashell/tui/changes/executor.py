@@ -19,10 +19,10 @@ from hashell.client.diagnostics import Refused
 from hashell.client.peer_fallback import running_peers
 from hashell.client.tickets import ticket_attributes
 from hashell.client.undo.change import Change, effective_changes
-from hashell.client.undo.record import Record
+from hashell.client.undo.history_file import Record
 from hashell.grammar.cib import Cib
 from hashell.model.diagnostics import HashellError
-from hashell.status.board.build import read_board, read_node_state
+from hashell.status.dashboard.build import read_board, read_node_state
 from hashell.status.fencing_reasons import fail_on_fencing
 from hashell.status.resource_move import Move
 from hashell.tui.changes.progress import ProgressCallback, wait_for_action, wait_until_idle

@@ -21,15 +21,15 @@ from hashell.model.command_traits import CommandTraits
 from hashell.model.lease_policy.early_failover import running_histories
 from hashell.model.lease_policy.unclean_nodes import is_member
 from hashell.model.values.ids import base_name
-from hashell.status.board.build import build_board
+from hashell.status.dashboard.build import build_board
 from hashell.status.membership.lease import read_expired_leases
-from hashell.status.membership.view import RingView
-from hashell.status.simulation.cleared_failures import without_failures
-from hashell.status.simulation.effects import describe_no_effects, effects, format_name_list
+from hashell.status.membership.ring_status import RingView
+from hashell.status.simulation.change_effects import describe_no_effects, effects, format_name_list
+from hashell.status.simulation.failure_cleanup import without_failures
 from hashell.status.simulation.fault_tolerance import FaultSimulator
-from hashell.status.simulation.impact import describe_partition_risk, fencing_warnings_for_stop
+from hashell.status.simulation.outage_prediction import describe_partition_risk, fencing_warnings_for_stop
 from hashell.status.simulation.status_recorder import as_if_down, as_if_up
-from hashell.status.times import host_now
+from hashell.status.time_formats import host_now
 from hashell.status.why.explain import explain_resource
 from hashell.tui.changes.lockout import CibPrediction, predict_lockout
 from hashell.tui.changes.shell_command import dry_run_command

@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING
 
 from hashell.api.action_edits import Action, cib_edit_for
 from hashell.client.diagnostics import failed
-from hashell.client.progress import DEFAULT_SECONDS, follow_transition
+from hashell.client.transition_progress import DEFAULT_SECONDS, follow_transition
 from hashell.model.diagnostics import HashellError
 from hashell.model.values.ids import base_name
-from hashell.status.board.build import build_board
-from hashell.status.board.views import Board, failure_text
-from hashell.status.simulation.cleared_failures import members
+from hashell.status.dashboard.build import build_board
+from hashell.status.dashboard.status_model import Board, failure_text
+from hashell.status.simulation.failure_cleanup import members
 from hashell.status.simulation.resulting_cib import cib_after_transition
 from hashell.status.why.explain import explain_resource
 

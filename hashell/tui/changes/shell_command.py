@@ -15,7 +15,7 @@ from lxml import etree
 from hashell.authoring.draft.command_log import redact_command
 from hashell.client.cluster_source import FileSource, Source
 from hashell.client.diagnostics import Refused
-from hashell.client.progress import DEFAULT_SECONDS
+from hashell.client.transition_progress import DEFAULT_SECONDS
 from hashell.model.command_traits import CommandTraits
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import has_secret_argument, redact_configuration

@@ -9,7 +9,7 @@ from textual.worker import get_current_worker
 
 from hashell.authoring.agents import ClusterAgents
 from hashell.authoring.draft.draft import Draft
-from hashell.authoring.forms.catalogue import CatalogueEntry, list_catalogue, search_catalogue
+from hashell.authoring.forms.addable_objects import CatalogueEntry, list_catalogue, search_catalogue
 from hashell.grammar.configuration import Configuration
 from hashell.tui.screens.pick_list import Item, PickList
 

@@ -22,7 +22,7 @@ from hashell.authoring.object_diff import changed_lines, statement_lines
 from hashell.client.cib_commands import is_acl_filtered
 from hashell.grammar.cib import Cib
 from hashell.model.diagnostics import HashellError
-from hashell.status.board.problem import abbreviate_names
+from hashell.status.dashboard.problem import abbreviate_names
 from hashell.status.membership.lease import read_expired_leases
 from hashell.status.simulation.forecast import Forecast
 from hashell.tui.cluster_view import ClusterView

@@ -7,9 +7,9 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from hashell.client.connect import open_cluster
-from hashell.client.progress import follow_transition
-from hashell.status.board.build import build_board
-from hashell.status.board.problems import problems_of
+from hashell.client.transition_progress import follow_transition
+from hashell.status.dashboard.build import build_board
+from hashell.status.dashboard.problem_detection import problems_of
 from hashell.tui.keys import key_for
 
 if TYPE_CHECKING:

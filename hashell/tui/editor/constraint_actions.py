@@ -12,8 +12,8 @@ from hashell.authoring.constraint_forms.constraint_sentence import Sentence, loa
 from hashell.authoring.draft.config_tree import RULES, SERVICES, Entry
 from hashell.authoring.draft.draft import Draft
 from hashell.authoring.forms.bindings import Members
-from hashell.authoring.forms.containers import sort_by_start_order
 from hashell.authoring.forms.factory import form_of
+from hashell.authoring.forms.group_clone_bundle_forms import sort_by_start_order
 from hashell.client.cluster_source import LiveSource
 from hashell.client.fence_probe import probe_device_in_cluster
 from hashell.grammar.cib import object_id
@@ -27,8 +27,8 @@ from hashell.tui.editor.constraint_editor import RuleView
 from hashell.tui.editor.fencing_page import FencingPage
 from hashell.tui.editor.form_builder import build_form
 from hashell.tui.editor.form_view import FormView
+from hashell.tui.editor.graph_and_fencing_screens import FencingScreen, GraphScreen
 from hashell.tui.editor.object_editor import Editor
-from hashell.tui.editor.pages import FencingScreen, GraphScreen
 from hashell.tui.screens.pick_list import PickList
 from hashell.tui.typeahead import OPENING
 

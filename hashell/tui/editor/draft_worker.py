@@ -20,8 +20,8 @@ from hashell.client.user_identity import describe_user
 from hashell.grammar.configuration import Configuration
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
-from hashell.status.board.build import build_board
-from hashell.status.simulation.effects import format_name_list
+from hashell.status.dashboard.build import build_board
+from hashell.status.simulation.change_effects import format_name_list
 
 T = TypeVar("T")
 

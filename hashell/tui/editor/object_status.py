@@ -12,7 +12,7 @@ from hashell.client.fencing.devices import fencing_of_nodes
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.constraint_text.dependencies import links_in, sentences_in
 from hashell.model.values.ids import base_name
-from hashell.status.board.views import Board, NodeView, ResourceView
+from hashell.status.dashboard.status_model import Board, NodeView, ResourceView
 from hashell.tui.editor.fencing_page import summarize_fencing
 
 _STATE_UNKNOWN = "current state unknown"

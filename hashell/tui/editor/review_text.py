@@ -14,11 +14,11 @@ from hashell.grammar.configuration import Configuration
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.values.ids import base_name
-from hashell.status.board.build import build_board
+from hashell.status.dashboard.build import build_board
 from hashell.status.simulation.affected_services import find_affected_services
-from hashell.status.simulation.effects import format_name_list
+from hashell.status.simulation.change_effects import format_name_list
 from hashell.status.simulation.forecast import Forecast
-from hashell.status.simulation.impact import describe_disconnect_risk
+from hashell.status.simulation.outage_prediction import describe_disconnect_risk
 from hashell.tui.editor.colours import difference_text
 from hashell.tui.editor.keys import with_editor_keys
 

@@ -12,7 +12,7 @@ from lxml import etree
 
 from hashell.stack.python_invocation import python_command, with_hashell_pythonpath
 from hashell.status.live.stream_frames import add_ring
-from hashell.status.membership.view import RingView
+from hashell.status.membership.ring_status import RingView
 from hashell.status.simulation.forecast import Forecast, decode_forecast
 
 # Maximum size of a reply, in bytes.

@@ -11,12 +11,12 @@ from textual.binding import Binding
 from hashell.authoring.draft.config_tree import RULES, Entry, descendant_ids
 from hashell.authoring.draft.conflicts import DraftConflict
 from hashell.authoring.draft.draft import Draft
-from hashell.authoring.forms.catalogue import AS_TEXT
+from hashell.authoring.forms.addable_objects import AS_TEXT
 from hashell.authoring.forms.factory import form_of, new_form
 from hashell.grammar.configuration import Configuration
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
-from hashell.status.simulation.effects import format_name_list
+from hashell.status.simulation.change_effects import format_name_list
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.editor.add_dialog import AddBox, agents_of
 from hashell.tui.editor.base import FOLLOW_SECONDS

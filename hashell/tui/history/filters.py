@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 
 from hashell.lightclass import dataclass, replace
-from hashell.status.board.views import Board
+from hashell.status.dashboard.status_model import Board
 from hashell.status.timeline.timeline_entries import Kind, TimelineEntry, mention_pattern
 from hashell.tui.screens.pick_list import Item
 

@@ -18,8 +18,8 @@ from textual.widgets import Static
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.model.values.dates import format_local_time
-from hashell.status.board.notices import format_problem_count
-from hashell.status.history.live_cluster_records import PERIOD
+from hashell.status.dashboard.notices import format_problem_count
+from hashell.status.history.live_cluster_history import PERIOD
 from hashell.status.timeline.timeline_entries import Kind, TimelineEntry, age, merge_timeline
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.history.filters import HistoryFilter, filter_choices, parts_of

@@ -16,8 +16,8 @@ from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.model.events import Event
 from hashell.model.values.dates import format_local_time
-from hashell.status.board.snapshot import Snapshot
-from hashell.status.history.records import Records
+from hashell.status.dashboard.snapshot import Snapshot
+from hashell.status.history.history_files import Records
 from hashell.status.why.details import (
     DetailReport,
     build_element_details,

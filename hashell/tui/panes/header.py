@@ -14,10 +14,10 @@ from rich.style import Style
 from rich.text import Text
 
 from hashell.lightclass import dataclass
-from hashell.status.board.notices import format_problem_count
-from hashell.status.board.problem import Problem, abbreviate_names
-from hashell.status.board.views import NOT_SEEN, Board
-from hashell.status.times import format_clock
+from hashell.status.dashboard.notices import format_problem_count
+from hashell.status.dashboard.problem import Problem, abbreviate_names
+from hashell.status.dashboard.status_model import NOT_SEEN, Board
+from hashell.status.time_formats import format_clock
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.keys import COMMANDS, Command
 from hashell.tui.themes import stale_palette

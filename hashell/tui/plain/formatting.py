@@ -7,9 +7,9 @@ from collections.abc import Iterator, Sequence
 from hashell.grammar.constraint_text.dependencies import sentences_in
 from hashell.model.events import Event
 from hashell.model.values.dates import format_local_time
-from hashell.status.board.pending_starts import group_pending_starts
-from hashell.status.board.problem import Problem
-from hashell.status.board.views import Board, ResourceView
+from hashell.status.dashboard.pending_starts import group_pending_starts
+from hashell.status.dashboard.problem import Problem
+from hashell.status.dashboard.status_model import Board, ResourceView
 from hashell.status.live.events import problem_identity
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.panes.header import cluster_warnings

@@ -15,9 +15,9 @@ from hashell.authoring.draft.command_log import ROLLBACK, redact_command
 from hashell.client.user_identity import describe_user
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import redact_configuration
-from hashell.status.board.notices import format_problem_count
-from hashell.status.board.problem import Problem
-from hashell.status.board.snapshot import Snapshot
+from hashell.status.dashboard.notices import format_problem_count
+from hashell.status.dashboard.problem import Problem
+from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.membership.lease import expected_lease
 from hashell.status.simulation.what_if import WhatIfResult, fail_resource, lose_node
 from hashell.status.why.details import DetailReport, build_node_details, build_resource_details
@@ -39,7 +39,7 @@ from hashell.tui.plain.formatting import (
 )
 from hashell.tui.screens.commit_confirm import PendingRollback
 from hashell.tui.search.completion import CommandCompletions
-from hashell.tui.sources.feed import Feed
+from hashell.tui.sources.snapshot_feed import Feed
 from hashell.tui.sources.targets import MonitorTarget
 
 if TYPE_CHECKING:

@@ -8,8 +8,8 @@ from collections.abc import Callable, Sequence
 from hashell.client.fencing.history import FencingEvent
 from hashell.client.undo.change import Change
 from hashell.model.values.ids import base_name
-from hashell.status.board.snapshot import Snapshot
-from hashell.status.board.views import Board
+from hashell.status.dashboard.snapshot import Snapshot
+from hashell.status.dashboard.status_model import Board
 from hashell.status.history.replay import Replay
 from hashell.status.why.details import (
     DetailReport,

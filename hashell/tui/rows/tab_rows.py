@@ -8,11 +8,11 @@ from hashell.client.fencing.history import FencingEvent
 from hashell.grammar.constraint_text.dependencies import sentences_in
 from hashell.model.events import Event
 from hashell.model.values.dates import format_local_time
-from hashell.status.board.problem import Problem
-from hashell.status.board.snapshot import Snapshot, TicketView
-from hashell.status.board.views import Board
+from hashell.status.dashboard.problem import Problem
+from hashell.status.dashboard.snapshot import Snapshot, TicketView
+from hashell.status.dashboard.status_model import Board
 from hashell.status.history.operation_statistics import AgentTimes, OperationLog
-from hashell.status.membership.view import RingView
+from hashell.status.membership.ring_status import RingView
 from hashell.tui.widgets.grid import Row
 
 _BARS = "▁▂▃▄▅▆▇█"

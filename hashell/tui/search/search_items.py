@@ -13,7 +13,7 @@ from lxml import etree
 from hashell.authoring.draft.config_tree import RULES, Entry, outline
 from hashell.grammar.cib import Cib
 from hashell.grammar.constraint_text.dependencies import sentences_in
-from hashell.status.board.views import Board, ResourceView
+from hashell.status.dashboard.status_model import Board, ResourceView
 from hashell.tui.editor.keys import COMMANDS as OF_THE_CONFIGURATION
 from hashell.tui.keys import COMMANDS, Command
 from hashell.tui.screens.pick_list import Item

@@ -13,8 +13,8 @@ from subprocess import DEVNULL, PIPE
 from hashell.health.results import Check, State
 from hashell.lightclass import replace
 from hashell.stack.python_invocation import python_command, with_hashell_pythonpath
-from hashell.status.board.problem import Problem
-from hashell.status.board.views import Board
+from hashell.status.dashboard.problem import Problem
+from hashell.status.dashboard.status_model import Board
 
 _FIRST_DELAY, _INTERVAL, _TIMEOUT = 5.0, 60.0, 300.0
 #: Many monitors can be open at once, and management controllers accept few sessions.

@@ -18,11 +18,11 @@ from hashell.client.diagnostics import Refused
 from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
-from hashell.status.board.hung_controller import ANSWER_SECONDS, with_hung_controller
-from hashell.status.board.snapshot import Snapshot
+from hashell.status.dashboard.hung_controller import ANSWER_SECONDS, with_hung_controller
+from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.live.snapshot_reader import Reader
 from hashell.status.live.stream_frames import Frames, HungController, decode_hung_controller, decode_ring, fencing_of
-from hashell.status.membership.view import RingView
+from hashell.status.membership.ring_status import RingView
 
 PREFIX = "ssh:"
 # Sends a heartbeat every half second, because the monitor reports a gap of one second. It also pings the DC in the

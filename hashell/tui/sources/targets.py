@@ -30,21 +30,21 @@ from hashell.lightclass import dataclass, replace
 from hashell.model.dc_wait_reasons import Wait
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.status.board.config_only import mark_config_only
-from hashell.status.board.config_warnings import with_warnings
-from hashell.status.board.snapshot import Snapshot, snapshot_of
-from hashell.status.board.views import Board
+from hashell.status.dashboard.config_only import mark_config_only
+from hashell.status.dashboard.config_warnings import with_warnings
+from hashell.status.dashboard.snapshot import Snapshot, snapshot_of
+from hashell.status.dashboard.status_model import Board
 from hashell.status.failure_rate import FailureRateTracker
 from hashell.status.fencing_reasons import FencingReasons
 from hashell.status.history.replay import Replay, replay_in, replay_of
 from hashell.status.live.hung_controller_watch import ControllerWatch
 from hashell.status.live.snapshot_reader import Reader
 from hashell.status.membership.lease import LeaseView, lease_of
+from hashell.status.membership.ring_status import RingView
 from hashell.status.membership.status_collector import read_ring
-from hashell.status.membership.view import RingView
 from hashell.tui.changes.executor import ChangeExecutor, ClusterChangeExecutor
-from hashell.tui.sources.feed import SnapshotSource
 from hashell.tui.sources.health_watch import HealthWatch
+from hashell.tui.sources.snapshot_feed import SnapshotSource
 from hashell.tui.sources.ssh import PREFIX, connect_by_ssh
 
 if TYPE_CHECKING:

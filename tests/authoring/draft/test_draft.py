@@ -16,7 +16,7 @@ from hashell.authoring.draft.storage import DraftStore
 from hashell.client.cluster_source import FileSource
 from hashell.client.connection import Connection
 from hashell.client.undo.change import revert_changes
-from hashell.client.undo.record import Record
+from hashell.client.undo.history_file import Record
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import HIDDEN
 from tests.status.clusters import cluster

@@ -13,21 +13,21 @@ from hashell.client.cluster_source import FileSource
 from hashell.client.fencing.coverage import FencingGap, device_users, find_fencing_gaps
 from hashell.client.fencing.devices import find_nodes_with_failed_fencing
 from hashell.grammar.cib import Cib
+from hashell.grammar.edit.move_and_ban import ban
 from hashell.grammar.edit.nodes import set_node_attribute, set_transient
-from hashell.grammar.edit.placement import ban
 from hashell.shell.command_classification import classify_command
 from hashell.stack.stonithd.configuration import read_configuration
-from hashell.status.board.build import build_board
-from hashell.status.board.problems import problems_of
+from hashell.status.dashboard.build import build_board
+from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.live.snapshot_reader import Reader
 from hashell.status.resource_move import Move
-from hashell.status.simulation.effects import effects
+from hashell.status.simulation.change_effects import effects
 from hashell.status.simulation.fault_tolerance import FaultSimulator, Loss
 from hashell.status.simulation.fault_tolerance_report import table_data, table_lines
-from hashell.status.simulation.impact import fencing_warnings_for_stop
-from hashell.status.simulation.plans import plan_of
+from hashell.status.simulation.outage_prediction import fencing_warnings_for_stop
 from hashell.status.simulation.status_recorder import as_if_down
-from hashell.status.times import host_now
+from hashell.status.simulation.transition_preview import plan_of
+from hashell.status.time_formats import host_now
 from hashell.status.why.explain import explain_resource
 from hashell.status.why.node_explanation import explain_node
 from hashell.tui.changes.preview import forecast_command

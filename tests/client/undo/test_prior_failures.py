@@ -7,8 +7,8 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.client.cluster_source import FileSource
+from hashell.client.undo.history_file import Record
 from hashell.client.undo.prior_failures import find_prior_failures
-from hashell.client.undo.record import Record
 from tests.stack.pengine.cibs import cib, primitive, ran, state
 
 

@@ -6,8 +6,8 @@ import asyncio
 import json
 
 from hashell.client.cluster_source import find_source
-from hashell.status.board.snapshot import Snapshot
-from hashell.tui.sources.feed import Feed
+from hashell.status.dashboard.snapshot import Snapshot
+from hashell.tui.sources.snapshot_feed import Feed
 from hashell.tui.sources.targets import target_for_source
 
 

@@ -19,7 +19,7 @@ from hashell.model.lease_policy.start_order import ResourceOrdering
 from hashell.shell.session import Session
 from hashell.status.failover_summary import takeovers
 from hashell.status.simulation.hypothetical_cluster import as_if_started
-from hashell.status.simulation.plans import plan_of
+from hashell.status.simulation.transition_preview import plan_of
 from tests.hashellcommand import Hashell
 from tests.model.query.equivalents import ADDED, generate_configuration, respell_booleans, use_references, use_templates
 

@@ -3,9 +3,9 @@
 import pytest
 
 from hashell.server.console.overview import build_overview, parse_remedy
-from hashell.status.board.snapshot import snapshot_of
-from tests.status.board.test_inactive_resources import dead, with_meta, without
+from hashell.status.dashboard.snapshot import snapshot_of
 from tests.status.clusters import cluster
+from tests.status.dashboard.test_inactive_resources import dead, with_meta, without
 
 
 def describe(cib):

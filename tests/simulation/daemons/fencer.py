@@ -10,10 +10,10 @@ from hashell.model.timing import RingTiming
 from hashell.ra.agent import FenceResult
 from hashell.stack.effects import FetchMetadata, KillRun, RunAgent
 from hashell.stack.stonithd import process_identity
+from hashell.stack.stonithd.clock_and_randomness import InputContext
 from hashell.stack.stonithd.configuration import concerns_fencing
 from hashell.stack.stonithd.core import Fencer
 from hashell.stack.stonithd.device import FENCING_ACTIONS
-from hashell.stack.stonithd.input_context import InputContext
 from hashell.stack.stonithd.self_fencing import AGENT, SaveWatchdogTimeouts
 from hashell.stack.wire.cib import messages as cib_messages
 from hashell.stack.wire.peers.cache import GroupChange

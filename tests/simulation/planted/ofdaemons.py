@@ -5,7 +5,7 @@ from __future__ import annotations
 from tests.simulation.planted.fault import Fault
 
 _CIB, _ATTRD, _ELECTION = "stack.cib.core", "stack.attrd.core", "stack.election.core"
-_CRMD, _FENCER, _EXECUTOR = "stack.crmd", "stack.stonithd", "stack.lrmd.queues"
+_CRMD, _FENCER, _EXECUTOR = "stack.crmd", "stack.stonithd", "stack.lrmd.operation_queues"
 _SUPERVISOR = "stack.supervisor.core"
 
 FAULTS = (

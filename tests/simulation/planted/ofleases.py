@@ -95,7 +95,7 @@ FAULTS = (
     ),
     Fault(
         "orders-not-told-to-the-dc",
-        "stack.crmd.failover.presumed_starts",
+        "stack.crmd.failover.unconfirmed_resource_starts",
         "PresumedStarts.mark",
         "starts = self._open()",
         "starts = []",

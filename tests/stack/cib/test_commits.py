@@ -9,7 +9,7 @@ from hashell.model.cib import patchset
 from hashell.model.cib.document import Rc
 from hashell.model.cib.version import CibVersion
 from hashell.model.text.xml_format import compact, parse
-from hashell.stack.cib import admin_epoch_term, replication_receipts
+from hashell.stack.cib import admin_epoch_increments, replication_receipts
 from hashell.stack.cib.commits import COMMIT_SECONDS
 from hashell.stack.wire.cib import messages, storage_report
 from tests.stack.cib.network import Network, Node
@@ -134,7 +134,7 @@ def test_failover_writes_and_tickets_do_not_wait_for_disks(net, client):
 
 def test_commit_outranks_an_increment_that_reached_only_the_absent_node(net):
     absent = net["n3"]
-    absent.run(absent.core.peer_message("n3", admin_epoch_term.build_increment(version_of(absent), ""), net.now))
+    absent.run(absent.core.peer_message("n3", admin_epoch_increments.build_increment(version_of(absent), ""), net.now))
     net.form("n3")
     for name in ("x", "y", "z"):
         net.create(absent, name)
@@ -152,7 +152,7 @@ def test_late_increment_does_not_reach_a_different_copy_of_the_same_epoch(net):
         net.form(name)
         net.create(net[name], f"on-{name}")
     net.form("n1", "n3")
-    late = admin_epoch_term.build_increment(
+    late = admin_epoch_increments.build_increment(
         version_of(net["n1"]), replication_receipts.compute_fingerprint(net["n1"].core.document)
     )
     net.queue.append(("n1", compact(late), None))
@@ -211,7 +211,7 @@ def test_lone_node_of_two_raises_the_term_only_for_a_commit():
     net.wait(5)
     assert version_of(net["n1"]).admin_epoch == 0
     net.create(net["n1"], "db")
-    assert result_of(net["n1"]) == (0, "") and version_of(net["n1"]).admin_epoch == admin_epoch_term.LEAD
+    assert result_of(net["n1"]) == (0, "") and version_of(net["n1"]).admin_epoch == admin_epoch_increments.LEAD
 
 
 def test_empty_configuration_never_outranks_a_departed_node(net):
@@ -241,7 +241,7 @@ def test_saved_cib_is_accepted_if_only_the_term_has_advanced(net, op, since, rc)
         saved.remove(saved.find("version"))
     net.form("n1", "n2")
     net.wait(2)
-    assert version_of(node).admin_epoch == admin_epoch_term.LEAD
+    assert version_of(node).admin_epoch == admin_epoch_increments.LEAD
     for name in ("a", "b") if since == "commit" else ():
         net.create(node, name)
     if since == "admin_epoch":

@@ -9,8 +9,8 @@ from hashell.model.dc_wait_reasons import WAITS, Expiry, Wait, WaitReason, decod
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.wait_reasons import check_waits
 from hashell.stack.wire.pacemaker.envelope import Envelope
-from hashell.status.board.controller_delays import wait_notices, wait_problems
-from hashell.status.why.controller_waits import add_waits
+from hashell.status.dashboard.controller_delays import wait_notices, wait_problems
+from hashell.status.why.dc_wait_explanation import add_waits
 from hashell.status.why.explain import explain_resource
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide

@@ -14,7 +14,7 @@ from hashell.client.cluster_source import LiveSource
 from hashell.client.connect import open_cluster
 from hashell.stack.embedded import EmbeddedCluster
 from hashell.stack.embedded.layout import own_agents
-from hashell.status.board.build import read_board
+from hashell.status.dashboard.build import read_board
 from tests.stack.embedded.test_daemon_kills import until
 
 #: Answers unless the node is cut off.

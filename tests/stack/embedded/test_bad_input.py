@@ -26,8 +26,8 @@ from hashell.model.diagnostics import HashellError
 from hashell.stack.embedded import EmbeddedCluster
 from hashell.stack.supervisor.core import DAEMONS
 from hashell.stack.wire.ipc.client import IpcClient
-from hashell.status.board.build import read_board
-from hashell.status.board.views import Board
+from hashell.status.dashboard.build import read_board
+from hashell.status.dashboard.status_model import Board
 from tests.stack.embedded import hostile, variations
 from tests.stack.embedded.test_daemon_kills import until
 

@@ -21,8 +21,8 @@ from hashell.client.connect import open_cluster
 from hashell.model.diagnostics import HashellError
 from hashell.stack.embedded import EmbeddedCluster
 from hashell.stack.supervisor.process_cleanup import marked_processes
-from hashell.status.board.build import read_board
-from hashell.status.board.views import Board
+from hashell.status.dashboard.build import read_board
+from hashell.status.dashboard.status_model import Board
 from tests.patience import DEADLINE
 
 ADDRESS = "127.0.0.121"

@@ -27,9 +27,9 @@ from hashell.stack.wire.cib.client import CibClient, CibError
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.lrmd.client import LrmdClient, LrmdError
 from hashell.stack.wire.pacemaker.client import PacemakerClient
-from hashell.stack.wire.peers.link import ClusterLink
+from hashell.stack.wire.peers.cpg_connection import ClusterLink
 from hashell.stack.wire.stonithd.client import FencerClient
-from hashell.status.board.build import read_board
+from hashell.status.dashboard.build import read_board
 
 #: By daemon: a class, and a method of it that some usual input reaches.
 SPOILT = {

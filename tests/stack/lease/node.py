@@ -16,7 +16,7 @@ from pathlib import Path
 from unittest.mock import patch
 
 from hashell.stack.lease import bpf_syscalls, interfaces
-from hashell.stack.lease.address_guard import LeaseGuard
+from hashell.stack.lease.address_registration import LeaseGuard
 from hashell.stack.lease.bpf_assembler import Assembler
 from hashell.stack.lease.bpf_program import NEXT
 from hashell.stack.lease.duplicate_addresses import DuplicateAddresses

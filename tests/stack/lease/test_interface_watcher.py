@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from hashell.stack.lease import interface_watcher
-from hashell.stack.lease.address_guard import LeaseGuard
+from hashell.stack.lease.address_registration import LeaseGuard
 from hashell.stack.lease.interface_watcher import InterfaceWatcher
 from hashell.stack.lease.interfaces import EgressInterface
 
@@ -66,7 +66,7 @@ async def test_what_fails_at_the_beginning_is_tried_again(first: str, monkeypatc
 async def test_what_was_started_before_the_filter_comes_under_it_before_there_is_a_lease(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("hashell.stack.lease.address_guard.pin_directory", lambda: tmp_path / "no filter")
+    monkeypatch.setattr("hashell.stack.lease.address_registration.pin_directory", lambda: tmp_path / "no filter")
     guard = LeaseGuard(tmp_path / "notes")
     for address in ("192.0.2.1", "192.0.2.2"):
         guard.cover(address, "", 0)

@@ -11,7 +11,7 @@ from hashell.stack.membership.core import RingConfig, RingNode
 from hashell.stack.membership.totem.ordering import RETRANSMIT_ROTATIONS
 from hashell.stack.membership.totem.packets import CommitEntry, CommitToken, Join, Mcast, MergeDetect, OrfToken, RingId
 from hashell.stack.membership.totem.ring_state import State
-from hashell.stack.membership.totem.transitions import TRANSITIONS, Transition
+from hashell.stack.membership.totem.state_table import TRANSITIONS, Transition
 from tests.simulation.network import RingNetwork, converged
 
 NEW = 40  #: a ring sequence number beyond all others

@@ -6,8 +6,8 @@ from hashell.stack.effects import Effect, SetTimer
 from hashell.stack.membership.core import RingConfig, RingNode
 from hashell.stack.membership.effects import FlushSockets, SendPacket, StoreRingId
 from hashell.stack.membership.totem.core import Totem
+from hashell.stack.membership.totem.message_packing import GROUP_SYNC, Frame, encode_frame
 from hashell.stack.membership.totem.packets import HoldCancel, Join, Mcast, MergeDetect, OrfToken, RingId, decode
-from hashell.stack.membership.totem.packing import GROUP_SYNC, Frame, encode_frame
 from hashell.stack.membership.totem.ring_state import State
 from tests.simulation.network import RingNetwork, converged
 

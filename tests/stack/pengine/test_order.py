@@ -10,8 +10,8 @@ from hashell.stack.pengine import new_working_set
 from hashell.stack.pengine.create.orderings import order_tasks, relate
 from hashell.stack.pengine.enums import Act, Rel
 from hashell.stack.pengine.graph.dot import build_dot
-from hashell.stack.pengine.order.graph_inputs import deduplicate_inputs
-from hashell.stack.pengine.order.relation import FIRST, THEN, apply_effect
+from hashell.stack.pengine.order.ordering_effects import FIRST, THEN, apply_effect
+from hashell.stack.pengine.order.transition_graph_filter import deduplicate_inputs
 from hashell.stack.pengine.state import Action
 from hashell.stack.pengine.unpack import unpack_cluster
 from tests.stack.pengine.cibs import (

@@ -25,9 +25,9 @@ from hashell.stack.effects import (
     SendPeer,
     SetTimer,
 )
+from hashell.stack.stonithd.clock_and_randomness import InputContext
 from hashell.stack.stonithd.core import Fencer
 from hashell.stack.stonithd.device_registry import DeviceSpec
-from hashell.stack.stonithd.input_context import InputContext
 from hashell.stack.stonithd.process_identity import Process
 from hashell.stack.stonithd.self_fencing import SaveWatchdogTimeouts
 

@@ -6,9 +6,9 @@ import pytest
 from lxml import etree
 
 from hashell.model.release import FEATURE_SET
-from hashell.status.board.daemon_state import DaemonState
-from hashell.status.board.problems import problems_of
 from hashell.status.crm_mon.report_input import facts_of
+from hashell.status.dashboard.daemon_state import DaemonState
+from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.listing.display_options import Display
 from hashell.status.membership.lease import LeaseView
 

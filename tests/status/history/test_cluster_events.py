@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.status.history.cib_names import Names
+from hashell.status.history.cib_name_lookup import Names
 from hashell.status.history.cluster_events import merge_cluster_events
 from hashell.status.history.log_parser import LogLine
 

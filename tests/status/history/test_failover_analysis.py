@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from hashell.model.values.dates import format_local_time
-from hashell.status.history.cib_names import Names
+from hashell.status.history.cib_name_lookup import Names
 from hashell.status.history.cluster_events import merge_cluster_events
 from hashell.status.history.failover_analysis import Loss, Stage, find_losses
 from hashell.status.history.failover_timeline import render_timeline

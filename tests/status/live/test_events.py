@@ -8,11 +8,11 @@ from lxml import etree
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.model.text.xml_format import parse
-from hashell.status.board.build import build_board
-from hashell.status.board.daemon_state import DaemonState
-from hashell.status.board.problems import problems_of
-from hashell.status.board.snapshot import snapshot_of
-from hashell.status.board.views import Board
+from hashell.status.dashboard.build import build_board
+from hashell.status.dashboard.daemon_state import DaemonState
+from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.dashboard.snapshot import snapshot_of
+from hashell.status.dashboard.status_model import Board
 from hashell.status.live.events import add_start_times, events_between, events_of
 from hashell.status.why.details import build_fencing_details
 from tests.stack.pengine.cibs import cib, clone, entry, primitive, ran, state

@@ -7,12 +7,12 @@ from copy import deepcopy
 
 import pytest
 
-from hashell.status.board.pending_starts import with_pending_starts
-from hashell.status.board.snapshot import snapshot_of
+from hashell.status.dashboard.pending_starts import with_pending_starts
+from hashell.status.dashboard.snapshot import snapshot_of
 from hashell.status.live.snapshot_reader import Reader
 from tests.benchmarks.monitor import big_cluster, flip
-from tests.status.board.test_inactive_resources import with_meta
 from tests.status.clusters import cluster
+from tests.status.dashboard.test_inactive_resources import with_meta
 
 NOW = 1_700_000_100.0
 

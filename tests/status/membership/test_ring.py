@@ -8,9 +8,9 @@ import pytest
 from lxml import etree
 
 from hashell.status.membership import output
-from hashell.status.membership.advice import advice
+from hashell.status.membership.ring_status import LinkView, RingView, view
 from hashell.status.membership.token_tuning import propose
-from hashell.status.membership.view import LinkView, RingView, view
+from hashell.status.membership.troubleshooting_advice import advice
 
 CONFIG: dict[str, object] = {
     "totem.transport": "knet",

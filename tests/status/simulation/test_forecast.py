@@ -14,7 +14,7 @@ from hashell.status.simulation.events import FailSpec
 from hashell.status.simulation.forecast import Forecast, decode_forecast, forecast_of, node_loss_table
 from hashell.status.simulation.run import Request, Simulation
 from hashell.status.simulation.status_recorder import as_if_up
-from hashell.status.times import host_now
+from hashell.status.time_formats import host_now
 from hashell.tui.editor.review_text import review_text
 from hashell.tui.editor.scheduler_preview import SimulationProcess
 from tests.grammar.constraint_text.constraints import configured

@@ -8,7 +8,7 @@ import pytest
 from lxml import etree
 
 from hashell.status.membership.lease import LeaseView
-from hashell.status.simulation.plans import plan_of
+from hashell.status.simulation.transition_preview import plan_of
 from hashell.status.simulation.what_if import lose_node
 from hashell.status.why.explain import explain_resource
 from tests.stack.crmd.failover.test_silent_nodes import SlowDevice, lost, with_option

@@ -6,7 +6,7 @@ import pytest
 
 from hashell.model.operation.digest import operation_digest
 from hashell.model.text.xml_format import parse
-from hashell.status.board.snapshot import snapshot_of
+from hashell.status.dashboard.snapshot import snapshot_of
 from hashell.status.membership.lease import LeaseView
 from hashell.status.simulation.what_if import fail_resource, lose_node
 from tests.model.lease_policy.test_coverage import DISK, HERE, SITE, cib, history

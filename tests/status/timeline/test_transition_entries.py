@@ -8,7 +8,7 @@ from lxml import etree
 
 from hashell.client.undo.change import Change, change_between
 from hashell.model.text.xml_format import pretty
-from hashell.status.history.records import PeInput
+from hashell.status.history.history_files import PeInput
 from hashell.status.timeline.timeline_entries import Kind
 from hashell.status.timeline.transition_entries import decisions
 from tests.status.clusters import cluster

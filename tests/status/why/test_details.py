@@ -7,7 +7,7 @@ from dataclasses import replace
 from lxml import etree
 
 from hashell.client.fencing.history import FencingEvent
-from hashell.status.board.snapshot import snapshot_of
+from hashell.status.dashboard.snapshot import snapshot_of
 from hashell.status.why.details import build_element_details, build_node_details, build_resource_details
 from tests.stack.pengine.cibs import cib, primitive, ran, state
 from tests.status.clusters import cluster

@@ -12,8 +12,8 @@ import pytest
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.model.text.xml_format import parse
-from hashell.status.board.snapshot import snapshot_of
-from hashell.status.history.records import Records, stored_records
+from hashell.status.dashboard.snapshot import snapshot_of
+from hashell.status.history.history_files import Records, stored_records
 from hashell.status.history.replay import Replay
 from hashell.status.why.details import build_fencing_details, build_node_details
 from hashell.status.why.fencing import describe_fencing

@@ -6,15 +6,15 @@ import pytest
 from lxml import etree
 
 from hashell.model.values.dates import from_epoch
-from hashell.status.board.snapshot import snapshot_of
-from hashell.status.simulation.plans import plan_of
-from hashell.status.times import format_clock
+from hashell.status.dashboard.snapshot import snapshot_of
+from hashell.status.simulation.transition_preview import plan_of
+from hashell.status.time_formats import format_clock
 from hashell.status.why.details import build_resource_details
 from hashell.status.why.explain import explain_resource
 from hashell.status.why.node_explanation import explain_node
 from tests.stack.pengine.cibs import cib, primitive, ran, state, under_way
-from tests.status.board.test_inactive_resources import without
 from tests.status.clusters import _op, cluster
+from tests.status.dashboard.test_inactive_resources import without
 
 NOW = 1_700_000_100
 

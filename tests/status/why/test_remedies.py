@@ -13,7 +13,7 @@ from hashell.cli import main
 from hashell.model.text.xml_format import parse
 from hashell.shell.command_classification import classify_command
 from hashell.shell.commandtable.root import root_level
-from hashell.status.board.snapshot import snapshot_of
+from hashell.status.dashboard.snapshot import snapshot_of
 from hashell.status.why.details import build_resource_details
 from hashell.status.why.explain import explain_resource
 from hashell.status.why.remedies import suggest_commands

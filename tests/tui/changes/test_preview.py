@@ -12,7 +12,7 @@ from hashell.api.action_edits import Action
 from hashell.client.undo.change import change_between
 from hashell.grammar.edit.nodes import set_transient
 from hashell.shell.command_classification import classify_command
-from hashell.status.board.snapshot import snapshot_of
+from hashell.status.dashboard.snapshot import snapshot_of
 from hashell.status.why.details import build_node_details
 from hashell.tui.changes.preview import forecast, forecast_command, forecast_undo
 from tests.stack.pengine.cibs import cib, options, primitive, ran, state

@@ -8,12 +8,12 @@ import pytest
 from lxml import etree
 
 from hashell.api.action_edits import Action
-from hashell.client import progress
+from hashell.client import transition_progress
 from hashell.client.cluster_source import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.status.board.build import build_board
-from hashell.status.board.notices import notices_of
+from hashell.status.dashboard.build import build_board
+from hashell.status.dashboard.notices import notices_of
 from hashell.tui.changes.preview import after_action
 from hashell.tui.changes.progress import explain_action_failure, is_done, wait_for_action
 from tests.stack.pengine.cibs import cib, primitive, ran, state, under_way
@@ -96,7 +96,7 @@ class Slow(FrozenFencer):
 
 
 async def test_an_action_is_followed_to_its_end(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(progress, "POLL_SECONDS", 0.0)
+    monkeypatch.setattr(transition_progress, "POLL_SECONDS", 0.0)
     pending = RUNS.replace("</lrm_resource>", _PENDING + "</lrm_resource>", 1)
     told: list[str] = []
     await wait_for_action(Slow(RUNS, pending, STOPPED), Action("stop", "web"), told.append)
@@ -106,7 +106,7 @@ async def test_an_action_is_followed_to_its_end(monkeypatch: pytest.MonkeyPatch)
 
 
 async def test_it_is_not_done_before_what_it_stops_and_moves_is_there(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(progress, "POLL_SECONDS", 0.0)
+    monkeypatch.setattr(transition_progress, "POLL_SECONDS", 0.0)
     off = primitive("web", target_role="Stopped") + primitive("db")
     apart = '<rsc_colocation id="apart" rsc="db" with-rsc="web" score="INFINITY"/>'
     begun, web_down, all_down = (
@@ -119,7 +119,7 @@ async def test_it_is_not_done_before_what_it_stops_and_moves_is_there(monkeypatc
 
 
 async def test_it_is_not_done_while_what_it_moves_is_being_started(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(progress, "POLL_SECONDS", 0.0)
+    monkeypatch.setattr(transition_progress, "POLL_SECONDS", 0.0)
     begun, starting, there = (
         cib(primitive("web"), states=state(1, ran("web", old), attrs={"standby": "on"}) + state(2, new))
         for old, new in (("start", ""), ("stop", under_way("web", "start")), ("stop", ran("web")))

@@ -10,8 +10,8 @@ from hashell.authoring.agents import ClusterAgents
 from hashell.model.query.fencing import is_fencing_enabled
 from hashell.tui.editor.constraint_editor import RuleView
 from hashell.tui.editor.form_view import FormView
+from hashell.tui.editor.graph_and_fencing_screens import FencingScreen, GraphScreen
 from hashell.tui.editor.graph_view import GraphCanvas
-from hashell.tui.editor.pages import FencingScreen, GraphScreen
 from hashell.tui.editor.screen import Studio
 from hashell.tui.screens.pick_list import PickList
 from hashell.tui.widgets.grid import Grid

@@ -18,7 +18,7 @@ from hashell.tui.editor import review
 from hashell.tui.editor.review import Review
 from hashell.tui.editor.screen import Studio
 from hashell.tui.screens import commit_confirm
-from hashell.tui.sources import feed
+from hashell.tui.sources import snapshot_feed
 from hashell.tui.sources.targets import target_for_source
 from tests.patience import DEADLINE
 from tests.tui.editor.desk import said, shown, studio, write
@@ -31,7 +31,7 @@ pytestmark = pytest.mark.timeout(600)
 async def test_a_running_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("HASHELL_EMBEDDED_DIR", str(tmp_path / "c"))
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
-    monkeypatch.setattr(feed, "CATCH_UP_SECONDS", DEADLINE)
+    monkeypatch.setattr(snapshot_feed, "CATCH_UP_SECONDS", DEADLINE)
     async with running(tmp_path / "c") as cluster:
         source = LiveSource(cluster.node_settings("node1"))
         operator = ClusterChangeExecutor(source)

@@ -12,10 +12,10 @@ from textual.pilot import Pilot
 from hashell.client.cluster_source import FileSource
 from hashell.status.simulation.run import Request, Simulation
 from hashell.status.simulation.status_recorder import as_if_up
-from hashell.status.times import host_now
+from hashell.status.time_formats import host_now
 from hashell.tui.app import Monitor
 from hashell.tui.editor.screen import Studio
-from hashell.tui.sources.feed import Feed
+from hashell.tui.sources.snapshot_feed import Feed
 from hashell.tui.sources.targets import target_for_source
 from tests.status.clusters import cluster
 from tests.tui.editor.desk import cib_file, said, studio, write

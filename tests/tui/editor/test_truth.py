@@ -12,7 +12,7 @@ from hashell.authoring.draft.config_tree import SERVICES, Entry
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nvpairs import set_option
 from hashell.grammar.edit.roles import set_meta
-from hashell.status.board.build import build_board
+from hashell.status.dashboard.build import build_board
 from hashell.tui.actions import cluster_actions
 from hashell.tui.app import Monitor
 from hashell.tui.editor.form_view import FormView

@@ -15,7 +15,7 @@ import pytest
 from hashell.api.action_edits import Action
 from hashell.client.cluster_source import FileSource
 from hashell.lightclass import replace
-from hashell.status.board.problem import Problem
+from hashell.status.dashboard.problem import Problem
 from hashell.tui import connection_failover
 from hashell.tui.changes.progress import ProgressCallback
 from hashell.tui.plain import session

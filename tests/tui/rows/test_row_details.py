@@ -7,10 +7,10 @@ from copy import deepcopy
 import pytest
 
 from hashell.client.undo.change import change_between
-from hashell.status.board.build import build_board
+from hashell.status.dashboard.build import build_board
 from hashell.tui.rows.row_details import failed_since_change
-from tests.status.board.test_inactive_resources import with_meta
 from tests.status.clusters import cluster
+from tests.status.dashboard.test_inactive_resources import with_meta
 
 FAILED = 1_700_000_020  #: when the database did
 

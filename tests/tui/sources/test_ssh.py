@@ -16,8 +16,8 @@ from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import pretty
 from hashell.model.unresponsive_daemons import CONTROLLER
-from hashell.status.board.hung_controller import with_hung_controller
-from hashell.status.board.snapshot import snapshot_of
+from hashell.status.dashboard.hung_controller import with_hung_controller
+from hashell.status.dashboard.snapshot import snapshot_of
 from hashell.tui import stream
 from hashell.tui.app import Monitor
 from hashell.tui.main import main

@@ -13,10 +13,10 @@ from hashell.client.cluster_source import LiveSource
 from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import replace
 from hashell.settings import NodeSettings
-from hashell.status.board.build import build_board
-from hashell.status.board.daemon_state import DaemonState
-from hashell.status.board.problems import problems_of
-from hashell.status.membership.view import RingView
+from hashell.status.dashboard.build import build_board
+from hashell.status.dashboard.daemon_state import DaemonState
+from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.membership.ring_status import RingView
 from hashell.tui.rows.tab_rows import fencing_rows
 from hashell.tui.sources import targets
 from hashell.tui.sources.targets import LiveSnapshotSource

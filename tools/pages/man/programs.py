@@ -14,7 +14,7 @@ from hashell.server import options as server
 from hashell.shell import simulate
 from hashell.shell.command_types import Level, iter_unique_levels
 from hashell.shell.global_options import USAGE
-from hashell.shell.programs import PROGRAMS
+from hashell.shell.standalone_subcommands import PROGRAMS
 from hashell.tui import main as monitor
 from tools.pages.exitcodes import EXIT_CODES
 from tools.pages.man.levels import commands, name_of

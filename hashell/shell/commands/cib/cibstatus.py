@@ -22,7 +22,7 @@ from hashell.model.values.scalars import boolean, is_true
 from hashell.shell.commands.cib.shadow import shadow_path
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
-from hashell.status.history.records import read_input
+from hashell.status.history.history_files import read_input
 from hashell.status.simulation.editable_status import TrialStatus
 
 Element = etree._Element
@@ -235,7 +235,7 @@ def _parse_op_arguments(words: list[str], nodes: list[str]) -> tuple[int, int | 
 
 def run(session: Session, words: list[str]) -> None:
     """Print the actions of the next transition for the simulated status."""
-    from hashell.status.simulation.plans import plan_of, score_lines
+    from hashell.status.simulation.transition_preview import plan_of, score_lines
 
     _check_arguments(words, "run")
     cib = _simulated_status(session).cib
@@ -261,7 +261,7 @@ def _check_arguments(words: list[str], command: str) -> None:
 def simulate(session: Session, words: list[str]) -> None:
     """Print every action of the next transition in order, and the resulting status."""
     from hashell.status.simulation.run import Request, Simulation
-    from hashell.status.times import host_now
+    from hashell.status.time_formats import host_now
 
     _check_arguments(words, "simulate")
     texts: list[str] = []

@@ -24,10 +24,10 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.release import FEATURE_SET
 from hashell.model.schema import schema_names
 from hashell.model.text.xml_format import pretty
+from hashell.shell.command_results import run_and_wait
 from hashell.shell.commands.confirmations.maintenance_end import confirm_edit
 from hashell.shell.commit_preview import show_disruption
 from hashell.shell.diagnostics import WrongArguments
-from hashell.shell.outcome import run_and_wait
 from hashell.shell.session import Session
 
 
@@ -232,7 +232,7 @@ async def _find_running_deleted(session: Session, path: Path) -> list[str]:
 
     Raises HashellError if there are some and the shadow CIB has no resources at all.
     """
-    from hashell.status.board.build import read_board
+    from hashell.status.dashboard.build import read_board
 
     wanted, cluster = await _read_cib_file(path), await _open_origin(session)
     try:
@@ -316,6 +316,6 @@ def import_(session: Session, words: list[str]) -> None:
 
 def import_shadow(session: Session, source: Path, name: str) -> None:
     """Create a shadow CIB from a saved scheduler input or another CIB file. Raises HashellError."""
-    from hashell.status.history.records import read_input
+    from hashell.status.history.history_files import read_input
 
     _write(shadow_path(session, name), read_input(source), True)

@@ -24,7 +24,7 @@ from hashell.shell.session import Session
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.line_syntax import decode_conf, is_portable
 from hashell.stack.corosyncconf.text_reader import CorosyncText
-from hashell.status.history.records import logs_of
+from hashell.status.history.history_files import logs_of
 
 _SET = "set PATH VALUE [INDEX] [PATH VALUE [INDEX]]…"
 

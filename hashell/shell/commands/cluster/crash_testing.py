@@ -21,7 +21,7 @@ from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 
 if TYPE_CHECKING:
-    from hashell.status.board.views import Board
+    from hashell.status.dashboard.status_model import Board
 
 # Process names under hashell and under Pacemaker or Corosync, by crmsh's option.
 _DAEMONS = {

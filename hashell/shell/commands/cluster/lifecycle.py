@@ -13,8 +13,8 @@ from hashell.client.cluster_source import LiveSource, is_running
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import all_hosts, chosen_hosts, read_local_conf, read_local_node_name
 from hashell.client.remote_node_detection import own_remote_node
-from hashell.client.voter import nodes_to_ask
-from hashell.deploy import node
+from hashell.client.voter_detection import nodes_to_ask
+from hashell.deploy import node_control
 from hashell.deploy.machines.system_integration import set_at_boot
 from hashell.deploy.remotes import connection
 from hashell.model.diagnostics import HashellError
@@ -128,7 +128,7 @@ def _switch_nodes(session: Session, cluster: EmbeddedCluster, work: Coroutine[An
 
 def forget_changes(node: NodeSettings) -> None:
     """Delete the rollback log of a cluster that no longer exists."""
-    from hashell.client.undo.record import Record
+    from hashell.client.undo.history_file import Record
 
     Record(LiveSource(node)).forget()
 
@@ -184,11 +184,11 @@ def _control_hosts(session: Session, verb: str, names: list[str], *, agreed: boo
     refuse_on_remote_node(session, f"resource {verb} NODE")
     if names:
         hosts, voters = chosen_hosts(session.environ(), _explicit_names(names)), voters_by_id(session).values()
-        node.control_nodes(session.tell, verb, hosts, agreed=agreed, last=voters if verb == "start" else ())
+        node_control.control_nodes(session.tell, verb, hosts, agreed=agreed, last=voters if verb == "start" else ())
     elif verb == "start":
-        node.start(session.tell)
+        node_control.start(session.tell)
     else:
-        node.stop(session.tell)
+        node_control.stop(session.tell)
     return ExitCode.OK
 
 
@@ -207,7 +207,7 @@ def _warn_of_unstored_changes(session: Session) -> None:
     The check gives up after three seconds, so that a hung daemon cannot block the stop.
     """
     from hashell.client.connect import open_cluster
-    from hashell.client.durability import describe_storage_problems
+    from hashell.client.durability_diagnostics import describe_storage_problems
 
     async def warn() -> None:
         async with asyncio.timeout(3.0):

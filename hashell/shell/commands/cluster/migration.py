@@ -6,8 +6,8 @@ from collections.abc import Sequence
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host
-from hashell.deploy.migration import preflight, saved_job
-from hashell.deploy.migration.saved_job import RollingJob
+from hashell.deploy.migration import preflight, resume_state
+from hashell.deploy.migration.resume_state import RollingJob
 from hashell.deploy.migration.stack_control import STACKS
 from hashell.deploy.migration.switch_stack import SwitchStack
 from hashell.lightclass import dataclass, field, replace
@@ -34,7 +34,7 @@ class _MigrateArguments:
 
 
 def migrate(session: Session, words: Arguments) -> ExitCode:
-    typed, begun, hosts = _parse(words), saved_job.read(NodeSettings()), member_hosts(session)
+    typed, begun, hosts = _parse(words), resume_state.read(NodeSettings()), member_hosts(session)
     if _FINISH in typed.flags:
         return _finish(session, begun)
     check_names(typed.names, hosts)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, all_hosts, parse_ssh_host
-from hashell.client.voter import resource_hosts
+from hashell.client.voter_detection import resource_hosts
 from hashell.deploy.plan import execute_plan
 from hashell.deploy.remotes import add_remote, remove_remote
 from hashell.deploy.remotes.add_remote import RemoteOptions

@@ -9,22 +9,22 @@ from functools import partial
 
 from hashell.client.diagnostics import CommandFailed, Note, failed
 from hashell.client.hosts import Host, all_hosts, local_or_first, map_hosts
-from hashell.client.voter import resource_hosts
-from hashell.deploy.events import note
+from hashell.client.voter_detection import resource_hosts
 from hashell.deploy.lock import lock_node_list
-from hashell.deploy.migration import host_facts, preflight, rolling, saved_job
+from hashell.deploy.migration import host_facts, preflight, resume_state, rolling_upgrade_loop
 from hashell.deploy.migration.health_checks import wait_healthy
 from hashell.deploy.migration.host_facts import Facts
 from hashell.deploy.migration.node_plan import NodeOperation, plan
-from hashell.deploy.migration.saved_job import RollingJob
+from hashell.deploy.migration.resume_state import RollingJob
 from hashell.deploy.migration.version_skew import Release, version_skew_warnings
+from hashell.deploy.progress_events import note
 from hashell.grammar.cib import Cib
 from hashell.lightclass import dataclass, replace
 from hashell.model import rolling_upgrade_markers
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
-from hashell.shell.commands.cluster.rolling_status import WatchedCluster
+from hashell.shell.commands.cluster.rolling_upgrade_health import WatchedCluster
 from hashell.shell.session import Session
 
 
@@ -87,14 +87,14 @@ def check_job(session: Session, hosts: list[Host], job: Job, form: str) -> ExitC
 def run_job(session: Session, hosts: list[Host], job: Job, *, begun: bool) -> ExitCode:
     """Start or resume a rolling operation. Raises HashellError if a check or a step fails."""
     here = next((host.name for host in hosts if host.local), "")
-    with saved_job.lock_job(NodeSettings()), lock_node_list(session.tell, hosts) if job.alone else nullcontext():
+    with resume_state.lock_job(NodeSettings()), lock_node_list(session.tell, hosts) if job.alone else nullcontext():
         return _run_locked(session, hosts, replace(job, ordered=replace(job.ordered, by=here)), begun=begun)
 
 
 def _run_locked(session: Session, hosts: list[Host], job: Job, *, begun: bool) -> ExitCode:
     cluster, settings, ordered, work = WatchedCluster(session), NodeSettings(), job.ordered, job.work
-    if rolling.is_interrupted(cluster, ordered):
-        rolling.finish_interrupted(session.tell, cluster, hosts, ordered, work, alone=job.alone)
+    if rolling_upgrade_loop.is_interrupted(cluster, ordered):
+        rolling_upgrade_loop.finish_interrupted(session.tell, cluster, hosts, ordered, work, alone=job.alone)
         ordered = replace(ordered, turn="")
         job = replace(job, ordered=ordered)
     if begun:
@@ -117,11 +117,11 @@ def _run_locked(session: Session, hosts: list[Host], job: Job, *, begun: bool) -
     if not begun:
         session.confirm(f"Run these steps on {len(found.waiting)} node{'s' * (len(found.waiting) != 1)}")
         ordered = replace(ordered, services=sorted(cluster.services()))
-        kept = saved_job.save_cib(settings, session.cib().root)
+        kept = resume_state.save_cib(settings, session.cib().root)
         note(session.tell, f"the current configuration was saved to {kept}")
-    saved_job.write(settings, ordered)
+    resume_state.write(settings, ordered)
     session.connection.count_change()
-    rolling.change_remaining_nodes(session.tell, cluster, hosts, ordered, work, alone=job.alone)
+    rolling_upgrade_loop.change_remaining_nodes(session.tell, cluster, hosts, ordered, work, alone=job.alone)
     session.note(f"{' '.join(ordered.nodes)}: done, and the cluster is healthy")
     return ExitCode.OK
 
@@ -135,7 +135,7 @@ def _run_preflight(session: Session, cluster: WatchedCluster, hosts: list[Host],
     needed, chosen = job.files(cib), [host for host in hosts if host.name in ordered.nodes]
     machines = map_hosts(hosts, lambda host: host_facts.gather_facts(host, needed))
     waiting = [host for host, done in zip(chosen, map_hosts(chosen, job.work.is_done)) if not done]
-    waiting.sort(key=partial(rolling.rank, cluster))
+    waiting.sort(key=partial(rolling_upgrade_loop.rank, cluster))
     conf = local_or_first(hosts).conf()
     findings = [
         *preflight.check_hosts([one for one in machines if one.name in ordered.nodes]),
@@ -151,7 +151,7 @@ def _run_preflight(session: Session, cluster: WatchedCluster, hosts: list[Host],
 
 def _check_outages(cib: Cib, waiting: Sequence[Host]) -> Iterator[Diagnostic]:
     """Yield an error for each node whose standby would stop resources that cannot run elsewhere."""
-    from hashell.status.simulation.impact import predict_standby_outage
+    from hashell.status.simulation.outage_prediction import predict_standby_outage
 
     for host in waiting:
         words = predict_standby_outage(cib.root, [host.name]).words()

@@ -7,11 +7,11 @@ from contextlib import suppress
 
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.hosts import Host, all_hosts, chosen_hosts, local_hostname, this_host
-from hashell.deploy import cluster_init, cluster_join, cluster_remove, stages
+from hashell.deploy import cluster_init, cluster_join, cluster_remove, setup_stages
 from hashell.deploy.corosync import conf_updates, quorum_device
 from hashell.deploy.machines import packages
 from hashell.deploy.migration import version_skew
-from hashell.deploy.node import is_cluster_running
+from hashell.deploy.node_control import is_cluster_running
 from hashell.deploy.options import Options
 from hashell.deploy.plan import execute_plan
 from hashell.deploy.sbd import setup as sbdsetup
@@ -102,18 +102,18 @@ def _run_init_stage(session: Session, options: Options) -> ExitCode:
         hosts = all_hosts(session.environ())
         return quorum_device.add(session.tell, running, hosts, options.device, options.heuristics)
     if options.stage == "ssh":
-        return execute_plan(stages.plan_init_ssh(options), session.tell)
+        return execute_plan(setup_stages.plan_init_ssh(options), session.tell)
     if options.stage == "cluster":
-        return execute_plan(stages.plan_first_start(running, options), session.tell)
+        return execute_plan(setup_stages.plan_first_start(running, options), session.tell)
     if options.stage == "admin":
-        return execute_plan(stages.plan_admin_ip(running, options), session.tell)
+        return execute_plan(setup_stages.plan_admin_ip(running, options), session.tell)
     return _run_shared_stage(session, options)
 
 
 def _run_shared_stage(session: Session, options: Options) -> ExitCode:
     """Run the firewalld or csync2 setup stage of `cluster init` or `cluster join`."""
     if options.stage == "firewalld":
-        return execute_plan(stages.plan_firewall(), session.tell)
+        return execute_plan(setup_stages.plan_firewall(), session.tell)
     session.note("csync2 is not needed: files are copied over ssh (corosync push, cluster copy)")
     return ExitCode.OK
 
@@ -130,7 +130,7 @@ def join(session: Session, words: Arguments) -> ExitCode:
     if options.stage in ("firewalld", "csync2"):
         return _run_shared_stage(session, options)
     if options.stage in ("ssh", "ssh_merge"):
-        return execute_plan(stages.plan_join_ssh(options, own_keys=options.stage == "ssh"), session.tell)
+        return execute_plan(setup_stages.plan_join_ssh(options, own_keys=options.stage == "ssh"), session.tell)
     running = SessionCluster(session)
     found = cluster_join.inspect_target(session.tell, options)
     if found.is_done(running):

@@ -11,13 +11,13 @@ from pathlib import Path
 from hashell.client.diagnostics import CommandFailed, failed
 from hashell.client.hosts import Host, all_hosts, last_line
 from hashell.deploy.machines import packages
-from hashell.deploy.migration import preflight, saved_job, version_skew
+from hashell.deploy.migration import preflight, resume_state, version_skew
 from hashell.deploy.migration.host_facts import Facts
 from hashell.deploy.migration.install_wheel import InstallWheel
 from hashell.deploy.migration.restart import Restart
-from hashell.deploy.migration.run_command import RunCommand
-from hashell.deploy.migration.saved_job import RollingJob
+from hashell.deploy.migration.resume_state import RollingJob
 from hashell.deploy.migration.stack_control import HASHELL
+from hashell.deploy.migration.system_upgrade_step import RunCommand
 from hashell.grammar.cib import Cib
 from hashell.lightclass import dataclass, field
 from hashell.model.cib.version import compare_feature_sets
@@ -46,7 +46,7 @@ class _UpgradeArguments:
 
 
 def upgrade(session: Session, words: Arguments) -> ExitCode:
-    typed, begun, hosts = _parse(words), saved_job.read(NodeSettings()), member_hosts(session)
+    typed, begun, hosts = _parse(words), resume_state.read(NodeSettings()), member_hosts(session)
     if _INSTALL in typed.flags:
         return _install_from_repository(session, typed.names)
     ordered = _build_request(typed, begun, hosts)
@@ -142,7 +142,7 @@ def _stage_wheel(source: Path) -> Path:
 
     Raises HashellError.
     """
-    folder = saved_job.job_directory(NodeSettings()) / "new"
+    folder = resume_state.job_directory(NodeSettings()) / "new"
     if not source.exists():
         raise failed(
             f"there is no {source} to upgrade from",

@@ -21,7 +21,7 @@ from hashell.grammar.cib import Cib, object_id
 from hashell.grammar.edit import objects
 from hashell.grammar.edit.apply import Mode, apply_statements
 from hashell.grammar.edit.legacy_syntax_conversion import convert_legacy
-from hashell.grammar.selection import select
+from hashell.grammar.object_selectors import select
 from hashell.grammar.syntax_tree import Statement
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import pretty

@@ -59,7 +59,7 @@ def load(session: Session, words: list[str]) -> None:
 
 def _report_loaded(session: Session, file: str) -> None:
     """Print how many objects are new or changed, so that a user at a terminal sees the effect of loading a file."""
-    from hashell.grammar.selection import changed_statements
+    from hashell.grammar.object_selectors import changed_statements
 
     space = session.workspace
     if session.terminal:

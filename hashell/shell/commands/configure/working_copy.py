@@ -11,7 +11,7 @@ from hashell.authoring.deletion_checks import refuse_deleting_active_nodes
 from hashell.client.diagnostics import UnreadableFile, Warned, failed
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit import objects, operations
-from hashell.grammar.selection import select
+from hashell.grammar.object_selectors import select
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import pretty
@@ -21,7 +21,7 @@ from hashell.shell.commands.confirmations.maintenance_end import confirm_commit
 from hashell.shell.commit_preview import preview_if_disruptive, print_plan
 from hashell.shell.deletion_checks import find_running, refuse_deleting_running
 from hashell.shell.diagnostics import WrongArguments
-from hashell.shell.lease import read_expired_node_ids
+from hashell.shell.fencing_lease_state import read_expired_node_ids
 from hashell.shell.session import Session
 
 # -- objects and their checks ------------------------------------------------------------------------------------
@@ -284,7 +284,7 @@ def _expect_loaded(session: Session) -> None:
 
 
 def _plan_only(session: Session, *, replace: bool) -> None:
-    from hashell.status.simulation.cleared_failures import plan_after_cleanup
+    from hashell.status.simulation.failure_cleanup import plan_after_cleanup
 
     space = session.workspace
     cib = space.outcome(replace=replace)
@@ -365,8 +365,8 @@ def ptest(session: Session, words: list[str]) -> None:
                 )
             )
     from hashell.shell.commands.cib.cibstatus import with_trial_status
-    from hashell.status.simulation.cleared_failures import plan_after_cleanup
-    from hashell.status.simulation.plans import score_lines
+    from hashell.status.simulation.failure_cleanup import plan_after_cleanup
+    from hashell.status.simulation.transition_preview import score_lines
 
     cib = with_trial_status(session, session.workspace.outcome())
     plan = plan_after_cleanup(cib, read_expired_node_ids(session, cib))

@@ -81,7 +81,7 @@ def confirm_maintenance_end(session: Session, before: etree._Element, after: etr
     """
     if session.has_agreed or not _may_suppress_recovery(before):
         return
-    from hashell.status.simulation.impact import describe_disconnect_risk, predict_maintenance_end
+    from hashell.status.simulation.outage_prediction import describe_disconnect_risk, predict_maintenance_end
 
     if harm := describe_disconnect_risk(before, after):
         session.confirm(f"{harm}. Continue anyway")

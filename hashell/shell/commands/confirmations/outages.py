@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from hashell.client.cluster_source import LiveSource, find_source
 from hashell.client.diagnostics import Warned
 from hashell.client.hosts import Host
-from hashell.client.voter import nodes_to_ask
+from hashell.client.voter_detection import nodes_to_ask
 from hashell.grammar.cib import Cib
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
@@ -21,7 +21,7 @@ from hashell.shell.session import Session
 
 if TYPE_CHECKING:
     from hashell.status.membership.membership_queries import Quorum
-    from hashell.status.simulation.impact import PredictedOutage
+    from hashell.status.simulation.outage_prediction import PredictedOutage
 
 
 def confirm_stop(session: Session, names: Sequence[str]) -> bool:
@@ -29,7 +29,7 @@ def confirm_stop(session: Session, names: Sequence[str]) -> bool:
 
     Return False if the effect cannot be predicted because no cluster is running here.
     """
-    from hashell.status.simulation.impact import describe_stop_risk, fencing_warnings_for_stop
+    from hashell.status.simulation.outage_prediction import describe_stop_risk, fencing_warnings_for_stop
 
     if session.has_agreed:
         return True
@@ -85,7 +85,7 @@ def _fetch_cib(session: Session) -> Cib:
 
 def confirm_standby(session: Session, names: Sequence[str]) -> None:
     """Ask before putting nodes in standby whose resources cannot run elsewhere. Raises HashellError if declined."""
-    from hashell.status.simulation.impact import predict_standby_outage
+    from hashell.status.simulation.outage_prediction import predict_standby_outage
 
     if not session.has_agreed and not session.is_file:
         cib = session.cib()
@@ -94,7 +94,7 @@ def confirm_standby(session: Session, names: Sequence[str]) -> None:
 
 def confirm_outage(session: Session, edit: Callable[[Cib], object], *, agreed: bool = False) -> None:
     """Ask before a change that leaves running resources without a node. Raises HashellError if declined."""
-    from hashell.status.simulation.impact import predict_edit_outage
+    from hashell.status.simulation.outage_prediction import predict_edit_outage
 
     if not agreed and not session.has_agreed and not session.is_file:
         _confirm_or_warn(session, predict_edit_outage(session.cib().root, edit))
@@ -142,7 +142,7 @@ def describe_outage(session: Session, names: Sequence[str]) -> str:
     """Return a clause for a confirmation prompt that names the resources that cannot run without these nodes, or ""."""
     if session.has_agreed:
         return ""
-    from hashell.status.simulation.impact import describe_partition_risk
+    from hashell.status.simulation.outage_prediction import describe_partition_risk
 
     try:
         cib = _fetch_cib(session)
@@ -163,7 +163,7 @@ def _predict_outage(session: Session, cib: Cib, names: Sequence[str]) -> Predict
 
     Return None if all nodes are being stopped, or if the session uses a CIB file instead of a cluster.
     """
-    from hashell.status.simulation.impact import predict_stop_outage
+    from hashell.status.simulation.outage_prediction import predict_stop_outage
 
     if _is_all(cib, names) or (not _servers(session) and session.is_file):
         return None

@@ -26,7 +26,7 @@ from hashell.shell.report_options import COMPRESSION_BY_SUFFIX, ReportOptions, r
 from hashell.shell.session import Session
 from hashell.status.history.cache import create_process_dir
 from hashell.status.history.fetcher import FetchRequest, FetchResult, HistoryFetcher
-from hashell.status.history.live_cluster_records import hosts_with_records, named_hosts
+from hashell.status.history.live_cluster_history import hosts_with_records, named_hosts
 from hashell.status.history.log_parser import Clock, clip_log
 
 # The commands to run on each host, by the name of their output file.

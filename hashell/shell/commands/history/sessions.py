@@ -15,8 +15,8 @@ from hashell.client.diagnostics import failed
 from hashell.shell.commands.history_logs import fetch_live_records, note_session_only, session_records
 from hashell.shell.preferences import preferences_file
 from hashell.shell.session import Session
-from hashell.status.history.live_cluster_records import LiveRecords
-from hashell.status.history.records import Records, stored_records
+from hashell.status.history.history_files import Records, stored_records
+from hashell.status.history.live_cluster_history import LiveRecords
 
 _NAME = re.compile(r"[A-Za-z0-9_][\w.-]*\Z")
 

@@ -12,7 +12,7 @@ from hashell.model.text.xml_format import pretty
 from hashell.model.values.dates import format_local_time
 from hashell.shell.commands.history_logs import describe_period, session_records
 from hashell.shell.session import Session
-from hashell.status.history.records import PeInput, Records, read_input
+from hashell.status.history.history_files import PeInput, Records, read_input
 from hashell.status.history.transition_log import TransitionLog, is_step, tags
 
 _WORDS = ("scores", "nograph", "utilization", "actions")
@@ -52,7 +52,7 @@ def peinputs(session: Session, words: list[str]) -> None:
 
 
 def transitions(session: Session, words: list[str]) -> None:
-    from hashell.status.simulation.plans import plan_of
+    from hashell.status.simulation.transition_preview import plan_of
 
     for one in session_records(session).inputs():
         session.out(f"{_head(one)}  {plan_of(read_input(one.path), None).summary()}")
@@ -94,7 +94,7 @@ def transition(session: Session, words: list[str]) -> None:
 
 
 def _show_transition(session: Session, found: Records, one: PeInput, words: list[str]) -> None:
-    from hashell.status.simulation.plans import plan_of, score_lines
+    from hashell.status.simulation.transition_preview import plan_of, score_lines
 
     cib = read_input(one.path)
     session.out(_head(one).rstrip())
@@ -134,7 +134,7 @@ def _show_dot(session: Session, one: PeInput) -> None:
 
 
 def _dot(one: PeInput) -> str:
-    from hashell.status.simulation.plans import transition_dot
+    from hashell.status.simulation.transition_preview import transition_dot
 
     return transition_dot(read_input(one.path))
 
@@ -157,7 +157,7 @@ def graph(session: Session, words: list[str]) -> None:
 
 def latest(session: Session, words: list[str]) -> None:
     """Print the latest transition that had actions, with its events."""
-    from hashell.status.simulation.plans import plan_of
+    from hashell.status.simulation.transition_preview import plan_of
 
     found = session_records(session)
     for one in reversed(found.inputs()):

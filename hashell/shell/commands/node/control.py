@@ -180,8 +180,8 @@ def fence(session: Session, words: list[str]) -> None:
 
 
 def clearstate(session: Session, words: Arguments) -> None:
-    from hashell.status.board.build import read_node_state
-    from hashell.status.simulation.impact import describe_partition_risk
+    from hashell.status.dashboard.build import read_node_state
+    from hashell.status.simulation.outage_prediction import describe_partition_risk
 
     name = _target_nodes(session, words)[0]
     _refuse_guest_node(session, name, "has to be waited for")

@@ -10,7 +10,7 @@ from hashell.api.names import require_known
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.fencing.coverage import fencing_gap_warnings_for_edit
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit import nvpairs, placement, roles, tracing
+from hashell.grammar.edit import move_and_ban, nvpairs, roles, tracing
 from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.cib.node_kinds import ADDRESS
 from hashell.model.diagnostics import HashellError
@@ -132,7 +132,7 @@ def active_nodes(session: Session, name: str) -> list[str]:
 
 def clear(session: Session, words: list[str]) -> None:
     node = words[1] if len(words) > 1 else ""
-    apply_edit(session, lambda cib: placement.clear(cib, words[0], node))
+    apply_edit(session, lambda cib: move_and_ban.clear(cib, words[0], node))
 
 
 def trace(session: Session, words: list[str]) -> None:
@@ -202,7 +202,7 @@ def locate(session: Session, words: list[str]) -> None:
 
 
 def constraints(session: Session, words: list[str]) -> None:
-    from hashell.grammar.selection import find_related_objects
+    from hashell.grammar.object_selectors import find_related_objects
 
     space = session.workspace
     space.config.get(words[0])
@@ -278,7 +278,7 @@ def _delete_failcount(session: Session, cib: Cib, name: str, node: str, words: l
 
 
 def scores(session: Session, words: list[str]) -> None:
-    from hashell.status.simulation.plans import score_lines
+    from hashell.status.simulation.transition_preview import score_lines
 
     for line in score_lines(session.cib().root):
         session.out(line)

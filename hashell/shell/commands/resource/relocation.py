@@ -13,9 +13,9 @@ from hashell.api.goals import Goal, State
 from hashell.api.moves import move_and_wait, prepare_move
 from hashell.api.waiting import take_baseline, wait_for_transition
 from hashell.client.diagnostics import failed
-from hashell.deploy.transaction import all_or_nothing, uninterrupted
+from hashell.deploy.interrupt_handling import all_or_nothing, uninterrupted
 from hashell.grammar.cib import Cib, unknown_node_error
-from hashell.grammar.edit import nvpairs, placement, roles
+from hashell.grammar.edit import move_and_ban, nvpairs, roles
 from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.node_names import unknown_node_hint
@@ -83,7 +83,7 @@ def ban(session: Session, words: Arguments) -> None:
         target.node = current[0]
 
     def work(cib: Cib) -> None:
-        placement.ban(cib, words[0], target.node, target.lifetime)
+        move_and_ban.ban(cib, words[0], target.node, target.lifetime)
 
     confirm_outage(session, work, agreed=target.force)
     apply_edit(session, work)

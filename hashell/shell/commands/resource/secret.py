@@ -11,7 +11,7 @@ from hashell.client.cluster_source import LiveSource
 from hashell.client.diagnostics import failed
 from hashell.client.secrets.input import STDIN, read_value, validate_value
 from hashell.client.secrets.inventory import OK
-from hashell.deploy.events import warn
+from hashell.deploy.progress_events import warn
 from hashell.deploy.secrets.changes import ClusterSecrets, choose_shared_value
 from hashell.deploy.secrets.parameter import Parameter
 from hashell.lightclass import dataclass, field

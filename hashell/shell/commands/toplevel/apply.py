@@ -15,7 +15,7 @@ from hashell.authoring.desired.runtime_settings import DAEMON_PROPERTIES
 from hashell.authoring.input_files import read_source
 from hashell.authoring.object_diff import changed_lines
 from hashell.client.diagnostics import Note, Warned, failed
-from hashell.client.progress import DEFAULT_SECONDS
+from hashell.client.transition_progress import DEFAULT_SECONDS
 from hashell.model.diagnostics import HashellError, Place
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.durations import milliseconds

@@ -56,7 +56,7 @@ def status(session: Session, words: list[str]) -> None:
         facts.beside = replace(facts.beside, membership=membership)
     session.out(full_report(facts, form, session.adapt_hint))
     if session.terminal and not session.is_file and facts.cib.get("have-quorum") == "0":
-        from hashell.deploy.corosync.removed_node import detect_local_removal
+        from hashell.deploy.corosync.removed_node_detection import detect_local_removal
 
         removed = detect_local_removal(session.environ())
         session.tell(*([removed] if removed is not None else []))
@@ -93,7 +93,7 @@ def verify(session: Session, words: list[str]) -> ExitCode:
     session.tell(*refused, *found)
     session.drop_workspace()
     if words == ["scores"]:
-        from hashell.status.simulation.plans import score_lines
+        from hashell.status.simulation.transition_preview import score_lines
 
         for line in score_lines(session.run(session.cluster().cib())):
             session.out(line)

@@ -13,7 +13,7 @@ from hashell.model.text.xml_format import parse
 from hashell.ra.address.fencing_lease_guard import ORDERED_AT
 from hashell.ra.agent import AgentId
 from hashell.settings import NodeSettings
-from hashell.stack.background import BackgroundTasks
+from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.crmd import effects as fx
 from hashell.stack.crmd.connections.request_queue import CLIENT_NAME, FAILURES, Worker
 from hashell.stack.effects import FetchMetadata

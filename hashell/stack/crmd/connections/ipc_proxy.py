@@ -14,7 +14,7 @@ from lxml import etree
 
 from hashell.model.values.scalars import integer
 from hashell.settings import NodeSettings
-from hashell.stack.background import BackgroundTasks
+from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.pacemaker.frame import CLIENT_RESPONSE

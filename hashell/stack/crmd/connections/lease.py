@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable
 
 from hashell.model.values.scalars import integer
 from hashell.settings import NodeSettings
-from hashell.stack.background import BackgroundTasks
+from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.crmd.connections.request_queue import FAILURES
 from hashell.stack.wire.corosync.binary_codec import CodecError
 from hashell.stack.wire.corosync.clients import CmapClient, CorosyncError

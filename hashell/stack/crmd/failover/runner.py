@@ -16,7 +16,7 @@ from hashell.model.operation import Operation
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.local import LocalExecutor
 from hashell.stack.crmd.failover.plans import LOSS_WINDOW, Basis, FailoverPlans, Plan, PlannedStart, has_expired
-from hashell.stack.crmd.failover.presumed_starts import PresumedStarts
+from hashell.stack.crmd.failover.unconfirmed_resource_starts import PresumedStarts
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.graph import Transition
 from hashell.stack.crmd.transition.in_flight import InFlightTable

@@ -14,7 +14,7 @@ from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdClearFailures, AttrdUpdate
 from hashell.stack.crmd.executor.history import CONNECTION, agent_of
 from hashell.stack.crmd.membership.peers import JoinPhase, Peer
-from hashell.stack.crmd.scheduler.orphan_failures import find_orphan_failures
+from hashell.stack.crmd.scheduler.orphan_fail_counts import find_orphan_failures
 from hashell.stack.wire.access.permission_rules import SHUTDOWN
 
 

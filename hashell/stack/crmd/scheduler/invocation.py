@@ -15,7 +15,7 @@ from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import InvokeScheduler
 from hashell.stack.crmd.failover.runner import FailoverRunner
 from hashell.stack.crmd.fencing.requests import Fencing
-from hashell.stack.crmd.membership.attribute_wait import UnwrittenAttributes
+from hashell.stack.crmd.membership.missing_node_attributes import UnwrittenAttributes
 from hashell.stack.crmd.membership.peers import JoinPhase, Peer
 from hashell.stack.crmd.scheduler.failed_probes import FailedProbes
 from hashell.stack.crmd.scheduler.input_corrections import (

@@ -27,7 +27,7 @@ from hashell.stack.crmd.transition.in_flight import InFlightTable, SentAction
 from hashell.stack.crmd.transition.interlocks import Interlocks
 from hashell.stack.crmd.transition.remote_batching import RemoteBatch
 from hashell.stack.crmd.transition.remote_probes import relax_probe_ordering
-from hashell.stack.crmd.transition.slow_remotes import SlowRemotes
+from hashell.stack.crmd.transition.slow_remote_connections import SlowRemotes
 from hashell.stack.crmd.transition.throttle import Throttle
 from hashell.stack.effects import CancelTimer, SetTimer
 

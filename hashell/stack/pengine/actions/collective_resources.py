@@ -12,7 +12,7 @@ from hashell.stack.pengine.actions.notify import order_notifications
 from hashell.stack.pengine.actions.primitive import create_primitive_actions
 from hashell.stack.pengine.create.actions import pseudo_op
 from hashell.stack.pengine.enums import INF, Act, Variant
-from hashell.stack.pengine.queries import instances_of
+from hashell.stack.pengine.resource_queries import instances_of
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Resource

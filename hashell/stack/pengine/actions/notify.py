@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from hashell.stack.pengine.create.actions import new_action, newest_action
 from hashell.stack.pengine.create.orderings import relate
 from hashell.stack.pengine.enums import INF, Act, Rel, Role
-from hashell.stack.pengine.nodes import sorted_by_name
+from hashell.stack.pengine.node_ranking import sorted_by_name
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Action, Node, Resource

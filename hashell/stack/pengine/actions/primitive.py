@@ -14,7 +14,7 @@ from hashell.stack.pengine.create.fencing import fencing_op, order_vs_unfencing
 from hashell.stack.pengine.create.orderings import relate
 from hashell.stack.pengine.enums import Act, MultiplyActive, Rel, Role
 from hashell.stack.pengine.messages import config_error
-from hashell.stack.pengine.queries import current_node, is_multiply_active
+from hashell.stack.pengine.resource_queries import current_node, is_multiply_active
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource

@@ -10,7 +10,7 @@ from hashell.stack.pengine.create.actions import newest_action, op_key, rsc_op
 from hashell.stack.pengine.create.fencing import fence_node, order_vs_unfencing
 from hashell.stack.pengine.create.orderings import new_ordering
 from hashell.stack.pengine.enums import Act, ProbeMode, Rel, Role, Variant
-from hashell.stack.pengine.queries import ASSIGNED, instance_number, is_known_on, single_location
+from hashell.stack.pengine.resource_queries import ASSIGNED, instance_number, is_known_on, single_location
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from hashell.stack.pengine.create.fencing import fence_node
 from hashell.stack.pengine.create.orderings import new_ordering
 from hashell.stack.pengine.enums import Rel, Role
-from hashell.stack.pengine.queries import current_node
+from hashell.stack.pengine.resource_queries import current_node
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Action, Node, Resource

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from hashell.model.values.scalars import INT_MAX
 from hashell.stack.pengine.enums import Act, Role, Variant
-from hashell.stack.pengine.nodes import is_usable, utilization_value
+from hashell.stack.pengine.node_ranking import is_usable, utilization_value
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource, ScoredNode

@@ -14,8 +14,8 @@ from hashell.stack.pengine.assign.colocations import colocation_value
 from hashell.stack.pengine.assign.instance_matching import compatible_instance
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import INF, Role, Variant
-from hashell.stack.pengine.nodes import any_usable, copy_table, sort_entries
-from hashell.stack.pengine.queries import (
+from hashell.stack.pengine.node_ranking import any_usable, copy_table, sort_entries
+from hashell.stack.pengine.resource_queries import (
     ASSIGNED,
     has_flag_recursive,
     instance_matches,

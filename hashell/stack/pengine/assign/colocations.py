@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from hashell.stack.pengine.create.colocations import insert_by_dependent, insert_by_primary
 from hashell.stack.pengine.enums import INF, Variant
-from hashell.stack.pengine.queries import node_attribute
+from hashell.stack.pengine.resource_queries import node_attribute
 from hashell.stack.pengine.state import Colocation, Node, Resource
 
 

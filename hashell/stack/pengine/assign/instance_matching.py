@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.enums import Role
-from hashell.stack.pengine.nodes import sort_entries
-from hashell.stack.pengine.queries import ACTIVE, ASSIGNED, instance_matches, instances_of, single_location
+from hashell.stack.pengine.node_ranking import sort_entries
+from hashell.stack.pengine.resource_queries import ACTIVE, ASSIGNED, instance_matches, instances_of, single_location
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource

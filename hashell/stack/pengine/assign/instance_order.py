@@ -9,10 +9,10 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.assign.colocations import colocations_as_dependent, colocations_as_primary, has_influence
-from hashell.stack.pengine.assign.preferences import NONNEGATIVE, Table, with_preferences
+from hashell.stack.pengine.assign.score_propagation import NONNEGATIVE, Table, with_preferences
 from hashell.stack.pengine.merge_sorting import merge_sort
-from hashell.stack.pengine.nodes import is_node_available
-from hashell.stack.pengine.queries import active_node, current_node, has_flag_recursive, instance_number
+from hashell.stack.pengine.node_ranking import is_node_available
+from hashell.stack.pengine.resource_queries import active_node, current_node, has_flag_recursive, instance_number
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource, ScoredNode

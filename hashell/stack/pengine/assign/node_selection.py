@@ -14,15 +14,15 @@ from hashell.stack.pengine.assign.assignment import assign_resource, unassign
 from hashell.stack.pengine.assign.colocation_scores import apply_colocation
 from hashell.stack.pengine.assign.colocations import colocations_as_dependent, colocations_as_primary, has_influence
 from hashell.stack.pengine.assign.instance_order import parent_entry, sort_instances
-from hashell.stack.pengine.assign.preferences import ACTIVE, NONNEGATIVE, Table, with_preferences
 from hashell.stack.pengine.assign.promotable import add_promotion_scores, set_instance_roles
 from hashell.stack.pengine.assign.score_listing import show_scores
+from hashell.stack.pengine.assign.score_propagation import ACTIVE, NONNEGATIVE, Table, with_preferences
 from hashell.stack.pengine.assign.utilization import limit_by_utilization
 from hashell.stack.pengine.create.colocations import new_colocation
 from hashell.stack.pengine.decision_log import Kind, scores_of
 from hashell.stack.pengine.enums import INF, QuorumPolicy, Role, Variant
-from hashell.stack.pengine.nodes import any_usable, best_entry, copy_table, is_node_available, is_usable
-from hashell.stack.pengine.queries import current_node, role_of
+from hashell.stack.pengine.node_ranking import any_usable, best_entry, copy_table, is_node_available, is_usable
+from hashell.stack.pengine.resource_queries import current_node, role_of
 from hashell.stack.pengine.unpack.initial_node_scores import threshold_reached
 from hashell.stack.pengine.unpack.location_scores import ban
 

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.assign.preferences import Table, preferences
+from hashell.stack.pengine.assign.score_propagation import Table, preferences
 from hashell.stack.pengine.enums import INF
 from hashell.stack.pengine.merge_sorting import merge_sort
-from hashell.stack.pengine.nodes import sort_entries
-from hashell.stack.pengine.queries import current_node
+from hashell.stack.pengine.node_ranking import sort_entries
+from hashell.stack.pengine.resource_queries import current_node
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Resource

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.model.values.scores import score_text
-from hashell.stack.pengine.nodes import name_key
+from hashell.stack.pengine.node_ranking import name_key
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource

@@ -9,7 +9,7 @@ from hashell.stack.pengine.assign.colocations import colocations_as_dependent, c
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import INF, Variant
 from hashell.stack.pengine.glib_hash_order import iteration_order
-from hashell.stack.pengine.nodes import compare_capacity, is_usable, utilization_value
+from hashell.stack.pengine.node_ranking import compare_capacity, is_usable, utilization_value
 from hashell.stack.pengine.unpack.location_scores import ban
 
 if TYPE_CHECKING:

@@ -8,7 +8,7 @@ from hashell.stack.pengine.create.fencing import can_fence, fence_node
 from hashell.stack.pengine.create.non_resource_actions import add_action
 from hashell.stack.pengine.enums import Act, Needs, QuorumPolicy, Role
 from hashell.stack.pengine.operations.op_config import configure_action, op_attributes
-from hashell.stack.pengine.queries import is_active
+from hashell.stack.pengine.resource_queries import is_active
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Action, Node, Resource

@@ -15,8 +15,8 @@ from hashell.stack.pengine.create.non_resource_actions import pseudo_singleton
 from hashell.stack.pengine.enums import Act, Variant
 from hashell.stack.pengine.graph.xml import action_element
 from hashell.stack.pengine.operations.digests import bundle_address, uses_container_host_address
-from hashell.stack.pengine.order.flags import action_flags
-from hashell.stack.pengine.order.graph_inputs import belongs_in_graph, deduplicate_inputs, should_list_input
+from hashell.stack.pengine.order.action_flag_aggregation import action_flags
+from hashell.stack.pengine.order.transition_graph_filter import belongs_in_graph, deduplicate_inputs, should_list_input
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

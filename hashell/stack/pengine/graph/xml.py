@@ -11,7 +11,7 @@ from hashell.stack.pengine.actions.remote import router_of
 from hashell.stack.pengine.enums import Act, Variant
 from hashell.stack.pengine.operations.digests import bundle_address
 from hashell.stack.pengine.operations.parameters import parameters
-from hashell.stack.pengine.queries import current_node
+from hashell.stack.pengine.resource_queries import current_node
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

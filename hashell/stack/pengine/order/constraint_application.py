@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 from hashell.stack.pengine.create.actions import find_actions, new_action
 from hashell.stack.pengine.create.orderings import relate, task_of
 from hashell.stack.pengine.enums import Act, Rel, Role
-from hashell.stack.pengine.order.graph_inputs import creates_cycle
 from hashell.stack.pengine.order.probes import order_probes
 from hashell.stack.pengine.order.propagation import block_colocation_dependents, update_action
-from hashell.stack.pengine.queries import role_of
+from hashell.stack.pengine.order.transition_graph_filter import creates_cycle
+from hashell.stack.pengine.resource_queries import role_of
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Action, Ordering, Resource

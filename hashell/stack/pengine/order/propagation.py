@@ -16,9 +16,9 @@ from hashell.stack.pengine.create.actions import newest_action, set_reason
 from hashell.stack.pengine.create.orderings import relate
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import INF, Act, Rel, Role, Variant
-from hashell.stack.pengine.order.flags import COMPLETED, action_flags, base_task, flags_for_ordering
-from hashell.stack.pengine.order.relation import FIRST, THEN, apply_effect
-from hashell.stack.pengine.queries import ASSIGNED, instances_of, single_location
+from hashell.stack.pengine.order.action_flag_aggregation import COMPLETED, action_flags, base_task, flags_for_ordering
+from hashell.stack.pengine.order.ordering_effects import FIRST, THEN, apply_effect
+from hashell.stack.pengine.resource_queries import ASSIGNED, instances_of, single_location
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Action, Node, Relation, Resource

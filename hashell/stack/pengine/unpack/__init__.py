@@ -13,6 +13,7 @@ from hashell.model.values.rules import compare_versions
 from hashell.model.values.scalars import is_true, scan_integer
 from hashell.stack.pengine.enums import QuorumPolicy
 from hashell.stack.pengine.messages import config_error, config_warning
+from hashell.stack.pengine.unpack.cib_sections import find_unique_element
 from hashell.stack.pengine.unpack.constraints import unpack_constraint_section
 from hashell.stack.pengine.unpack.constraints.implicit import add_internal_constraints
 from hashell.stack.pengine.unpack.fencing_topology import check_fencing_levels
@@ -24,7 +25,6 @@ from hashell.stack.pengine.unpack.options import unpack_options
 from hashell.stack.pengine.unpack.resources.instance_counts import count_resources
 from hashell.stack.pengine.unpack.resources.remote_connections import create_implicit_nodes
 from hashell.stack.pengine.unpack.resources.resource import unpack_resources, unpack_tags
-from hashell.stack.pengine.unpack.sections import find_unique_element
 from hashell.stack.pengine.unpack.status import unpack_status
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from hashell.model.values.scalars import scan_integer
 from hashell.stack.pengine.messages import config_error
-from hashell.stack.pengine.unpack.sections import find_unique_element, iter_children_with_id
+from hashell.stack.pengine.unpack.cib_sections import find_unique_element, iter_children_with_id
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.working_set import WorkingSet

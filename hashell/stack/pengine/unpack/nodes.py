@@ -11,9 +11,9 @@ from hashell.model.values.rules import Context
 from hashell.model.values.scores import score
 from hashell.stack.pengine.enums import NodeVariant
 from hashell.stack.pengine.messages import config_error, config_warning
-from hashell.stack.pengine.nodes import name_key
+from hashell.stack.pengine.node_ranking import name_key
 from hashell.stack.pengine.state import Node
-from hashell.stack.pengine.unpack.sections import iter_children_with_id
+from hashell.stack.pengine.unpack.cib_sections import iter_children_with_id
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

@@ -13,9 +13,9 @@ from hashell.stack.pengine.create.actions import rsc_op
 from hashell.stack.pengine.create.fencing import fence_node
 from hashell.stack.pengine.enums import INF, NodeVariant, QuorumPolicy, Role
 from hashell.stack.pengine.messages import config_warning
-from hashell.stack.pengine.queries import current_node
+from hashell.stack.pengine.resource_queries import current_node
 from hashell.stack.pengine.state import Node, Ticket
-from hashell.stack.pengine.unpack.history.node import unpack_node_history
+from hashell.stack.pengine.unpack.history.node_history import unpack_node_history
 from hashell.stack.pengine.unpack.nodes import add_attributes
 
 if TYPE_CHECKING:

@@ -14,7 +14,7 @@ from hashell.model.cib.document import CallOption
 from hashell.model.values.dates import from_epoch
 from hashell.model.values.scalars import integer_of
 from hashell.settings import NodeSettings
-from hashell.stack.background import BackgroundTasks
+from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.wire.cib.messages import command, output_of, registration, subscription
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.lrmd.client import LrmdClient, LrmdError

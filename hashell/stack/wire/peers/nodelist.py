@@ -13,7 +13,7 @@ from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.scalars import integer
 from hashell.settings import NodeSettings
-from hashell.stack.background import BackgroundTasks
+from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.wire.corosync import cmap
 from hashell.stack.wire.corosync.binary_codec import CodecError
 from hashell.stack.wire.corosync.clients import CmapClient, CorosyncError

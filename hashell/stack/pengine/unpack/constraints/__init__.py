@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.messages import config_error
+from hashell.stack.pengine.unpack.cib_sections import find_unique_element, iter_children_with_id
 from hashell.stack.pengine.unpack.constraints.colocation import unpack_colocation
 from hashell.stack.pengine.unpack.constraints.location import unpack_location
 from hashell.stack.pengine.unpack.constraints.ordering import unpack_ordering
 from hashell.stack.pengine.unpack.constraints.ticket import unpack_ticket
-from hashell.stack.pengine.unpack.sections import find_unique_element, iter_children_with_id
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.working_set import WorkingSet

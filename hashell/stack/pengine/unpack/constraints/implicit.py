@@ -13,8 +13,8 @@ from hashell.stack.pengine.create.non_resource_actions import pseudo_singleton
 from hashell.stack.pengine.create.orderings import new_ordering, order_tasks
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import INF, Act, Rel, Role, Variant
-from hashell.stack.pengine.nodes import sorted_by_name
-from hashell.stack.pengine.queries import instance_number
+from hashell.stack.pengine.node_ranking import sorted_by_name
+from hashell.stack.pengine.resource_queries import instance_number
 from hashell.stack.pengine.unpack.location_scores import ban
 
 if TYPE_CHECKING:

@@ -10,7 +10,7 @@ from hashell.model.values.scores import parse_score, score
 from hashell.stack.pengine.enums import ProbeMode, Role
 from hashell.stack.pengine.messages import config_error
 from hashell.stack.pengine.operations.parameters import parameters
-from hashell.stack.pengine.queries import node_attribute
+from hashell.stack.pengine.resource_queries import node_attribute
 from hashell.stack.pengine.state import Location, Resource, ScoredNode
 from hashell.stack.pengine.unpack.constraints.references import (
     Side,

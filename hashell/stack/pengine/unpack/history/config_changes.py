@@ -14,7 +14,7 @@ from hashell.stack.pengine.create.fencing import trigger_unfencing
 from hashell.stack.pengine.create.orderings import new_ordering, order_tasks
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import Act, DigestResult, Rel, Variant
-from hashell.stack.pengine.nodes import is_node_available
+from hashell.stack.pengine.node_ranking import is_node_available
 from hashell.stack.pengine.operations.digests import DigestData, operation_digests, uses_container_host_address
 from hashell.stack.pengine.operations.op_config import find_op
 from hashell.stack.pengine.unpack.history.entry import Entry, active_range, sorted_entries

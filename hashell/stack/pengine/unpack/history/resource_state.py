@@ -11,7 +11,7 @@ from hashell.stack.pengine.create.actions import rsc_op
 from hashell.stack.pengine.create.fencing import fence_node
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import INF, Act, MultiplyActive, OnFail, Role, Variant
-from hashell.stack.pengine.queries import is_multiply_active
+from hashell.stack.pengine.resource_queries import is_multiply_active
 from hashell.stack.pengine.unpack.location_scores import ban_everywhere, resource_location
 from hashell.stack.pengine.unpack.resources.lookup import set_history_id
 

@@ -16,6 +16,7 @@ from hashell.stack.pengine.enums import MultiplyActive, QuorumPolicy, Role, Vari
 from hashell.stack.pengine.messages import config_error, config_warning
 from hashell.stack.pengine.operations.parameters import agent_of, blocks_of, parameters
 from hashell.stack.pengine.state import Resource
+from hashell.stack.pengine.unpack.cib_sections import find_unique_element, iter_children_with_id
 from hashell.stack.pengine.unpack.location_scores import resource_location
 from hashell.stack.pengine.unpack.nodes import apply_startup_fencing
 from hashell.stack.pengine.unpack.resources.bundles import unpack_bundle
@@ -24,7 +25,6 @@ from hashell.stack.pengine.unpack.resources.groups import unpack_group
 from hashell.stack.pengine.unpack.resources.lookup import dereference, find_resource, register
 from hashell.stack.pengine.unpack.resources.remote_connections import is_remote_primitive
 from hashell.stack.pengine.unpack.resources.templates import expand_template
-from hashell.stack.pengine.unpack.sections import find_unique_element, iter_children_with_id
 from hashell.stack.pengine.working_set import IdRef, WorkingSet
 
 if TYPE_CHECKING:

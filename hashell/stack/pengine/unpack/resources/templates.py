@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from hashell.model.query.operations import inherited_operations
 from hashell.stack.pengine.messages import config_error
-from hashell.stack.pengine.unpack.sections import find_unique_element
+from hashell.stack.pengine.unpack.cib_sections import find_unique_element
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

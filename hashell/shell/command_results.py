@@ -1,0 +1,63 @@
+"""Determine and report the outcome of a command: its errors, the wait for the cluster, and its JSON or XML document."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
+from hashell.shell.session import Session
+
+Work = Callable[[], ExitCode]
+
+
+def report_errors(session: Session, work: Work) -> ExitCode:
+    """Run a command's function, print any error, and return the exit code.
+
+    An unexpected exception is written to a crash file.
+    """
+    try:
+        with session.connection.deferring_caveats():
+            return work()
+    except HashellError as error:
+        from hashell.shell.voters import explain_voter_errors
+
+        session.tell(*explain_voter_errors(session, error.diagnostics))
+        return error.exit_code if error.exit_code is not ExitCode.OK else ExitCode.ERROR
+    except BrokenPipeError:
+        return ExitCode.ERROR
+    except Exception as error:  # noqa: BLE001
+        from hashell.shell.crash_reports import report_crash
+
+        session.tell(report_crash(error))
+        return ExitCode.SOFTWARE
+
+
+def run_and_wait(session: Session, work: Work, *, always: bool = False) -> ExitCode:
+    """Run a command and, with -w, wait until the cluster reaches the requested state.
+
+    With `always`, wait even if the command changed and requested nothing.
+    """
+    session.goals = []
+    if not session.options.wait:
+        return work()
+    from hashell.api.waiting import take_baseline, wait_for_transition
+
+    baseline, count = take_baseline(session), session.connection.change_count
+    code = work()
+    if code is ExitCode.OK and (always or session.goals or session.connection.change_count > count):
+        return wait_for_transition(session, baseline, goals=session.goals)
+    return code
+
+
+def report_change(session: Session, command: str, work: Work) -> ExitCode:
+    """Run a modifying command and, for JSON or XML output, print its result as one document.
+
+    The document is printed on failure too, and states whether anything changed.
+    """
+    if session.output.form == "text":
+        return work()
+    count = session.connection.change_count
+    code, lines = session.output.capture(lambda: report_errors(session, work))
+    session.output.document(command, int(code), lines, changed=session.connection.change_count > count)
+    return code

@@ -1,0 +1,38 @@
+"""Status for users whose ACLs hide part of the CIB."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from hashell.lightclass import replace
+
+if TYPE_CHECKING:
+    from lxml import etree
+
+    from hashell.status.dashboard.status_model import ResourceView
+
+# Attributes present in every CIB that ACLs have not filtered.
+_ALWAYS = frozenset({"epoch", "validate-with"})
+
+
+def is_partial(cib: etree._Element) -> bool:
+    """Return whether ACLs have hidden part of the CIB from the reader."""
+    return not _ALWAYS & set(cib.attrib)
+
+
+def has_history(cib: etree._Element) -> bool:
+    """Return whether the CIB contains any resource operation history.
+
+    If ACLs hide all of it, running resources appear stopped.
+    """
+    return cib.find("status//lrm_rsc_op") is not None
+
+
+def mark_hidden(view: ResourceView) -> ResourceView:
+    """Return a resource's status marked as hidden by ACLs if it would otherwise appear as an orphan.
+
+    The user cannot read its configuration, so its role and parent are unknown.
+    """
+    if not view.orphan:
+        return view
+    return replace(view, role="Unknown", orphan=False, veiled=True, failed=False, blocked=False, managed=True)

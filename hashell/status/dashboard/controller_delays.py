@@ -1,0 +1,38 @@
+"""Status messages about conditions that the DC is waiting for before it can proceed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from hashell.model.dc_wait_reasons import Expiry, Wait, WaitReason
+from hashell.status.dashboard.problem import Problem, abbreviate_names
+from hashell.status.dc_wait_messages import NOTICEABLE, describe_wait, is_overdue
+
+
+def wait_problems(waits: Iterable[Wait]) -> list[Problem]:
+    """Return a problem for each condition that the DC has been waiting for longer than expected."""
+    return [_to_problem(wait) for wait in waits if is_overdue(wait)]
+
+
+def wait_notices(waits: Iterable[Wait]) -> list[Problem]:
+    """Return a notice for each condition that is noticeably delaying the DC's work but is not yet overdue."""
+    delaying = (wait for wait in waits if wait.blocks_all or wait.reason not in (WaitReason.ACTION, WaitReason.FENCING))
+    return [_to_problem(wait) for wait in delaying if wait.elapsed >= NOTICEABLE and not is_overdue(wait)]
+
+
+def _to_problem(wait: Wait) -> Problem:
+    text = describe_wait(wait)
+    if wait.resources:
+        text = f"actions of {abbreviate_names(wait.resources)} are held back: {text}"
+    elif wait.blocks_all:
+        text = f"no new transition can start: {text}"
+    if not wait.nodes:
+        return Problem(text, "history log", "; {} shows the logs")
+    node = wait.nodes[0]
+    if wait.reason == WaitReason.PENDING_NODE and wait.expiry == Expiry.ALERT:
+        advice = (
+            "; start its controller or fence it with {} (node-pending-timeout fences nodes without a controller"
+            " automatically)"
+        )
+        return Problem(text, f"node fence {node}", advice, "node", node, node)
+    return Problem(text, f"why {node}", "; {} shows details", "node", node, node)

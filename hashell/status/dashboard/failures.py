@@ -1,0 +1,94 @@
+"""The failed operations recorded in the CIB, with their counts and log locations."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+
+from lxml import etree
+
+from hashell.model.agent_result_codes import ExecStatus, OcfCode, describe_agent_result
+from hashell.model.operation.failure_records import read_output, read_reason
+from hashell.model.query.agents import read_agent
+from hashell.model.values.ids import base_name
+from hashell.model.values.scalars import integer, integer_of
+from hashell.stack.pengine.enums import INF
+from hashell.stack.pengine.operations.parameters import parameters
+from hashell.stack.pengine.state import Resource
+from hashell.stack.pengine.unpack.history.entry import Entry
+from hashell.stack.pengine.unpack.initial_node_scores import threshold_reached
+from hashell.stack.pengine.unpack.resources.lookup import find_resource
+from hashell.stack.pengine.working_set import WorkingSet
+from hashell.status.dashboard.status_model import FailureView
+from hashell.status.service_log_location import find_service_log
+
+# Operations within this many seconds of a failure count as its recovery.
+_RECOVERY_SECONDS = 60
+
+
+def failures_of(ws: WorkingSet) -> Iterator[FailureView]:
+    """Yield the failed operations recorded in the CIB."""
+    attributes = {node.name: node.attrs for node in ws.nodes} if ws.failed else {}
+    latest = latest_operations(ws.cib, looks=False) if ws.failed else {}
+    for entry in ws.failed:
+        name, node, reason = entry.get("rsc_id") or "", entry.get("uname") or "", entry.get("exit-reason") or ""
+        rsc = find_resource(ws, name)
+        params = parameters(ws, rsc, ws.find_node(node)) if rsc is not None else {}
+        yield FailureView(
+            resource=name or (entry.get("operation_key") or "").rsplit("_", 2)[0],
+            node=node or entry.get("on_node") or "",
+            operation=entry.get("operation") or "",
+            result=describe_agent_result(integer(entry.get("rc-code")), integer(entry.get("op-status"))),
+            reason=read_reason(entry) or infer_exit_reason(entry),
+            output=read_output(entry),
+            when=integer(entry.get("last-rc-change")),
+            count=_count(entry, attributes.get(node, {})),
+            refused=Entry(entry).is_masked_probe(),
+            parameter=_find_blamed_parameter(params, reason),
+            log=find_service_log(read_agent(rsc.xml).spec, params) if rsc is not None else "",
+            over=latest.get(base_name(name), 0) > integer(entry.get("last-rc-change")) + _RECOVERY_SECONDS
+            and not _is_banned(ws, rsc, node),
+        )
+
+
+def infer_exit_reason(entry: etree._Element) -> str:
+    """Return an explanation for a probe that failed with exit code 1, or "" for any other history entry.
+
+    New agents often return 1 instead of 7 for a stopped resource.
+    """
+    is_probe = entry.get("operation") == "monitor" and entry.get("interval", "0") == "0"
+    returned = integer_of(entry, "op-status") in (ExecStatus.DONE, ExecStatus.ERROR)
+    if is_probe and returned and integer_of(entry, "rc-code") == OcfCode.UNKNOWN_ERROR:
+        return "the agent's probe returned 1; it must return 7 if the resource is stopped"
+    return ""
+
+
+def latest_operations(cib: etree._Element, *, looks: bool) -> dict[str, int]:
+    """Return the time of each resource's latest operation in epoch seconds, optionally counting monitors."""
+    found: dict[str, int] = {}
+    for history in cib.iterfind("status/node_state/lrm/lrm_resources/lrm_resource"):
+        name = base_name(history.get("id") or "")
+        times = [integer_of(each, "last-rc-change") for each in history if looks or each.get("operation") != "monitor"]
+        found[name] = max(found.get(name, 0), *times, 0)
+    return found
+
+
+def _is_banned(ws: WorkingSet, rsc: Resource | None, name: str) -> bool:
+    """Return whether the resource has reached its migration-threshold on node `name`."""
+    node = next((each for each in ws.nodes if each.name == name), None)
+    return rsc is not None and node is not None and threshold_reached(ws, rsc, node) is not None
+
+
+def _find_blamed_parameter(params: Mapping[str, str], reason: str) -> str:
+    """Return the parameter whose name or value (preferably both) appears in an exit reason, or ""."""
+    words = set(re.findall(r"[\w./:-]+", reason))
+    named = {name: (name in words) + (len(value) > 1 and value in words) for name, value in params.items()}
+    best = max(named, key=named.__getitem__, default="")
+    return best if named.get(best) else ""
+
+
+def _count(entry: etree._Element, attributes: Mapping[str, str]) -> int:
+    """Return the operation's fail count on a node, or 1 if the count is missing or INFINITY."""
+    name, task = base_name(entry.get("rsc_id") or ""), f"{entry.get('operation')}_{entry.get('interval')}"
+    counted = integer(attributes.get(f"fail-count-{name}#{task}"), 1)
+    return counted if 0 < counted < INF else 1

@@ -1,0 +1,200 @@
+"""Status messages about nodes that are awaiting fencing or cannot be fenced."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from hashell.client.fencing.coverage import FENCING_GAP_EFFECT, FencingGap, group_by_gap
+from hashell.lightclass import replace
+from hashell.model.query.agents import is_fence_agent
+from hashell.model.values.ids import base_name
+from hashell.status.dashboard.failure_problems import group_failure_problems
+from hashell.status.dashboard.problem import Problem, abbreviate_names
+from hashell.status.dashboard.status_model import Board
+
+_WHERE = "; {} shows the constraints that ban the device from the other nodes"
+RING = "; {} shows whether the nodes reach each other"
+STARTING = "no node has joined yet: the cluster is starting and will fence nodes that do not join in time"
+
+
+def report_fencing_disabled(board: Board) -> Problem:
+    """Return the problem for disabled fencing.
+
+    Enabling it is suggested only if a fence device exists, because otherwise no resource could start.
+    """
+    what = "fencing is disabled: a lost node's resources may run twice and corrupt data, or not be recovered"
+    if any(is_fence_agent(resource.agent) for resource in board.resources):
+        return Problem(what, "configure property stonith-enabled=true", "; {} enables it", grave=False)
+    return Problem(what, "help Fencing", "; {} explains how to set it up", grave=False)
+
+
+def report_unfenceable_nodes(board: Board) -> Iterator[Problem]:
+    """Yield problems for healthy nodes that could not be fenced if they were lost."""
+    lost = {node.name for node in board.nodes if node.state == "UNCLEAN"}
+    well = {
+        name: lack for name, lack in board.unfenced if name not in lost
+    }  # `report_pending_fencing` reports lost nodes
+    for lack, names in group_by_gap(well).items():
+        device = lack.device
+        if lack.cause:
+            yield _describe_cause(lack, names)
+        elif not device:
+            what = (
+                f"no fencing device covers {abbreviate_names(names)}: if the node is lost, its resources may never "
+                "fail over"
+            )
+            yield Problem(what, "help Fencing", "; {} explains how to set it up")
+        elif lack.barred:
+            what = f"{abbreviate_names(names)} cannot be fenced, as {lack}: {FENCING_GAP_EFFECT}"
+            yield Problem(what, f"resource constraints {device}", _WHERE, "resource", device)
+        else:
+            what = f"{lack}, and no other device can fence {abbreviate_names(names)}: {FENCING_GAP_EFFECT}"
+            since = next((r.ended for r in board.resources if r.id == device), 0)
+            yield Problem(
+                what, f"resource start {device}", "; {} re-enables the device", "resource", device, since=since
+            )
+    yield from report_failed_devices(board)
+
+
+def _describe_cause(lack: FencingGap, nodes: list[str]) -> Problem:
+    return Problem(
+        f"{abbreviate_names(nodes)} cannot be fenced, as {lack}: {FENCING_GAP_EFFECT}",
+        "help Fencing",
+        "; {} explains how to set it up",
+    )
+
+
+def report_failed_devices(board: Board) -> Iterator[Problem]:
+    """Yield problems for healthy nodes whose fence devices have all failed. The fencer would still try them."""
+    lost = {node.name for node in board.nodes if node.state == "UNCLEAN"}
+    nodes: dict[tuple[str, str], list[str]] = {}
+    failures = _find_failed_devices(board)
+    told = {failed for name, failed in failures.items() if name in lost}  # report each cause once
+    for name, failed in failures.items():
+        if failed not in told:
+            nodes.setdefault(failed, []).append(name)
+    for (device, why), names in nodes.items():
+        what = (
+            f"fencing of {abbreviate_names(names)} may fail, as {device} is not running ({why}); in that case, "
+            f"{FENCING_GAP_EFFECT}"
+        )
+        advice = f"; check its address and credentials with {{}}, then retry with `resource cleanup {device}`"
+        yield Problem(what, f"configure edit {device}", advice, "resource", device)
+
+
+def report_pending_fencing(board: Board) -> Iterator[Problem]:
+    """Yield a problem for each node that is unclean or being fenced."""
+    newest_first = sorted(board.fencing, key=lambda event: event.moment, reverse=True)
+    last = {event.target: event for event in reversed(newest_first)}
+    pending = {event.target: event for event in reversed(board.fencing) if event.state == "pending"}
+    unclean = [node.name for node in board.nodes if node.state == "UNCLEAN"]
+    nobody = unclean and all(node.name in unclean for node in board.nodes if node.kind == "member")
+    if nobody and board.have_quorum and not (board.dc or pending):
+        yield Problem(STARTING, "corosync status", RING)
+        faulty = {name: lack for name, lack in board.unfenced if lack.cause and name in unclean}
+        yield from (_describe_cause(lack, names) for lack, names in group_by_gap(faulty).items())
+        return
+    for name in dict.fromkeys((*unclean, *pending)):
+        event, condition = pending.get(name), "if this persists, "
+        if not board.have_quorum and board.no_quorum != "ignore":
+            what = "the cluster does not fence it without quorum"
+        elif event is not None:
+            what = f"fencing of {name} is pending, requested by {event.client or 'unknown'}@{event.origin}"
+        elif name in last and last[name].state == "failed":
+            what, condition = "its fencing failed", ""
+        else:
+            what = "it is waiting to be fenced"
+        ended = next((each for each in newest_first if each.target == name and each.state != "pending"), None)
+        if ended is not None and ended.state == "failed" and ended.reason:
+            what += f" (last attempt: {ended.reason})"
+        state = f"{name} is UNCLEAN and may still be running resources: " if name in unclean else ""
+        lack = dict(board.unfenced).get(name)
+        bare = lack is not None and not lack.device
+        if lack is not None and bare:
+            cause = lack.cause or "no fencing device covers it"
+            what, condition = f"{what}, {'as' if board.have_quorum else 'and'} {cause}", ""
+        remedy, advice = f"node clearstate {name}", f"; {condition}make sure that it is powered off, then run {{}}"
+        if name not in unclean:  # there is no unclean state to clear
+            remedy, advice = f"history node {name}", "; its fence device may still power-cycle it: {} shows why"
+        if not (board.have_quorum and board.dc):  # the other partition may be healthy
+            remedy, advice = "corosync status", RING
+        if board.no_device and board.have_quorum:  # even manual confirmation would not allow recovery
+            what, remedy, advice = "there is no fencing device", "help Fencing", "; {} explains how to set one up"
+        if lack is not None and lack.device and not lack.barred:
+            what, remedy, advice = f"{what}, as {lack}", f"resource start {lack.device}", "; {} lets fencing proceed"
+        elif lack is not None and lack.barred and board.have_quorum:
+            what, remedy = f"it cannot be fenced, as {lack}", f"resource constraints {lack.device}"
+            confirm = f"; or make sure that {name} is powered off, then run `node clearstate {name}`"
+            advice = _WHERE + confirm * (name in unclean)
+        elif failed := _find_failed_devices(board).get(name):
+            device, why = failed
+            what += f", and its fence device {device} is not running ({why})"
+            # A power failure also takes down the node's management controller.
+            dead = f"; if you have verified that {name} itself has no power, run `node clearstate {name}`"
+            remedy, advice = (
+                f"configure edit {device}",
+                "; check the device's parameters with {}" + dead * (name in unclean),
+            )
+        if board.maintenance and board.have_quorum and event is None and not bare:
+            what = "it is not fenced and its resources are not recovered, as the cluster is in maintenance"
+            remedy, advice = "maintenance off", "; {} ends maintenance"
+        yield Problem(
+            state + what + _describe_waiting(board, name, lost=name in unclean) + _describe_recovered(board, name),
+            remedy,
+            advice,
+            "node",
+            name,
+            name,
+            event.when if event else 0,
+        )
+
+
+def _find_failed_devices(board: Board) -> dict[str, tuple[str, str]]:
+    """Map each node without a running fence device to a device that failed and a description of the failure."""
+    found: dict[str, tuple[str, str]] = {}
+    current = replace(board, failures=tuple(f for f in board.failures if not f.over))
+    up = {r.id for r in board.resources if r.serves}
+    for node, devices in board.fencers if board.have_quorum else ():
+        told = {
+            device: "; ".join(problem.what for problem in group_failure_problems(current, {device}))
+            for device in devices
+        }
+        failures = [(device, how) for device, how in told.items() if how]
+        if failures and not up & {*devices}:
+            found[node] = failures[0]
+    return found
+
+
+def nodes_with_failed_devices(board: Board) -> set[str]:
+    """Return the nodes whose fence devices have all failed."""
+    return set(_find_failed_devices(board))
+
+
+def devices_reported_with_nodes(board: Board) -> set[str]:
+    """Return the ids of failed fence devices that node warnings already cover, to avoid duplicate reports."""
+    return {device for device, _ in _find_failed_devices(board).values()}
+
+
+def _describe_waiting(board: Board, node: str, *, lost: bool) -> str:
+    """Return a message suffix that lists the resources affected by a node's pending fencing, or "".
+
+    They are described as waiting if the node is lost, and as still running otherwise.
+    """
+    alone = (r.id for r in board.resources if r.kind == "primitive" and r.nodes == (node,))
+    held = [name for name in alone if name == base_name(name)]  # skip clone instances: the others are already running
+    if not lost:
+        return f"; it still runs {abbreviate_names(held)}" if held else ""
+    said = f"; waiting: {abbreviate_names(held)}" if held else ""
+    promoted = [r for r in board.resources if r.role == "Promoted"]
+    led = {r.id for r in promoted if node not in r.nodes}
+    doubt = [r.id for r in promoted if r.id not in led]
+    return said + (f"; {abbreviate_names(doubt)} may still be promoted there" if doubt else "")
+
+
+def _describe_recovered(board: Board, node: str) -> str:
+    """Return a message suffix that lists the node's resources that have already been recovered elsewhere."""
+    places: dict[str, list[str]] = {}
+    for r in board.resources:
+        if r.kind == "primitive" and node in r.left:
+            places.setdefault(" ".join(r.nodes), []).append(r.id)
+    return "".join(f"; already recovered on {place}: {abbreviate_names(names)}" for place, names in places.items())

@@ -1,0 +1,112 @@
+"""Detection of resources that should be running or promoted but are not. The `why` package finds the reasons."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+
+from hashell.lightclass import replace
+from hashell.stack.pengine.enums import Role, TicketLoss, Variant, parse_role
+from hashell.stack.pengine.state import Resource
+from hashell.stack.pengine.unpack.initial_node_scores import threshold_reached
+from hashell.stack.pengine.unpack.resources.resource import is_disabled
+from hashell.stack.pengine.working_set import WorkingSet
+from hashell.status.dashboard.status_model import Board, ResourceView
+
+
+def find_inactive_parts(ws: WorkingSet, rests: Collection[str] = ()) -> set[str]:
+    """Return the ids of resources, including members and instances, that should run but are active nowhere.
+
+    A clone or bundle counts only if none of its instances is active. Deliberately stopped resources (`rests`) are
+    excluded.
+    """
+    if ws.stop_all:
+        return set()
+    idle = (part.id for top in ws.resources for highest in _highest_idle(top, rests) for part in highest.walk())
+    return {key for key in idle if key not in rests}
+
+
+def _highest_idle(rsc: Resource, rests: Collection[str]) -> Iterator[Resource]:
+    leaves = list(rsc.leaves())
+    if not any(_should_run(leaf) and leaf.id not in rests for leaf in leaves):
+        return
+    if not any(map(_is_active, leaves)):
+        yield rsc
+        return
+    for child in rsc.children:
+        instance = rsc.variant == Variant.CLONE or (rsc.variant == Variant.BUNDLE and child is not rsc.bundle.child)
+        if not instance or any(map(_is_active, child.leaves())):
+            yield from _highest_idle(child, rests)
+
+
+def _is_active(leaf: Resource) -> bool:
+    return bool(leaf.active_nodes)
+
+
+def _should_run(leaf: Resource) -> bool:
+    """Return whether a primitive should run. Guest node connections are represented by their container resource."""
+    if leaf.removed or (leaf.is_remote_connection and leaf.launcher is not None):
+        return False
+    return parse_role(leaf.meta.get("target-role")) != Role.STOPPED and not missing_ticket(leaf)
+
+
+def lacks_promoted_instance(rsc: Resource) -> bool:
+    """Return whether a running promotable clone should have a promoted instance but has none."""
+    if not rsc.promotable or rsc.variant != Variant.CLONE or rsc.clone.promoted_max < 1 or is_disabled(rsc):
+        return False
+    active = [leaf for leaf in rsc.leaves() if leaf.active_nodes]
+    leaves = [leaf for leaf in active if any(node.online for node in leaf.active_nodes)]
+    # one on a lost node may still be promoted
+    if not leaves or any(leaf.orig_role == Role.PROMOTED for leaf in active):
+        return False
+    return not any(missing_ticket(leaf, promoted=True) or is_disabled(leaf) for leaf in leaves)
+
+
+def with_failed_instances(board: Board, ws: WorkingSet) -> Board:
+    """Return the cluster status with a count, per clone, of the instances that failed too often to restart.
+
+    The limit is the resource's `migration-threshold`.
+    """
+    missing = (
+        {top.id: _count_failed_instances(ws, top) for top in ws.resources if top.variant == Variant.CLONE}
+        if ws.failed
+        else {}
+    )
+    if not any(missing.values()):
+        return board
+    return replace(
+        board, resources=tuple(_with_missing_count(view, missing.get(view.key, 0)) for view in board.resources)
+    )
+
+
+def _with_missing_count(view: ResourceView, count: int) -> ResourceView:
+    word, _, runs = view.role.rpartition(" ")
+    return (
+        replace(view, given_up=count, role=f"{word} {runs}/{int(runs) + count}") if count and runs.isdigit() else view
+    )
+
+
+def _count_failed_instances(ws: WorkingSet, rsc: Resource) -> int:
+    """Count a clone's primitive instances that stay stopped because they failed too often.
+
+    They have reached `migration-threshold` on online nodes that run no instance of the clone.
+    """
+    if is_disabled(rsc):
+        return 0
+    spares = [child for child in rsc.children if not any(map(_is_active, child.leaves()))]
+    here = {node.name for leaf in rsc.leaves() for node in leaf.active_nodes}
+    free = [node for node in ws.nodes if node.online and not node.standby and node.name not in here]
+    parts = list(spares[0].leaves()) if spares and here else []
+    failed = [node for node in free if any(threshold_reached(ws, part, node) is not None for part in parts)]
+    return min(len(spares), len(failed)) * len(parts)
+
+
+def missing_ticket(leaf: Resource, promoted: bool = False) -> str:
+    """Return a ticket that the resource needs to run, or to be promoted, but that this site lacks; else ""."""
+    above: Resource | None = leaf
+    while above is not None:
+        for one in above.ticket_constraints:
+            stops = one.role != Role.PROMOTED or one.loss_policy == TicketLoss.STOP
+            if (promoted or stops) and (not one.ticket.granted or one.ticket.standby):
+                return one.ticket.id
+        above = above.parent
+    return ""

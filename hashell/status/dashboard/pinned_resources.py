@@ -1,0 +1,91 @@
+"""Resources and fence devices that location constraints restrict to at most one available node."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from typing import TYPE_CHECKING
+
+from hashell.stack.pengine.enums import INF, Role, Variant
+from hashell.stack.pengine.unpack.constraints.location import unpack_location
+from hashell.status.dashboard.status_model import ConfinedView
+from hashell.status.node_health import is_banned_by_health
+
+if TYPE_CHECKING:
+    from lxml import etree
+
+    from hashell.client.fencing.coverage import Users
+    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.working_set import WorkingSet
+
+
+def find_confined_resources(ws: WorkingSet, rests: Collection[str]) -> Iterator[ConfinedView]:
+    """Yield the resources that cannot fail over because location bans leave at most one available node.
+
+    Deliberately stopped resources (`rests`) are skipped. Nothing is reported with symmetric-cluster=false, where
+    positive scores decide placement.
+    """
+    if not ws.symmetric_cluster or not (rules := _read_location_constraints(ws)):
+        return
+    up = [node.name for node in ws.nodes if _can_run_resources(node) and not node.is_guest()]
+    named = {rule.get("id", ""): each.get("id", "") for each in rules for rule in each.iter("rule")}
+    for top in ws.resources:
+        if top.id in rests or top.removed or not _is_service(top):
+            continue
+        off = _bans(top)
+        places = [name for name in up if name not in off]
+        kept = {name: named.get(off[name], off[name]) for name in up if name in off}
+        if kept and len(places) <= 1:
+            yield ConfinedView(top.id, tuple(places), tuple(dict.fromkeys(kept.values())), tuple(kept))
+
+
+def find_unplaced_devices(ws: WorkingSet, users: Users) -> Iterator[str]:
+    """Yield the keys of fence devices that are stopped because none of their allowed nodes can run resources.
+
+    Any resulting problem is reported for the device's target nodes instead.
+    """
+    members = (node for node in ws.nodes if not node.is_pacemaker_remote())
+    serving = {node.name for node in members if _can_run_resources(node) and not is_banned_by_health(ws, node)}
+    for top in ws.resources if users else ():
+        if _is_device(top) and not top.active_nodes:
+            places = {name for leaf in top.leaves() for name in users.get(leaf.xml_id(), ())}
+            if places and places.isdisjoint(serving):
+                yield from (part.id for part in top.walk())
+
+
+def _read_location_constraints(ws: WorkingSet) -> list[etree._Element]:
+    """Return the location constraint elements, unpacking them into the working set if necessary."""
+    rules = ws.cib.findall("configuration/constraints/rsc_location")
+    if not ws.location_constraints:
+        for element in rules:
+            unpack_location(ws, element)
+    return rules
+
+
+def _bans(top: Resource) -> dict[str, str]:
+    """Map each node from which a resource or its members are banned to the first constraint or rule banning it."""
+    off: dict[str, str] = {}
+    for part in top.walk():
+        for location in part.location_constraints:
+            if location.role_filter != Role.PROMOTED:
+                banned = [scored.name for scored in location.nodes if scored.score <= -INF]
+                off |= {name: location.id for name in banned if name not in off}
+    return off
+
+
+def _can_run_resources(node: Node) -> bool:
+    here = node.online and not (node.unclean or node.pending or node.shutdown)
+    return here and not (node.standby or node.fail_standby or node.maintenance)
+
+
+def _is_service(top: Resource) -> bool:
+    """Return whether the resource is an ordinary primitive or group.
+
+    Placement matters less for fence devices, which work from any node, and clones, which run on each.
+    """
+    single = top.variant in (Variant.PRIMITIVE, Variant.GROUP)
+    return single and not top.is_remote_connection and not _is_device(top)
+
+
+def _is_device(top: Resource) -> bool:
+    """Return whether the resource is a fence device or contains only fence devices."""
+    return all(leaf.fence_device for leaf in top.leaves())

@@ -1,0 +1,356 @@
+"""The cluster's problems, most severe first. Each cause is listed once, with its remedy and affected resources."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from hashell.lightclass import replace
+from hashell.model.query.agents import is_fence_agent
+from hashell.model.unresponsive_daemons import CONTROLLER, EXECUTOR
+from hashell.model.values.ids import base_name
+from hashell.status.dashboard.cib_storage_problems import list_storage_problems
+from hashell.status.dashboard.controller_delays import wait_problems
+from hashell.status.dashboard.failure_problems import (
+    CLEANUP,
+    advise_on_failure,
+    describe_frequency,
+    failure_times,
+    group_failure_problems,
+)
+from hashell.status.dashboard.fencing_problems import (
+    RING,
+    devices_reported_with_nodes,
+    report_fencing_disabled,
+    report_pending_fencing,
+    report_unfenceable_nodes,
+)
+from hashell.status.dashboard.missing_nodes import explain_absences
+from hashell.status.dashboard.problem import Problem, abbreviate_names
+from hashell.status.dashboard.status_model import Board, NodeView, ResourceView
+from hashell.status.dashboard.upgrade_problems import describe_rolling_step, find_mixed_cluster_problems
+from hashell.status.membership.troubleshooting_advice import CANNOT_JOIN
+
+# Maximum number of names listed; the rest are counted.
+_NAMES = 12
+_WHY = "; {} shows the reason"
+_HANGS = "; it will be restarted automatically, and if that does not help, {} resets the node"
+# Constant membership changes make even a healthy DC unresponsive, so fencing it is the last resort.
+_UNRESPONSIVE_DC_ADVICE = (
+    "; it will be restarted automatically. If that does not help, use {{}} to find a node whose differing "
+    "corosync.conf disrupts the membership, and stop the cluster there. Only if there is none, fence {}"
+)
+_BACK = ": {} brings it back"
+_RECONNECT_ADVICE = "; it is reconnected automatically once its host is up, and {} retries now"
+# States shared by problems, notices and events, in addition to node states.
+NO_DC, NO_QUORUM, MAINTENANCE, STANDBY = "no DC", "no quorum", "maintenance", "standby"
+
+
+def problems_of(board: Board) -> list[Problem]:
+    """Return the cluster's problems for display and export, with cluster-wide causes first.
+
+    If ACLs hide part of the CIB, only that is reported, because other conclusions could be wrong.
+    """
+    if board.partial:
+        what = "ACLs hide part of the cluster from you, so its health cannot be determined"
+        return [Problem(what, "help Security", "; {} explains access control", grave=False)]
+    if board.drawn:
+        return []
+    broken = list(_failed_resource_problems(board))
+    found = [
+        *_multiple_active_problems(board),
+        *_root_causes(board),
+        *_not_running_problems(board),
+        *_unresponsive_daemon_problems(board),
+        *_unusable_resource_problems(board),
+    ]
+    found += [problem for problem in broken if not problem.node]
+    found += wait_problems(board.waits)
+    found += report_unfenceable_nodes(board)
+    found += [problem for problem in broken if problem.node]
+    # Guest nodes are reported through their resource, and a rolling operation restarts its own node.
+    half = list(_incomplete_membership_problems(board))
+    having = {*(turn.node for turn in board.turns), *(problem.node for problem in half)}
+    found += [
+        _offline_problem(board, node)
+        for node in board.nodes
+        if node.state == "offline" and node.kind != "guest" and node.name not in having
+    ]
+    found += [*half, *map(_unhealthy_problem, (node for node in board.nodes if node.ill and node.state == "online"))]
+    found += _past_failure_problems(board)
+    found += list_storage_problems(board)
+    found += [
+        Problem(
+            held.text(),
+            f"resource clear {held.resource}",
+            ": {} removes the constraint",
+            "constraint",
+            held.id,
+            grave=False,
+        )
+        for held in board.held
+        if not board.is_moving(held)
+    ]
+    if not board.stonith_enabled:
+        found.append(report_fencing_disabled(board))
+    elif board.unguarded and not any(is_fence_agent(resource.agent) for resource in board.resources):
+        what = (
+            f"no watchdog is active on {abbreviate_names(list(board.unguarded))}: "
+            "if the node is lost, its resources cannot fail over"
+        )
+        found.append(Problem(what, "help Fencing", "; {} explains how to set it up", grave=False))
+    found += [*_missing_voters(board), *(describe_rolling_step(board, turn) for turn in board.turns)]
+    found = explain_absences(board.membership, [*found, *board.risks], NO_QUORUM)
+    return sorted([*found, *_lease(board), *find_mixed_cluster_problems(board)], key=lambda problem: not problem.grave)
+
+
+def _is_multiply_active(view: ResourceView) -> bool:
+    return view.kind == "primitive" and view.blocked and len(view.nodes) > 1
+
+
+def _multiple_active_problems(board: Board) -> Iterator[Problem]:
+    """Yield a problem for each blocked resource that is active on several nodes, which risks data corruption."""
+    for r in board.resources:
+        if _is_multiply_active(r):
+            what = f"{r.id} is active on {abbreviate_names(list(r.nodes))} at the same time, which may corrupt its data"
+            advice = ": stop it manually on all but one node, then run {}"
+            yield Problem(what, f"resource cleanup {base_name(r.id)}", advice, "resource", r.id, r.nodes[0])
+
+
+def _root_causes(board: Board) -> Iterator[Problem]:
+    """Yield the root causes of most other problems: no quorum, no working DC, and pending or impossible fencing."""
+    if not board.have_quorum:
+        yield _without_quorum(board)
+    if not board.dc:
+        yield Problem("no DC elected: no decisions are being made", "corosync status", RING, state=NO_DC)
+    for since in (since for node, daemon, since in board.silent if (node, daemon) == (board.dc, CONTROLLER)):
+        what = f"the DC {board.dc} is not responding: no resources are started or recovered"
+        yield Problem(
+            what, "corosync diff", _UNRESPONSIVE_DC_ADVICE.format(board.dc), "node", board.dc, board.dc, since
+        )
+    yield from report_pending_fencing(board)
+    yield from report_no_fence_device(board, "nothing is started or moved")
+
+
+def report_no_fence_device(board: Board, meaning: str) -> Iterator[Problem]:
+    """Yield a problem if fencing is enabled without any fence device. `meaning` describes the consequence."""
+    if board.no_device and board.resources:
+        what = f"fencing is enabled but no fence device is configured: {meaning}"
+        yield Problem(what, "help Fencing", "; {} explains how to set it up")
+
+
+def _without_quorum(board: Board) -> Problem:
+    meaning = {"stop": ": everything is stopped", "freeze": ": nothing is started or moved"}.get(board.no_quorum, "")
+    serving = [r for r in board.resources if r.serves and r.kind == "primitive"]
+    if board.no_quorum == "stop" and serving:
+        meaning = ": all resources must stop"  # ordering with a lost node's resource can block a stop
+        if not all(r.managed for r in serving):
+            meaning = ": only unmanaged resources keep running"
+    what = f"this partition has no quorum{meaning}{' here' * any(r.lost for r in board.resources if meaning)}"
+    if board.unseen:
+        here = f"{meaning} here" if meaning else ""
+        what = (
+            f"this partition has no quorum{here}; {abbreviate_names(board.unseen)} may be running resources: check "
+            "there first"
+        )
+    members = (node for node in board.nodes if node.kind == "member" and node.name not in board.unseen)
+    if away := next((node for node in members if node.state == "offline"), None):
+        alone = "" if board.unseen else ", and `help Quorum` explains how to continue without it"
+        return Problem(what, away.start_command(), "; {} restores a vote" + alone, state=NO_QUORUM)
+    if board.unseen:
+        start = f", and `cluster start {board.unseen[0]}` starts that node if it is stopped"
+        return Problem(what, "corosync status", RING + start, state=NO_QUORUM)
+    return Problem(what, "corosync status quorum", "; {} shows the votes", state=NO_QUORUM)
+
+
+def _not_running_problems(board: Board) -> Iterator[Problem]:
+    """Yield problems for resources that should run but do not, grouping those that are only waiting."""
+    if board.stop_all:
+        remedy = "configure property stop-all-resources=false"
+        yield Problem("stop-all-resources keeps all resources stopped", remedy, "; {} lets them run", down=True)
+    waiting: list[str] = []
+    confined = {one.resource: one for one in board.confined}
+    for name in _find_inactive(board):
+        kept = confined.get(name)
+        if kept is not None and not kept.places and board.have_quorum:
+            what = f"{name} is not running: {kept.text()}"
+            yield Problem(what, kept.remedy(), "; {} changes that", "resource", name, down=True)
+            continue
+        current = replace(board, failures=tuple(f for f in board.failures if not f.over))
+        failures = (
+            list(group_failure_problems(current, {name})) if board.have_quorum or board.no_quorum != "stop" else []
+        )
+        if not failures:
+            waiting.append(name)
+        for failed in failures:
+            yield replace(failed, what=f"{name} is not running: {failed.what}", grave=True, down=True)
+    if waiting:
+        names = " ".join(waiting[:_NAMES]) + (f" and {len(waiting) - _NAMES} more" if len(waiting) > _NAMES else "")
+        what = f"{names} is not running" if len(waiting) == 1 else f"{len(waiting)} resources are not running: {names}"
+        if len(waiting) > 1 and not any(r.nodes for r in board.resources):
+            here = "" if board.have_quorum else " here"  # another partition may be running them
+            what = f"nothing is running{here}, but {len(waiting)} resources should be: {names}"
+        if not board.have_quorum and board.no_quorum in ("stop", "freeze"):
+            what += " (no quorum)"
+        yield Problem(what, f"why {waiting[0]}", _WHY, "resource", waiting[0], down=True)
+    for r in board.resources:
+        if r.unled and not r.coming:
+            where = "on any node" if board.have_quorum else "on any reachable node"
+            yield Problem(f"{r.id} is not promoted {where}", f"why {r.id}", _WHY, "resource", r.id, down=True)
+
+
+def _unresponsive_daemon_problems(board: Board) -> Iterator[Problem]:
+    """Yield a problem for each unresponsive daemon. If it is the executor, the node's resource states may be stale."""
+    for node, daemon, since in board.silent:
+        if (node, daemon) == (board.dc, CONTROLLER):
+            continue  # already reported as a root cause
+        unseen = ": nothing is started, stopped or monitored there" if daemon == EXECUTOR else ""
+        what = f"{daemon} is not responding on {node}{unseen}"
+        yield Problem(what, f"node fence {node}", _HANGS, "node", node, node, since)
+
+
+def _find_inactive(board: Board) -> list[str]:
+    """Return the outermost resources that should run but are inactive, unless reported elsewhere or about to start."""
+    told = {name for name, _ in board.unusable} | _find_unreachable_remotes(board) | devices_reported_with_nodes(board)
+    down = board.find_outermost(lambda each: each.idle and not (each.nodes or each.coming or each.unseen))
+    return list(dict.fromkeys(r.id for r in down if r.id not in told and not (r.failed or r.blocked)))
+
+
+def _find_unreachable_remotes(board: Board) -> set[str]:
+    """Return the names of offline or unclean remote nodes, which are also the ids of their connection resources."""
+    return {node.name for node in board.nodes if node.kind == "remote" and node.state in ("offline", "UNCLEAN")}
+
+
+def _offline_problem(board: Board, node: NodeView) -> Problem:
+    name = node.name
+    if name in board.shut_out:
+        return _cannot_join_problem(name)
+    if node.connecting:
+        what = f"{name} is offline: {node.connecting} is trying to connect to it"
+        return Problem(what, f"why {name}", " ({} shows details)", "node", name, name, node.since)
+    left = [r.id for r in board.resources if r.kind == "primitive" and r.lost and name in r.nodes]
+    what = f"{name} is offline" + (f", and the state of {abbreviate_names(left)} is unknown" if left else "")
+    advice, since = _BACK if node.can_start else _RECONNECT_ADVICE, 0
+    for event in (each for each in board.fenced if each.target == name):
+        what, since = f"{event.reason}; " * bool(event.reason) + f"{name} {event.done} and is offline", event.when
+        advice = f"; `why {name}` shows details, and {{}} brings it back" if node.can_start else _RECONNECT_ADVICE
+    return Problem(what, node.start_command(), advice, "node", name, name, since)
+
+
+def _missing_voters(board: Board) -> Iterator[Problem]:
+    """Yield a problem for each quorum-only node (voter) that is offline.
+
+    The message warns if starting the voter would cause nodes that have not joined to be fenced.
+    """
+    what, advice = "its vote will be missing if another node is lost", _BACK
+    if board.unseen:
+        what, advice = (
+            "starting it would cause the nodes that have not joined to be fenced",
+            ": {} starts the others first",
+        )
+    for name in (name for name, here in board.voters if not here):
+        remedy = f"cluster start {'--all' if board.unseen else name}"
+        off = Problem(f"voter {name} is offline, and {what}", remedy, advice, "node", name, name)
+        yield _cannot_join_problem(name) if name in board.shut_out else off
+
+
+def _cannot_join_problem(name: str) -> Problem:
+    return Problem(CANNOT_JOIN.format(name), "corosync status", "; {} shows which link is down", "node", name, name)
+
+
+def _unhealthy_problem(node: NodeView) -> Problem:
+    what = f"{node.name} is unhealthy and unavailable for failover ({node.ill})"
+    return Problem(what, node.cure or f"why {node.name}", CLEANUP, "node", node.name, node.name, grave=False)
+
+
+def _incomplete_membership_problems(board: Board) -> Iterator[Problem]:
+    """Yield a problem for each node whose join or removal was interrupted."""
+    members = [node for node in board.nodes if node.kind == "member"]
+    if board.lists is None or not board.dc:
+        return
+    for name in board.lists.find_incomplete_joins(node.name for node in members):
+        what = (
+            f"{name} has not joined, but corosync.conf counts its vote: the next node failure may cause loss of quorum"
+        )
+        advice = f"; `cluster join -c {board.dc}` on {name} completes the join, or {{}} removes it"
+        yield Problem(what, f"cluster remove {name}", advice, "node", name, name, grave=False)
+    for name in board.lists.find_incomplete_removals(node.name for node in members if node.state == "offline"):
+        what = f"{name} was removed from corosync.conf but is still in the CIB"
+        yield Problem(what, f"cluster remove {name}", "; {} finishes its removal", "node", name, name, grave=False)
+
+
+def _failed_resource_problems(board: Board) -> Iterator[Problem]:
+    """Yield a problem for each blocked or currently failed resource."""
+    broken: dict[tuple[bool, str], list[str]] = {}
+    away = _find_unreachable_remotes(board) | devices_reported_with_nodes(board)
+    for r in board.resources:
+        if r.id in away and not r.blocked:
+            continue  # reported with the node
+        if r.kind == "primitive" and (r.failed or r.blocked) and not _is_multiply_active(r):
+            broken.setdefault((r.blocked, r.id), []).extend(r.nodes)
+    for (blocked, name), nodes in sorted(broken.items(), key=lambda item: not item[0][0]):
+        failures = [f for f in board.failures if base_name(f.resource) == base_name(name)]
+        failure = next((f for f in failures if f.node in nodes), failures[0] if failures else None)
+        why, since, last = "", 0, 0
+        if failure is not None:
+            said = f", {failure.reason}" if failure.reason else ""
+            why = f" ({failure.operation}{describe_frequency([failure])}: {failure.result}{said})"
+            since, last = failure_times([failure])
+        where = f" on {' '.join(nodes)}" if nodes else ""
+        yield Problem(
+            f"resource {name} {'is blocked' if blocked else 'failed'}{where}{why}",
+            f"resource cleanup {base_name(name)}",
+            advise_on_failure(failure),
+            "resource",
+            name,
+            nodes[0] if nodes else "",
+            since,
+            last=last,
+        )
+
+
+def _unusable_resource_problems(board: Board) -> Iterator[Problem]:
+    said = {base_name(f.resource): f for f in reversed(board.failures) if f.refused and f.reason}
+    for name, refusal in board.unusable:
+        what = f"resource {name} cannot run on any node: {refusal}"
+        if known := said.get(base_name(name)):
+            remedy = f"resource cleanup {base_name(name)}"
+            yield Problem(f"{what}: {known.reason}", remedy, advise_on_failure(known), "resource", name)
+        else:
+            yield Problem(what, f"why {name}", " ({} shows details)", "resource", name)
+
+
+def _past_failure_problems(board: Board) -> Iterator[Problem]:
+    """Yield problems for failures that the cluster has recovered from but that have not been cleaned up."""
+    told = {base_name(r.id) for r in board.resources if r.failed or r.blocked} | {
+        base_name(name) for name, _ in board.unusable
+    }
+    told |= {base_name(name) for name in _find_inactive(board)} | devices_reported_with_nodes(board)
+    names = {base_name(f.resource) for f in board.failures} - told
+    again = {name: _describe_recovery(board, name) for name in names}
+    # If the resource is running again, its parameters need no correction.
+    failures = (replace(f, parameter="") if again.get(base_name(f.resource)) else f for f in board.failures)
+    for problem in group_failure_problems(replace(board, failures=tuple(failures)), names):
+        yield replace(problem, what=problem.what + again[problem.subject])
+
+
+def _describe_recovery(board: Board, name: str) -> str:
+    """Return a clause stating that a failed resource is running again, or where it now runs; otherwise ""."""
+    failed = {f.node for f in board.failures if base_name(f.resource) == name and not f.refused}
+    up = [
+        r for r in board.resources if r.kind == "primitive" and r.serves and not r.unwatched and base_name(r.id) == name
+    ]
+    places = list(dict.fromkeys(node for r in up for node in r.nodes))
+    if failed <= {*places}:
+        return "; it is running again"
+    return f"; it runs on {places[0]}" if len(places) == 1 else ""
+
+
+def _lease(board: Board) -> Iterator[Problem]:
+    """Yield a problem if the queried node's virtual IPs are blocked or it lacks its configured fencing lease."""
+    lease = board.lease
+    if lease is None:
+        return
+    if remedy := lease.remedy():
+        yield Problem(lease.text(), remedy, f"; {lease.advice()}", grave=lease.state == "muted")
+    else:
+        yield Problem(lease.text(), "configure property fencing-lease=no", "; {} disables leases", grave=False)

@@ -1,0 +1,39 @@
+"""Problems reported during and after a rolling migration or upgrade."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from hashell.model.rolling_upgrade_markers import RollingMarker
+from hashell.status.dashboard.problem import Problem
+from hashell.status.dashboard.status_model import Board
+
+
+def describe_rolling_step(board: Board, turn: RollingMarker) -> Problem:
+    """Return a problem explaining the standby node or unmanaged resources of a rolling migration or upgrade.
+
+    It is severe only if the node driving the operation was lost. That node is expected to be offline during its own
+    step.
+    """
+    work = "an upgrade" if turn.is_upgrade else "a migration"
+    there = f" on {turn.by}" if turn.is_upgrade and turn.by else ""  # only that host knows what to install or run
+    lost = any(node.name == turn.by and node.state in ("offline", "UNCLEAN") for node in board.nodes)
+    if turn.node and turn.node != turn.by and lost:
+        what = f"{turn.node} is left in standby: {turn.by} was lost while running {work}"
+        return Problem(what, turn.command, f"; {{}}{there} resumes it", "node", turn.node, turn.node)
+    what = f"{work} of {turn.node} is in progress" if turn.node else f"resources are unmanaged during {work}"
+    begun = f", started on {turn.by}" if turn.by else ""
+    return Problem(what + begun, turn.command, f"; {{}}{there} resumes it if it was interrupted", grave=False)
+
+
+def find_mixed_cluster_problems(board: Board) -> Iterator[Problem]:
+    """Yield problems for a feature set that is held at an older version and for a DC that runs Pacemaker."""
+    if board.kept:
+        what = f"the feature set is held at {board.kept} so that nodes with an older release can rejoin"
+        yield Problem(what, "cluster migrate --finish", "; {} releases it", grave=False)
+    if board.foreign_dc:
+        remedy, advice = (
+            "configure property dc-preference=hashell",
+            "; {} makes the next election choose a hashell node",
+        )
+        yield Problem(f"the DC {board.dc} runs Pacemaker", remedy, advice, grave=False)

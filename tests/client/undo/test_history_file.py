@@ -1,0 +1,150 @@
+"""The record on disk: private, bounded, shared by processes, and never in the way of a change."""
+
+from __future__ import annotations
+
+import os
+import pwd
+import stat
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+from lxml import etree
+
+from hashell.client.cluster_source import FileSource, LiveSource
+from hashell.client.connect import open_cluster
+from hashell.client.undo import history_file as module
+from hashell.client.undo.history_file import FORGET, Record, record_directory
+from hashell.settings import NodeSettings
+
+CIB = '<cib epoch="{}"><configuration><resources>{}</resources></configuration></cib>'
+
+
+def cib(*names: str, epoch: int = 1) -> etree._Element:
+    return etree.fromstring(CIB.format(epoch, "".join(f'<primitive id="{name}"/>' for name in names)))
+
+
+@pytest.fixture
+def record(tmp_path: Path) -> Record:
+    return Record(FileSource(tmp_path / "cib.xml"), {"XDG_STATE_HOME": str(tmp_path / "state")})
+
+
+def test_the_file_is_its_owners_only(record: Record) -> None:
+    record.note(cib(), cib("a"), "configure primitive a")
+    assert stat.S_IMODE(record.path.stat().st_mode) == 0o600
+    assert stat.S_IMODE(record.path.parent.stat().st_mode) == 0o700
+    assert [(c.command, c.words()) for c in record.changes()] == [("configure primitive a", "new a")]
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="files can be given away by root only")
+def test_what_another_user_has_put_there_is_not_read(record: Record) -> None:
+    record.note(cib(), cib("a"))
+    os.chown(record.path, 65534, 65534)
+    with pytest.raises(PermissionError):
+        record.changes()
+    record.note(cib("a"), cib())
+    assert "another user" in record.problem
+
+
+@pytest.mark.parametrize("variable", ["HOME", "XDG_STATE_HOME"])
+def test_the_shell_of_another_machine_forgets_the_same_file(tmp_path: Path, variable: str) -> None:
+    environ = {"PATH": os.environ["PATH"], "HOME": str(tmp_path), variable: str(tmp_path)}
+    record = Record(LiveSource(NodeSettings()), environ)
+    record.note(cib(), cib("a"))
+    assert record.changes()
+    subprocess.run(["sh", "-c", FORGET], env=environ, check=True)
+    assert not record.path.exists() and record.path.parent.exists()
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="files can be given away by root only")
+def test_root_in_the_home_of_another_user_has_his_own(tmp_path: Path) -> None:
+    assert record_directory({"HOME": str(tmp_path)}) == tmp_path / ".local/state/hashell/changes"
+    os.chown(tmp_path, 65534, 65534)
+    assert record_directory({"HOME": str(tmp_path)}) == Path(pwd.getpwuid(0).pw_dir) / ".local/state/hashell/changes"
+
+
+def test_the_newest_are_kept(record: Record, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(module, "CHANGES", 3)
+    for number in range(5):
+        record.note(cib(), cib(f"p{number}"), f"c{number}")
+    assert [c.command for c in record.changes()] == ["c4", "c3", "c2"]
+    monkeypatch.setattr(module, "BYTES", 700)
+    record.note(cib(), cib("last"), "last")
+    assert record.changes()[0].command == "last" and len(record.changes()) < 3
+    monkeypatch.setattr(module, "FILES", 1)
+    other = Record(FileSource(Path("/other")), {"XDG_STATE_HOME": str(record.path.parents[2])})
+    other.note(cib(), cib("x"))
+    assert list(record.path.parent.iterdir()) == [other.path]
+
+
+def test_steps_of_one_command_are_one_change(record: Record) -> None:
+    record.note(cib("a"), cib("a", "b"), "restart")
+    record.note(cib("a", "b", "theirs"), cib("a", "b", "c", "theirs"), "restart")
+    assert [c.words() for c in record.changes()] == ["new b, new c"]
+    record.note(cib("a", "b", "c"), cib("a"), "restart")
+    assert record.changes() == []
+
+
+def test_a_cib_that_began_anew_has_no_past(record: Record) -> None:
+    record.note(cib(epoch=40), cib("a", epoch=41), "old")
+    assert record.changes(cib(epoch=3)) == [] and len(record.changes(cib(epoch=41))) == 1
+    record.note(cib(epoch=3), cib("b", epoch=4), "new")
+    assert [c.command for c in record.changes()] == ["new"]
+
+
+def test_what_nothing_is_left_of_cannot_be_taken_back(record: Record) -> None:
+    record.note(cib(), cib("a"), "add a")
+    change = record.changes()[0]
+    assert change.matters(cib("a", "b")) and not change.matters(cib("b"))
+    record.forget()
+    record.forget()
+    assert record.changes() == []
+
+
+def test_who_holds_the_record_for_long_holds_nobody_up(record: Record, monkeypatch: pytest.MonkeyPatch) -> None:
+    record.note(cib(), cib("a"))
+    monkeypatch.setattr(module, "LOCK_TIMEOUT", 0.0)
+    with record._locked():
+        record.note(cib(), cib("b"))
+    assert "another process" in record.problem and len(record.changes()) == 1
+
+
+def test_many_writers_lose_nothing(record: Record, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(module, "LOCK_TIMEOUT", 600.0)
+    source = FileSource(record.path.parents[3] / "cib.xml")
+
+    def write(number: int) -> None:
+        Record(source, {"XDG_STATE_HOME": str(record.path.parents[2])}).note(cib(), cib(f"p{number}"), f"c{number}")
+
+    with ThreadPoolExecutor(8) as pool:
+        list(pool.map(write, range(24)))
+    assert {c.command for c in record.changes()} == {f"c{number}" for number in range(24)}
+
+
+@pytest.mark.parametrize("damage", ["", "<changes>", "<changes><change/></changes>", "<x><y version='a'/></x>"])
+def test_a_damaged_file_is_begun_anew(record: Record, damage: str) -> None:
+    record.path.parent.mkdir(parents=True)
+    record.path.write_text(damage)
+    assert record.changes() == []
+    record.note(cib(), cib("a"), "next")
+    assert [c.command for c in record.changes()] == ["next"]
+
+
+async def test_a_change_counts_though_it_cannot_be_noted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "state").write_text("no folder")
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
+    path = tmp_path / "cib.xml"
+    path.write_text(etree.tostring(cib()).decode())
+    cluster = await open_cluster(FileSource(path))
+    await cluster.commit(await cluster.cib(), cib("a"))
+    assert 'id="a"' in path.read_text() and str(tmp_path / "state") in cluster.unrecorded
+
+
+def test_one_damaged_change_takes_no_other_along(record: Record) -> None:
+    for name in "abc":
+        record.note(cib(), cib(name), name)
+    record.path.write_text(record.path.read_text().replace('command="b"', 'command="b'))
+    assert [c.command for c in record.changes()] == ["c", "a"]
+    record.note(cib(), cib("d"), "d")
+    assert [c.command for c in record.changes()] == ["d", "c", "a"]

@@ -1,0 +1,48 @@
+"""The DC waits for the attributes that a join has taken out of the CIB: whole clusters in virtual time."""
+
+from __future__ import annotations
+
+import pytest
+
+from hashell.stack.crmd.membership import missing_node_attributes
+from hashell.stack.crmd.membership.missing_node_attributes import UnwrittenAttributes
+from tests.simulation.cluster_scenario import configuration
+from tests.simulation.test_switchovers import Stage
+
+
+def back_with_the_newest_cib(stage: Stage, mute: float) -> None:
+    """n2 was cut off, and has forgotten the others' attributes. No attribute manager runs for `mute` seconds then."""
+    stage.cluster.configure(1, "constraints", '<rsc_location id="best" score="0"/>')
+    stage.net.run(1.0)
+    stage.cluster.configure(1, *configuration(stage.net.members, "freeze")[0])
+    stage.net.run(1.0)
+    stage.net.partition()  # without a majority no term is raised, so the copy with most updates wins
+    stage.net.run(4.0)
+    for _ in range(60):
+        stage.cluster.set_attribute(stage.n2, stage.n2)
+        stage.net.run(0.05)
+    for node in stage.cluster.nodes.values():
+        node.processes["attrd"].freeze(mute)
+    stage.net.heal()
+    cib = stage.n3.processes["cib"].core
+    assert stage.net.run_until(lambda: not cib.document.xpath("//node_state[@id='1']//nvpair"), 5.0)
+
+
+@pytest.mark.parametrize("unused", ["to_be_replaced", "_lacks_feature_set"])
+def test_a_primary_stays_while_its_score_is_missing(monkeypatch: pytest.MonkeyPatch, unused: str) -> None:
+    """Each of the two signs is enough."""
+    stage = Stage(monkeypatch)
+    monkeypatch.setattr(
+        missing_node_attributes if hasattr(missing_node_attributes, unused) else UnwrittenAttributes,
+        unused,
+        lambda *_: False,
+    )
+    back_with_the_newest_cib(stage, mute=4.0)
+    assert not stage.net.run_until(lambda: stage.primaries() != [stage.n1], 10.0)
+    assert stage.n2.machine.active, "the cluster has gone on"
+
+
+def test_the_cluster_does_not_wait_for_ever(monkeypatch: pytest.MonkeyPatch) -> None:
+    stage = Stage(monkeypatch)
+    back_with_the_newest_cib(stage, mute=30.0)
+    assert stage.net.run_until(lambda: bool(stage.n2.machine.active), 10.0)

@@ -1,0 +1,64 @@
+"""The whole network is gone for a moment, and one node is back later than the others."""
+
+from __future__ import annotations
+
+import pytest
+
+from hashell.stack.crmd.membership.quorum_grace_period import QuorumGrace
+from tests.stack.crmd.failover.test_runner import cluster
+
+
+@pytest.mark.parametrize(("late", "fenced"), [(1.2, []), (2.5, ["n1"])])
+def test_it_is_fenced_only_if_it_stays_away(late: float, fenced: list[str]) -> None:
+    world = cluster()
+    world.fence_time = 5.0
+    first = world.hosts.pop(1)
+    second = world.freeze(2)
+    world.run(1)
+    world.thaw(second)
+    world.run(late)
+    assert world.hosts[3].fencing == fenced
+    world.thaw(first)
+    world.run(1)
+    assert world.hosts[3].fencing == fenced
+
+
+@pytest.mark.parametrize("steps", range(8))
+def test_nor_does_a_question_count_that_was_asked_just_before_a_vote_brought_the_quorum_back(steps: int) -> None:
+    world = cluster(on=1)
+    world.fence_time = 5.0
+    world.hosts.pop(1)
+    world.freeze(2)
+    world.run(steps * 0.0005)
+    world.votes = 1
+    world._views()
+    world.run(1)
+    assert not world.hosts[3].fencing
+
+
+def waits_after(*rings: tuple[int, ...]) -> float:
+    stragglers = QuorumGrace()
+    for members in rings:
+        stragglers.ring(len(members) > 2, members, 0.0)
+    return stragglers.wait(0.5)
+
+
+def test_nobody_else_is_waited_for() -> None:
+    everybody = (1, 2, 3, 4, 5)
+    assert waits_after(everybody, (1,), (1, 2, 3)) == 1.5
+    assert waits_after(everybody, (1,), (1, 2, 3), (1,), (1, 2, 3)) == 1.5, "the first majority did not last"
+    assert waits_after(everybody, (1, 2, 3)) == 0, "an ordinary loss"
+    assert waits_after((1,), (1, 2, 3)) == 0, "the start of the cluster"
+    assert waits_after(everybody, (1, 2, 3), (1,), (1, 2, 3)) == 0, "they were lost before"
+    assert waits_after(everybody, (1,), (1, 2, 3), everybody) == 0, "they have come"
+    assert waits_after(everybody, (1,), (1, 2, 3), (1,)) == 0, "the quorum is gone again"
+
+
+def test_nobody_is_waited_for_who_has_said_goodbye_or_was_waited_for_already() -> None:
+    stragglers = QuorumGrace()
+    for quorate, members in ((True, (1, 2, 3)), (False, (1,)), (True, (1, 2))):
+        stragglers.ring(quorate, members, 0.0)
+    assert (stragglers.wait(0.0), stragglers.wait(0.0, down=[3])) == (2.0, 0.0)
+    stragglers.ring(False, (1,), 9.0)
+    stragglers.ring(True, (1, 2), 10.0)
+    assert stragglers.wait(10.0) == 0

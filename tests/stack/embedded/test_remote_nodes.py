@@ -1,0 +1,40 @@
+"""Daemons of embedded remote nodes: forked from one process, and each one's processes known by a mark of its own."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import socket
+from pathlib import Path
+
+from hashell.stack.embedded.layout import Plan, make_prefix
+from hashell.stack.embedded.remote_nodes import Remotes
+from hashell.stack.supervisor.process_cleanup import marked_processes
+
+
+def free_port() -> int:
+    with socket.socket() as probe:
+        probe.bind(("127.0.0.1", 0))
+        return int(probe.getsockname()[1])
+
+
+def test_they_start_together_and_end_one_by_one(tmp_path: Path) -> None:
+    plan = Plan(1, free_port(), make_prefix(tmp_path, os.getuid()), remotes=3)
+    remotes = Remotes(plan, tmp_path)
+
+    async def story() -> None:
+        try:
+            assert await remotes.start(remotes.names) == []
+            daemons = [marked_processes(plan.marker(name)) for name in remotes.names]
+            assert [len(found) for found in daemons] == [1, 1, 1] and len({pid for one in daemons for pid in one}) == 3
+            await remotes.kill("remote2")
+            assert [remotes.running(name) for name in remotes.names] == [True, False, True]
+            await remotes.stop("remote1", 20)  # no cluster is connected that would have to agree
+            assert not remotes.running("remote1")
+            assert await remotes.start(remotes.names) == []
+            assert all(map(remotes.running, remotes.names))
+        finally:
+            for name in remotes.names:
+                await remotes.kill(name)
+
+    asyncio.run(story())

@@ -1,0 +1,18 @@
+"""Who may ask the cluster for what from a remote node; test_daemon.py has the services at work."""
+
+from __future__ import annotations
+
+from hashell.model.text.xml_format import parse
+from hashell.stack.remoted.ipc_proxy_servers import RelayGate
+from hashell.stack.wire.access.permission_rules import Verdict
+
+
+def test_only_root_asks_the_cluster_for_everything():
+    gate = RelayGate("stonith-ng")
+    query, fence, add, new = (
+        parse(f'<stonith_command st_op="{op}"/>')
+        for op in ("st_query", "st_fence", "st_device_register", "st_of_a_later_release")
+    )
+    assert all(gate.judge(asked, privileged=True) is Verdict.GRANTED for asked in (query, fence, add, new))
+    found = [gate.judge(asked, privileged=False) for asked in (query, fence, add, new)]
+    assert found == [Verdict.GRANTED, Verdict.GRANTED, Verdict.DENIED, Verdict.UNKNOWN]

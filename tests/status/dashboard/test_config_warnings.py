@@ -1,0 +1,78 @@
+"""What a configuration may fail its services with is told also when it runs already: once, and as a notice."""
+
+from __future__ import annotations
+
+import pytest
+from lxml import etree
+
+from hashell.model.text.xml_format import parse
+from hashell.status.dashboard import config_warnings
+from hashell.status.dashboard.build import build_board
+from hashell.status.dashboard.config_only import mark_config_only
+from hashell.status.dashboard.config_warnings import with_warnings
+from hashell.status.dashboard.notices import notices_of
+from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.live.snapshot_reader import Reader
+from tests.stack.pengine.cibs import cib, group, ran, state
+
+NOW = 1_700_000_000.0
+
+
+def agent(name: str, kind: str, parameter: str, value: str) -> str:
+    pair = f'<nvpair id="{name}-p" name="{parameter}" value="{value}"/>'
+    return (
+        f'<primitive id="{name}" class="ocf" provider="heartbeat" type="{kind}">'
+        f'<instance_attributes id="{name}-i">{pair}</instance_attributes></primitive>'
+    )
+
+
+def site(*, together: bool, number: int = 1) -> str:
+    address = f"192.0.2.{number}"
+    ip, server = (
+        agent(f"ip{number}", "IPaddr2", "ip", address),
+        agent(f"web{number}", "webserver", "listenaddress", address),
+    )
+    return group(f"site{number}", ip, server) if together else ip + server
+
+
+def notices(text: str) -> list[str]:
+    root = parse(text)
+    return [each.text for each in notices_of(with_warnings(build_board(root, now=NOW), root))]
+
+
+def test_a_server_that_may_be_without_its_address_is_told_with_what_helps() -> None:
+    assert notices(cib(site(together=True))) == []
+    assert notices(cib(site(together=False))) == [
+        "web1: the resource needs the address of ip1, but may run on a different node; "
+        "`configure group web1-group ip1 web1` keeps them together"
+    ]
+    (all_of_them,) = notices(cib("".join(site(together=False, number=number) for number in range(1, 5))))
+    assert (
+        all_of_them == "the configuration of web1 web2 web3 web4 may cause failures; `configure verify` shows details"
+    )
+
+
+def test_it_is_looked_for_only_when_the_configuration_has_changed(monkeypatch: pytest.MonkeyPatch) -> None:
+    looked = []
+
+    def counted(root: etree._Element) -> config_warnings.Warnings:
+        looked.append(root.get("epoch"))
+        return original(root)
+
+    original = config_warnings.find_config_warnings
+    monkeypatch.setattr(config_warnings, "find_config_warnings", counted)
+    reader = Reader()
+    for epoch, node in (("1", state(2)), ("1", state(2, online=False)), ("2", state(2))):
+        root = parse(cib(site(together=False), states=state(1, ran("ip1")) + node))
+        root.set("epoch", epoch)
+        assert len(reader.read(root, when=NOW).board.warnings) == 1
+    assert looked == ["1", "2"]
+
+
+def test_a_drawing_tells_what_would_keep_it_from_starting() -> None:
+    root = parse(cib(site(together=False), config=""))
+    root.remove(root.find("status"))
+    board = mark_config_only(with_warnings(build_board(root, now=NOW), root), root)
+    first, second = notices_of(board)
+    assert first.what == "fencing is enabled but no fence device is configured: nothing would be started"
+    assert second.subject == "web1" and problems_of(board) == []

@@ -1,0 +1,163 @@
+"""What should run and does not is the first problem there is, and what a lost node had is lost."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+from lxml import etree
+
+from hashell.model.text.xml_format import pretty
+from hashell.status.dashboard.build import build_board, read_status
+from hashell.status.dashboard.problem import Problem
+from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.metrics import collect_metrics
+from tests.hashellcommand import Hashell
+from tests.stack.pengine.cibs import cib, clone, primitive, ran, state
+from tests.status.clusters import cluster
+from tests.status.why.situations import failcount, failed
+
+NOW = 1_700_000_100.0
+
+
+def without(cib: etree._Element, *names: str) -> etree._Element:
+    """The cluster after these, or all, have disappeared from every node."""
+    for lrm in list(cib.iter("lrm_resource")):
+        if not names or lrm.get("id") in names:
+            lrm.getparent().remove(lrm)
+    return cib
+
+
+def dead(cib: etree._Element, name: str) -> etree._Element:
+    """The cluster with a node that is gone and has to be fenced."""
+    cib.find(".//nvpair[@name='stonith-enabled']").set("value", "true")
+    lost = {"in_ccm": "false", "crmd": "offline", "join": "down", "expected": "member"}
+    cib.find(f"status/node_state[@uname='{name}']").attrib.update(lost)
+    return cib
+
+
+def with_meta(cib: etree._Element, resource: str, name: str, value: str) -> etree._Element:
+    block = etree.SubElement(cib.find(f".//*[@id='{resource}']"), "meta_attributes", id=f"{resource}-m")
+    etree.SubElement(block, "nvpair", id=f"{resource}-{name}", name=name, value=value)
+    return cib
+
+
+def problems(cib: etree._Element) -> list[Problem]:
+    return problems_of(build_board(cib, now=NOW))
+
+
+def test_everything_down_is_the_first_problem() -> None:
+    first = problems(without(cluster()))[0]
+    assert first.what == "nothing is running, but 3 resources should be: web disk-clone db" and first.grave
+
+
+@pytest.mark.parametrize(
+    ("gone", "told"),
+    [
+        (("db",), ["db is not running"]),
+        (("www",), ["www is not running"]),
+        (("ip", "www"), ["web is not running"]),
+        (("www", "db"), ["2 resources are not running: www db"]),
+        ((), []),
+    ],
+)
+def test_what_is_down_is_named_once_and_as_a_whole(gone: tuple[str, ...], told: list[str]) -> None:
+    cib = without(cluster(), *gone) if gone else cluster()
+    assert [problem.what for problem in problems(cib) if problem.down] == told
+
+
+def test_many_are_counted() -> None:
+    cib = cluster()
+    for number in range(20):
+        etree.SubElement(
+            cib.find("configuration/resources"),
+            "primitive",
+            {"id": f"r{number}", "class": "ocf", "provider": "pacemaker", "type": "Dummy"},
+        )
+    what = problems(cib)[0].what
+    assert what.startswith("20 resources are not running: r0 ") and what.endswith(" and 8 more")
+
+
+def test_what_is_to_be_stopped_or_belongs_to_another_site_is_not_missed() -> None:
+    assert not [p for p in problems(with_meta(without(cluster(), "db"), "db", "target-role", "Stopped")) if p.down]
+    cib = without(cluster(), "db")
+    cib.find("status/tickets/ticket_state").set("granted", "false")
+    cib.find(".//rsc_ticket").set("loss-policy", "stop")
+    assert not [p for p in problems(cib) if p.down]
+
+
+def test_the_option_that_stops_everything_is_named_instead() -> None:
+    cib = without(cluster())
+    options = cib.find(".//cluster_property_set")
+    etree.SubElement(options, "nvpair", id="sa", name="stop-all-resources", value="true")
+    assert [p.what for p in problems(cib) if p.down] == ["stop-all-resources keeps all resources stopped"]
+
+
+def test_what_failed_to_start_is_told_once_with_its_failure() -> None:
+    cib = cluster(db_failed=True)
+    history = cib.find(".//lrm_resource[@id='db']")
+    start = history.find("lrm_rsc_op[@operation='start']")
+    history.remove(start)
+    failed = history.find("lrm_rsc_op")
+    failed.attrib.update({"operation": "start", "operation_key": "db_start_0", "interval": "0"})
+    stop = dict(start.attrib, id="db_stop_0", operation="stop", operation_key="db_stop_0", **{"call-id": "30"})
+    stop["transition-magic"] = "0:0;30:1:0:u"
+    etree.SubElement(history, "lrm_rsc_op", stop)
+    about = [p for p in problems(cib) if p.subject == "db"]
+    assert [p.what.partition(" (")[0] for p in about] == ["db is not running: start of db failed on node2"]
+    assert about[0].grave and about[0].remedy == "resource cleanup db"
+
+
+def test_a_clone_without_anybody_promoted_is_a_problem() -> None:
+    cib = cluster()
+    for operation in cib.iter("lrm_rsc_op"):
+        if operation.get("operation") == "promote":
+            operation.attrib.update({"operation": "start", "operation_key": "disk_start_0"})
+    assert "disk-clone is not promoted on any node" in [p.what for p in problems(cib) if p.down]
+    assert not [p for p in problems(with_meta(cib, "disk-clone", "target-role", "Unpromoted")) if p.down]
+
+
+def test_what_may_still_be_promoted_on_a_lost_node_is_not_said_to_be_promoted_nowhere() -> None:
+    """Whoever reads that promotes another one by hand, and has two primaries."""
+    first, *others = problems(dead(cluster(), "node1"))
+    assert first.what.startswith("node1 is UNCLEAN and may still be running resources")
+    assert first.what.endswith("disk may still be promoted there")
+    assert not [each for each in others if "promoted" in each.what]
+
+
+def test_what_a_dead_node_had_is_lost_on_the_board() -> None:
+    board = build_board(dead(cluster(), "node2"), now=NOW)
+    (db,) = [view for view in board.resources if view.id == "db"]
+    assert (db.state, db.nodes, db.serves, db.problem) == ("Lost", ("node2",), False, True)
+    assert board.count_running() == (4, 6)
+
+
+def test_what_a_dead_node_had_is_lost_in_all_our_words(hashell: Hashell, cib_file: Path) -> None:
+    cib_file.write_text(pretty(dead(cluster(), "node2")))
+    assert "db\t(ocf:pacemaker:Dummy):\t Lost node2 (UNCLEAN)" in hashell("status").out
+    assert "db\t(ocf:pacemaker:Dummy):\t Lost node2 (UNCLEAN)" in hashell("resource", "status").out
+    assert "it may still be running" in hashell("resource", "status", "db").out
+    (db,) = [one for one in json.loads(hashell("status", "json").out)["resources"] if one["id"] == "db"]
+    assert (db["role"], db["active"]) == ("Lost", False)
+
+
+def test_crm_mon_has_its_own_words(hashell: Hashell, cib_file: Path) -> None:
+    cib_file.write_text(pretty(dead(cluster(), "node2")))
+    assert "db\t(ocf:pacemaker:Dummy):\t Started node2 (UNCLEAN)" in hashell("monitor", "--once", "-r").out
+    assert 'role="Started"' in hashell("status", "xml").out
+
+
+def test_metrics_do_not_count_what_is_lost() -> None:
+    found = collect_metrics(read_status(dead(cluster(), "node2"), NOW)).instances
+    (db,) = [one for one in found if one.resource == "db"]
+    assert (db.role, db.flags["active"]) == ("lost", False)
+
+
+def test_instances_that_have_failed_for_good_are_missed() -> None:
+    stopped = ran("web", "stop", more=failed("web", "start", call=0))
+    given_up = failcount("web", "start", "INFINITY")
+    states = state(1, ran("web")) + state(2, stopped, attrs=given_up) + state(3, stopped, attrs=given_up)
+    board = build_board(etree.fromstring(cib(clone("all", primitive("web")), nodes=3, states=states)))
+    assert board.resources[0].state == "Started 1/3" and board.resources[0].problem
+    assert board.count_running()[1] == 3

@@ -1,0 +1,211 @@
+"""What is about to start is no problem, and what does not come is one."""
+
+from __future__ import annotations
+
+import time
+
+import pytest
+from lxml import etree
+
+from hashell.client.fencing.history import FencingEvent
+from hashell.model.text.xml_format import parse
+from hashell.status.crm_mon.report import full_report
+from hashell.status.crm_mon.report_input import facts_of
+from hashell.status.dashboard.build import build_board
+from hashell.status.dashboard.daemon_state import DaemonState
+from hashell.status.dashboard.notices import notices_of
+from hashell.status.dashboard.pending_starts import GRACE, group_pending_starts, with_pending_starts
+from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.dashboard.snapshot import Snapshot
+from hashell.status.dashboard.status_model import Board
+from hashell.status.listing.display_options import Display
+from hashell.status.live.snapshot_reader import Reader
+from hashell.tui.cluster_view import ClusterView
+from hashell.tui.panes.header import header_text
+from tests.stack.pengine.cibs import cib, clone, entry, group, primitive, ran, state
+from tests.tui.stage import Stage
+
+NOW = 1_700_000_000.0
+
+
+def committed(text: str, ago: float = 1.0) -> etree._Element:
+    """A cluster whose configuration was changed so long ago, and whose nodes have been probed."""
+    root = parse(text)
+    for histories in root.iterfind("status//lrm_resources"):
+        known = [each.get("id") for each in histories]
+        for each in root.iterfind("configuration//primitive"):
+            if (name := each.get("id")) not in known:
+                histories.append(parse(ran(name, "monitor", rc=7)))
+    root.set("cib-last-written", time.strftime("%a %b %d %H:%M:%S %Y", time.localtime(NOW - ago)))
+    return root
+
+
+def seen(root: etree._Element, *fencing: FencingEvent) -> Board:
+    return with_pending_starts(build_board(root, DaemonState(fencing), NOW), root, NOW)
+
+
+def header_of(board: Board) -> str:
+    view = ClusterView(Stage(parse(cib(""))).watched)
+    view.live, view.trouble = Snapshot(board, parse(cib("")), NOW), ""
+    return header_text(view, 0.0, NOW, {}, False).plain
+
+
+def starting(board: Board) -> list[str]:
+    return group_pending_starts(board).get("starting", [])
+
+
+def down(board: Board) -> list[str]:
+    return [problem.what for problem in problems_of(board) if problem.down]
+
+
+def test_what_was_just_committed_is_starting() -> None:
+    board = seen(committed(cib(primitive("vip") + group("shop", primitive("db"), primitive("web")))))
+    assert down(board) == [] and starting(board) == ["vip", "shop"]
+    assert not any(view.problem for view in board.resources)
+
+
+def test_a_start_that_does_not_come_is_a_problem() -> None:
+    root = committed(cib(primitive("vip")), ago=GRACE + 2)
+    assert down(seen(root)) == ["vip is not running"] and starting(seen(root)) == []
+
+
+def test_the_next_look_at_the_same_cib_tells_that_nothing_came() -> None:
+    reader, root = Reader(), committed(cib(primitive("vip")))
+    assert down(reader.read(root, when=NOW).board) == []
+    assert down(reader.read(root, when=NOW + GRACE + 2).board) == ["vip is not running"]
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        cib(primitive("vip"), '<rsc_location id="l" rsc="vip" node="n1" score="-INFINITY"/>', nodes=1),
+        cib(primitive("vip"), quorum=False),
+        cib(primitive("vip")).replace('dc-uuid="1"', ""),
+    ],
+    ids=["no node may run it", "no quorum", "no DC"],
+)
+def test_what_the_cluster_does_not_start_is_a_problem_at_once(text: str) -> None:
+    assert down(seen(committed(text))) != []
+
+
+def test_after_a_fencing_and_between_two_operations_it_is_still_normal() -> None:
+    root = parse(cib(primitive("vip")))
+    assert down(seen(root)) == ["vip is not running"], "nothing has happened for long"
+    assert down(seen(root, FencingEvent("n2", "reboot", "success", "", "n1", "crmd", int(NOW - 2)))) == []
+    stopped = ran("vip", "stop").replace("op-digest", f'last-rc-change="{NOW - 2:.0f}" op-digest')
+    assert down(seen(parse(cib(primitive("vip"), states=state(1, stopped) + state(2))))) == []
+
+
+def test_a_member_that_cannot_start_is_told_beside_one_that_can() -> None:
+    banned = "".join(f'<rsc_location id="l{n}" rsc="web" node="n{n}" score="-INFINITY"/>' for n in (1, 2))
+    board = seen(committed(cib(primitive("vip") + primitive("web"), banned)))
+    assert down(board) == ["web is not running: l1 l2 keep it off n1 n2"] and starting(board) == ["vip"]
+
+
+def test_a_clone_of_which_nothing_runs_yet_is_starting() -> None:
+    board = seen(committed(cib(clone("all", primitive("disk")))))
+    assert down(board) == [] and starting(board) == ["all"]
+
+
+def at(text: str, ago: float) -> str:
+    """The same operations, at another time."""
+    return text.replace(" call-id", f' last-rc-change="{NOW - ago:.0f}" call-id')
+
+
+def failed(name: str, ago: float) -> str:
+    """The history of what started and failed later."""
+    return at(ran(name, more=entry(name, "monitor", rc=1, interval=10000)), ago)
+
+
+def test_that_something_fails_again_and_again_is_no_sign_that_anything_else_starts() -> None:
+    states = state(1, failed("web", 2)) + state(2)
+    root = committed(cib(primitive("vip") + primitive("web"), states=states), ago=GRACE + 2)
+    assert down(seen(root)) == ["vip is not running"]
+
+
+def test_what_moves_in_good_order_is_no_problem_although_something_failed_long_ago() -> None:
+    """Neither is that old failure the reason when it stays down."""
+    old = ran("web", "stop", more=at(entry("web", "monitor", rc=1, interval=10000), 1200))
+    for ago, told in ((2, []), (GRACE + 2, ["web is not running"])):
+        stopped = old.replace(' call-id="1" rc-code="0"', f' last-rc-change="{NOW - ago:.0f}" call-id="2" rc-code="0"')
+        root = cib(primitive("web") + primitive("vip"), states=state(1, ran("vip")) + state(2, stopped))
+        assert down(seen(committed(root, ago=1000))) == told
+    died = failed("web", 2).replace('operation="start"', 'operation="stop"').replace("web_start", "web_stop")
+    root = cib(primitive("web") + primitive("vip"), states=state(1, ran("vip")) + state(2, died))
+    assert down(seen(committed(root, ago=1000))) == ["web is not running: monitor of web failed on n2 (Error occurred)"]
+
+
+def test_what_waits_for_a_promotion_is_about_to_start_as_is_the_promotion() -> None:
+    """Before its instances run, a clone cannot say whom it will promote."""
+    together = (
+        '<rsc_colocation id="c" rsc="shop" with-rsc="st-clone" with-rsc-role="Promoted" score="INFINITY"/>'
+        '<rsc_order id="o" first="st-clone" first-action="promote" then="shop" then-action="start"/>'
+    )
+    resources = clone("st-clone", primitive("st"), promotable="true") + group("shop", primitive("db"), primitive("web"))
+    assert down(seen(committed(cib(resources, together)))) == []
+    for ago, told in ((2, []), (GRACE + 2, ["shop is not running", "st-clone is not promoted on any node"])):
+        states = "".join(state(node, at(ran("st"), ago)) for node in (1, 2))
+        assert down(seen(committed(cib(resources, together, states=states), ago=ago))) == told
+
+
+WITH_PRIMARY = '<rsc_colocation id="c" rsc="shop" with-rsc="st-clone" with-rsc-role="Promoted" score="INFINITY"/>'
+
+
+@pytest.mark.parametrize("on", ["clone", "primitive"])
+def test_what_needs_a_primary_that_was_demoted_on_purpose_is_not_about_to_start(on: str) -> None:
+    role = {"target_role": "Unpromoted"}
+    disk = clone("st-clone", primitive("st", **role if on == "primitive" else {}), promotable="true")
+    if on == "clone":
+        disk = clone("st-clone", primitive("st"), promotable="true", **role)
+    states = "".join(state(node, at(ran("st", "demote"), 2)) for node in (1, 2))
+    text = cib(disk + group("shop", primitive("db"), primitive("web")), WITH_PRIMARY, states=states)
+    board = seen(committed(text))
+    assert starting(board) == [] and down(board) == []
+    notice, *_ = notices_of(board)
+    assert notice.what == "st-clone is demoted on purpose, and shop waits for it"
+    assert notice.remedy == "resource promote st-clone" and notice.since
+
+
+def test_what_can_run_nowhere_does_not_wait_for_a_promotion() -> None:
+    """Neither does what comes after it in the group."""
+    disk = clone("st-clone", primitive("st"), promotable="true")
+    banned = "".join(f'<rsc_location id="l{n}" rsc="db" node="n{n}" score="-INFINITY"/>' for n in (1, 2))
+    board = seen(committed(cib(disk + group("shop", primitive("db"), primitive("web")), WITH_PRIMARY + banned)))
+    assert starting(board) == ["st-clone"] and len(down(board)) == 1
+
+
+def test_what_waits_for_a_fencing_is_not_said_to_be_starting() -> None:
+    root = committed(cib(primitive("vip"), states=state(1) + state(2, online=False)))
+    root.find(".//nvpair[@name='stonith-enabled']").set("value", "true")
+    assert down(seen(root)) == ["vip is not running"]
+
+
+def test_after_a_cleanup_nobody_knows_what_runs_until_it_is_probed() -> None:
+    """Also long after the last change, and beside a failure of something else."""
+    probed, reader = ran("web", "monitor", rc=7), Reader()
+    broken = ran("db", more=entry("db", "monitor", rc=1, interval=10000))
+    pending = ran("web", "monitor", rc=193).replace('op-status="0"', 'op-status="-1"').replace('"0:193;', '"-1:193;')
+
+    def look(web: str, when: float) -> Board:
+        states = state(1, broken, probed) + state(2, ran("db", "monitor", rc=7), web)
+        return reader.read(parse(cib(primitive("db") + primitive("web"), states=states)), when=when).board
+
+    assert down(look(ran("web"), NOW)) == []
+    for board in (look("", NOW + 1), look(pending, NOW + 2), look(pending, NOW + 2 * GRACE)):
+        assert down(board) == [] and group_pending_starts(board) == {"being probed": ["web"]}
+        (web,) = (view for view in board.resources if view.id == "web")
+        assert (web.state, web.flags(), web.problem) == ("Unknown", ["being probed"], False)
+        assert "resources 0/2 + 1 unwatched + 1 being probed" in header_of(board)
+    assert down(look(probed, NOW + 2 * GRACE + 1)) == ["web is not running"]
+    look(ran("web"), NOW + 100)
+    assert [down(look("", NOW + 101 + late)) for late in (0, GRACE + 1)] == [[], ["web is not running"]]
+
+
+def test_status_does_not_say_either_that_it_is_stopped() -> None:
+    root = parse(cib(primitive("web") + clone("all", primitive("disk"))))
+    root.set("cib-last-written", time.strftime("%a %b %d %H:%M:%S %Y", time.localtime(NOW)))
+    facts = facts_of(root, Display(), int(NOW))
+    facts.daemons = "running"
+    told = [line.rpartition("\t")[2].strip(" *") for line in full_report(facts, "text").splitlines()]
+    assert {"Unknown (being probed)", "Unknown (being probed): [ n1 n2 ]"} <= {*told}
+    assert '"role": "Unknown"' in full_report(facts, "json")

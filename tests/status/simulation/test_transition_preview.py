@@ -1,0 +1,61 @@
+"""Plans as data: what is counted, what is said, and what cannot be done."""
+
+from __future__ import annotations
+
+from hashell.model.text.xml_format import parse
+from hashell.status.simulation.change_effects import effects
+from hashell.status.simulation.forecast import forecast_of
+from hashell.status.simulation.transition_preview import plan_of
+from hashell.status.timeline.transition_entries import summarize_plan
+from tests.stack.pengine.cibs import cib, options, primitive, ran, state
+
+
+def test_what_is_blocked_is_no_start() -> None:
+    alone = parse(cib(primitive("web"), quorum=False))
+    plan = plan_of(alone)
+    assert plan.summary() == "stops 0, moves 0, restarts 0, starts 0, blocked 1"
+    assert "due to no quorum (blocked)" in plan.lines()[1]
+    assert summarize_plan(plan) == "cannot start web"
+    assert summarize_plan(plan, devices={"web"}) == "cannot start the device web"
+    assert effects(parse(cib("", quorum=False)), alone) == []
+
+
+def test_only_what_is_switched_off_is_fenced() -> None:
+    lost = state(2, ran("web"), online=False).replace("<node_state ", '<node_state crm-debug-origin="x" ', 1)
+    device = primitive("power").replace('class="ocf" provider="pacemaker" type="Dummy"', 'class="stonith" type="x"')
+    text = cib(device + primitive("web"), states=state(1) + lost, config=options(stonith_enabled="true"))
+    plan = plan_of(parse(text))
+    assert list(plan.fencing) == ["n2"] and plan.summary().endswith("FENCES 1")
+    assert summarize_plan(plan).startswith("fence (reboot) n2")
+    leaving = state(2, ran("web"), attrs={"shutdown": "1700000000"})
+    plan = plan_of(parse(cib(primitive("web"), states=state(1) + leaving)))
+    assert not plan.fencing and "FENCES" not in plan.summary()
+
+
+def test_what_no_device_is_for_is_not_fenced_and_its_services_stay() -> None:
+    lost = state(2, ran("web"), online=False).replace("<node_state ", '<node_state crm-debug-origin="x" ', 1)
+    device = '<primitive id="power" class="stonith" type="x"><instance_attributes id="p"><nvpair id="p1" '
+    device += 'name="pcmk_host_list" value="n1"/></instance_attributes></primitive>'
+    text = cib(device + primitive("web"), states=state(1) + lost, config=options(stonith_enabled="true"))
+    plan = plan_of(parse(text))
+    assert not plan.fencing and not plan.disturbed and list(plan.nodes_needing_fencing) == ["n2"]
+    assert plan.lines()[1:3] == [
+        "  Cannot fence n2 'peer is no longer part of the cluster; no device covers it'",
+        "  start    power  (n1)",
+    ]
+    assert "as n2 cannot be fenced (blocked)" in plan.lines()[3]
+
+
+def test_who_has_a_lost_node_fenced_interrupts_nobody() -> None:
+    device = '<primitive id="power" class="stonith" type="x"/>'
+    address = '<primitive id="vip" class="ocf" provider="heartbeat" type="IPaddr2"><instance_attributes id="p">'
+    address += '<nvpair id="p1" name="ip" value="192.0.2.9"/></instance_attributes></primitive>'
+    states = state(1) + state(2, ran("vip"), online=False)
+    before, after = (
+        parse(cib(more + address, states=states, config=options(stonith_enabled="true"))) for more in ("", device)
+    )
+    said = effects(before, after)
+    assert "power and vip start on n1" in said and not [
+        each for each in said if "interrupted" in each or "moves" in each
+    ], said
+    assert not forecast_of(after).disturbed

@@ -24,7 +24,7 @@ collect_ignore = ["browser", "lab", "vm"]
 #: Folders whose tests take a second each.
 _SLOW = {"simulation", "tui"}
 
-settings.register_profile("any machine", deadline=None, suppress_health_check=[HealthCheck.too_slow])
+settings.register_profile("any machine", deadline=None, derandomize=True, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("any machine")
 
 

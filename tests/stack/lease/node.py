@@ -217,8 +217,8 @@ def _route(frame: bytes) -> None:
     """Have the frame come in by another card, for a machine on the wire."""
     for words in (
         "link add in0 type veth peer name in1",
-        "link set in0 up",
         "link set in1 up",
+        "link set in0 up",  # last, because a link brought up without carrier drops frames until linkwatch has run
         "neigh add 10.9.9.77 lladdr 02:00:00:00:00:77 dev wire0",
     ):
         subprocess.run(["ip", *words.split()], check=True)

@@ -1,20 +1,24 @@
-"""What a node may send, frame by frame, and a wire whose other end listens with the kernel's time stamps."""
+"""What a node may send, frame by frame, and a wire whose other end listens."""
 
 from __future__ import annotations
 
+import json
 import os
 import shutil
 import socket
 import struct
 import subprocess
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 
+from tests.patience import DEADLINE
+
 OWN, FLOATING = "10.9.9.1", "10.9.9.100"
 OWN6, FLOATING6 = "fd00::1", "fd00::100"
 MARK = b"\x02mark\0"  #: the sender's hardware address, which no other card of this machine has
-_TIMESTAMPS = 35
+_SO_RCVBUFFORCE = 33
 
 
 def missing() -> str:
@@ -82,6 +86,20 @@ def state_frame(state: str) -> bytes:
     return _ethernet(0x88B5, state.encode().ljust(46, b"\0"))
 
 
+def wait_for_links() -> None:
+    """Wait until every enabled link in this network namespace is operational.
+
+    The kernel activates a link's queue and bridge port asynchronously after a carrier change. Earlier frames are lost.
+    """
+    deadline = time.monotonic() + DEADLINE
+    while True:
+        links = json.loads(subprocess.check_output(["ip", "-json", "link", "show"]))
+        if all(link["operstate"] in ("UP", "UNKNOWN") for link in links if "UP" in link["flags"]):
+            return
+        assert time.monotonic() < deadline, links
+        time.sleep(0.05)
+
+
 @dataclass
 class Wire:
     """`inside` is a command line that runs the rest in the node's network namespace; its card is called wire0."""
@@ -89,16 +107,14 @@ class Wire:
     inside: list[str]
     listener: socket.socket
 
-    def heard(self) -> Iterator[tuple[float, bytes]]:
-        """When each frame of the node came, and the frame, until there are no more for 0.3 s."""
+    def heard(self) -> Iterator[bytes]:
+        """Yield the node's frames until there are no more for 0.3 s."""
         self.listener.settimeout(0.3)
         while True:
             try:
-                data, more, _, _ = self.listener.recvmsg(2048, 256)
+                yield self.listener.recv(2048)
             except TimeoutError:
                 return
-            seconds, nanoseconds = struct.unpack("qq", more[0][2][:16])
-            yield seconds + nanoseconds / 1e9, data
 
 
 @contextmanager
@@ -119,8 +135,7 @@ def wire(name: str) -> Iterator[Wire]:
             ip("-n", name, "addr", "add", f"{address}/64", "dev", "wire0", "nodad")
         listener = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3))
         with listener:
-            listener.setsockopt(socket.SOL_SOCKET, _TIMESTAMPS, 1)
-            listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 22)
+            listener.setsockopt(socket.SOL_SOCKET, _SO_RCVBUFFORCE, 1 << 27)  # an overflow would hide late frames
             listener.bind((name, 3))
             yield Wire(["ip", "netns", "exec", name], listener)
     finally:

@@ -10,7 +10,7 @@ import time
 
 from hashell.stack.lease.filter import OPEN, Filter, pin_directory
 from hashell.stack.lease.interfaces import list_interfaces
-from tests.stack.lease.frames import ipv4
+from tests.stack.lease.frames import ipv4, wait_for_links
 
 HERE, THERE = "10.77.0.100", "10.77.0.2"
 
@@ -32,6 +32,7 @@ def ip(*commands: str) -> None:
 def speak_as_guest() -> None:
     """Speak as another machine that has the address now, and is connected to the bridge `low`."""
     ip("link add guest type veth peer name port", "link set guest up", "link set port up", "link set port master low")
+    wait_for_links()
     with socket.socket(socket.AF_PACKET, socket.SOCK_RAW) as out:
         out.bind(("guest", 0))
         out.send(ipv4(HERE))
@@ -45,6 +46,7 @@ def main(guest: bool) -> None:
         "neigh replace 10.9.9.78 lladdr 02:00:00:00:00:78 dev wire0",
         f"neigh replace {THERE} lladdr 02:00:00:00:00:77 dev top",
     )
+    wait_for_links()
     found = Filter.make(pin_directory())
     try:
         found.put_address(HERE)

@@ -82,17 +82,22 @@ def states(found: Filter) -> None:
 
 
 def race(found: Filter) -> None:
-    """Speak without a pause by an ordinary socket, across a deadline that nobody prolongs; prints the deadline."""
+    """Send without a pause across a deadline. Each datagram holds the nanoseconds that were left before it was sent.
+
+    A round is repeated if the process got too little CPU time on either side of the deadline.
+    """
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as out:
         out.setsockopt(socket.SOL_SOCKET, socket.SO_BROADCAST, 1)
         out.bind((FLOATING, 0))
-        over = now() + 100_000_000
-        found.deadline = over
-        real = time.time_ns() - now()
-        while now() < over + 50_000_000:
-            with contextlib.suppress(OSError):
-                out.sendto(b"x", ("10.9.9.255", 9))
-    print(json.dumps((over + real) / 1e9))
+        early = late = 0
+        while min(early, late) <= 100:
+            early = late = 0
+            found.deadline = over = now() + 50_000_000
+            while (left := over - now()) > -50_000_000:
+                with contextlib.suppress(OSError):
+                    out.sendto(b"%d" % left, ("10.9.9.255", 9))
+                early += now() < over
+                late += left < 0
 
 
 def stop(found: Filter) -> None:

@@ -71,7 +71,7 @@ def heard_by_state(node: Wire) -> dict[str, set[str]]:
     names = list(FRAMES)
     passed: dict[str, set[str]] = {}
     state = ""
-    for _, frame in node.heard():
+    for frame in node.heard():
         if frame[6:12] != MARK:
             continue
         if frame[5] == STATE:
@@ -84,19 +84,18 @@ def heard_by_state(node: Wire) -> dict[str, set[str]]:
 
 @pytest.mark.parametrize("way", ["links", "tc"])
 def test_no_packet_leaves_after_the_deadline(node: Wire, way: str) -> None:
-    over = json.loads(run(node, way, "race"))
+    run(node, way, "race")
     source = bytes(map(int, FLOATING.split(".")))
-    times = [when for when, frame in node.heard() if frame[12:14] == b"\x08\x00" and frame[26:30] == source]
-    assert len(times) > 100
-    assert times[0] < over
-    assert max(times) <= over + 0.0005
+    left = [int(frame[42:]) for frame in node.heard() if frame[12:14] == b"\x08\x00" and frame[26:30] == source]
+    assert len(left) > 100
+    assert min(left) >= 0
 
 
 @pytest.mark.parametrize("way", ["links", "tc"])
 def test_a_stopped_address_is_silent_here_and_free_elsewhere(node: Wire, way: str) -> None:
     run(node, way, "stop")
     source = socket.inet_pton(socket.AF_INET6, FLOATING6)
-    frames = [frame for _, frame in node.heard()]
+    frames = list(node.heard())
     datagrams = [frame[62:] for frame in frames if frame[12:14] == b"\x86\xdd" and frame[22:38] == source]
     assert [data for data in datagrams if data in (b"started", b"stopped")] == [b"started"]
     routed = [frame for frame in frames if frame[12:14] == b"\x08\x00" and frame[30:34] == bytes([10, 9, 9, 77])]

@@ -61,7 +61,7 @@ def heard(node: Wire, cards: str, *words: str) -> list[bytes]:
     if "Operation not permitted" in result.stderr:
         pytest.skip("this kernel lets nobody load a BPF program here")
     assert result.returncode == 0, result.stderr
-    return [frame for _, frame in node.heard()]
+    return list(node.heard())
 
 
 @pytest.mark.parametrize("kind", KINDS)

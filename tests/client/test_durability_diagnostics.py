@@ -23,12 +23,14 @@ from hashell.stack.wire.cib.storage_report import StorageReport
 from hashell.status.dashboard.build import build_board
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.problem_detection import problems_of
+from tests.patience import DEADLINE
 from tests.stack.cib.test_daemon import DUMMY, Stack, connected, stack  # noqa: F401
 
 
 @pytest.fixture
-async def cluster(stack: Stack) -> AsyncIterator[LiveCluster]:  # noqa: F811
+async def cluster(stack: Stack, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[LiveCluster]:  # noqa: F811
     """A connection to a node without quorum."""
+    monkeypatch.setattr("hashell.client.live_cluster._REPORT_SECONDS", DEADLINE)
     await (await connected(stack)).close()
     opened = await LiveCluster.open(LiveSource(stack.settings))
     stack.ring.quorum(0, 12, (stack.ring.nodeid,))

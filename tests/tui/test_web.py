@@ -34,7 +34,11 @@ def free_port() -> int:
 @contextlib.asynccontextmanager
 async def serving(folder: Path, *options: str) -> AsyncIterator[str]:
     """The address of a monitor over a CIB file, without token. The process is noted in the file `server.pid`."""
-    path, port = folder / "cib.xml", free_port()
+    # A bound socket that does not listen keeps other tests off the port, but lets the server bind it.
+    reservation = socket.socket()
+    reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    reservation.bind(("127.0.0.1", 0))
+    path, port = folder / "cib.xml", reservation.getsockname()[1]
     path.write_text(pretty(cluster(db_failed=True)))
     process = await asyncio.create_subprocess_exec(
         sys.executable,
@@ -64,6 +68,7 @@ async def serving(folder: Path, *options: str) -> AsyncIterator[str]:
                 await asyncio.sleep(0.1)
         yield f"http://127.0.0.1:{port}/"
     finally:
+        reservation.close()
         process.terminate()
         await process.wait()
 

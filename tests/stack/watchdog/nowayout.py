@@ -13,6 +13,7 @@ from typing import Any
 from unittest.mock import patch
 
 from hashell.stack.watchdog.feeder import stop_feeder
+from tests.patience import DEADLINE
 
 _SET_OPTIONS, _SET_TIMEOUT = 4, 6
 
@@ -62,7 +63,11 @@ class Driver:
 def nowayout_driver(path: Path) -> Iterator[Driver]:
     driver = Driver(path)
     try:
-        with patch("os.open", driver.open), patch("fcntl.ioctl", driver.ioctl):
+        with (
+            patch("os.open", driver.open),
+            patch("fcntl.ioctl", driver.ioctl),
+            patch("hashell.stack.watchdog.device._TAKEOVER_SECONDS", DEADLINE),  # a killed feeder needs CPU to exit
+        ):
             yield driver
     finally:
         stop_feeder(path)

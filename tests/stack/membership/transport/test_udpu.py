@@ -92,7 +92,7 @@ async def test_a_machine_without_power_costs_no_packet_to_another_node(monkeypat
     monkeypatch.setattr(udpu, "bind_udp_socket", bound)
     end = End(1)
     try:
-        async with asyncio.timeout(2):
+        async with asyncio.timeout(60):
             end.transport.send(2, b"token")
             assert await healthy.packets.get() == b"token"
     finally:

@@ -138,8 +138,12 @@ class Controller(StateMachine):
         return self._finish()
 
     def _detect_rejoin(self, before: list[str]) -> None:
-        came = set(self.ctx.peers.active_names()) - {*before, self.ctx.name}
-        if 2 * len(came) > len(self.ctx.peers.all()):
+        """Wait for the lease state if controllers have appeared while those `before` were no majority.
+
+        The new ones need not be a majority themselves: they may have had one with a voter or a node that is now lost.
+        """
+        stayed = {*before, self.ctx.name}
+        if 2 * len(stayed) <= len(self.ctx.peers.all()) and not stayed.issuperset(self.ctx.peers.active_names()):
             self.lease_recovery.await_lease_state()
 
     def node_list(self, nodes: Sequence[Member], now: float) -> list[Effect]:

@@ -70,7 +70,7 @@ class LeaseRecovery:
     def await_lease_state(self) -> None:
         """Delay joining the DC until this node knows whether its fencing lease expired while it was cut off.
 
-        Called when the node reconnects to a majority of the cluster.
+        Called when the node reconnects to controllers that may have had quorum without it.
         """
         self._mute = False
         if self.ctx.leases and self.lrm.state.begun():

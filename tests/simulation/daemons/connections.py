@@ -207,6 +207,7 @@ class LeaseLink:
     def __init__(self, controller: ControllerProcess) -> None:
         self._controller = controller
         self._lost: frozenset[int] = frozenset()
+        self.delay = 0.0  #: seconds by which each read of the lease state is late
 
     def read(self, lost: frozenset[int]) -> None:
         """The members changed: these nodes are not among them."""
@@ -220,7 +221,10 @@ class LeaseLink:
         self._ask(lambda ring: ring.block_virtual_ips())
 
     def again(self) -> None:
-        self._ask(self._answer)
+        if self.delay:
+            self._controller.node.after(self.delay, lambda: self._ask(self._answer))
+        else:
+            self._ask(self._answer)
 
     def _ask(self, question: Callable[[RingProcess], None]) -> None:
         ring = self._controller.node.processes.get(RingProcess.name)

@@ -17,7 +17,7 @@ import hashell
 class Fault:
     """`function` (with its class, if it is in one) of a module below `hashell` has `old` once, which becomes `new`.
 
-    `story` is the trouble that should show it in a cluster (`tests/simulation/stories.py`), `troubles` those of leases
+    `story` is the trouble that should show it in a cluster (`stories.py` or `races.py`), `troubles` those of leases
     alone (`lease_scenario.py`): the search begins with them.
     """
 

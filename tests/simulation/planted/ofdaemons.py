@@ -119,7 +119,7 @@ FAULTS = (
         "LeaseRecovery.await_lease_state",
         "self.ctx.leases and",
         "False and",
-        "moving_cut",
+        "return_with_late_lease_report",
     ),
     Fault(
         "failures-do-not-abort",

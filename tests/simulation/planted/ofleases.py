@@ -99,7 +99,7 @@ FAULTS = (
         "PresumedStarts.mark",
         "starts = self._open()",
         "starts = []",
-        "change_at_a_loss",
+        "schedule_before_planned_start_is_recorded",
     ),
     Fault("no-lease-is-silence", _CORE, "Lease.installed", "if terms.lease and", "if", "loss_without_lease"),
     Fault(

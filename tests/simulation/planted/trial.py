@@ -12,6 +12,7 @@ from tests.simulation import lease_scenario, ring_scenario
 from tests.simulation.breeding import Copy
 from tests.simulation.cluster_scenario import ClusterScenario
 from tests.simulation.planted import ofdaemons, ofleases, ofring
+from tests.simulation.races import RACES
 
 FAULTS = {fault.name: fault for fault in (*ofleases.FAULTS, *ofring.FAULTS, *ofdaemons.FAULTS)}
 _CALM = (0, 1, 2, 3, 4)  #: the seeds of the clusters that are copied: three to five nodes, one without leases
@@ -39,7 +40,10 @@ class Search:
     def _clusters(self, story: str, trial: int) -> None:
         """One more round in a calm cluster."""
         number, cluster = trial, self._calm[trial % len(self._calm)]
-        if story and (trial < _AIMED or trial % 2):
+        if story in RACES:
+            RACES[story](cluster.cluster)
+            cluster.peace()
+        elif story and (trial < _AIMED or trial % 2):
             number = next(itertools.islice(cluster.stories.numbers(story), trial, None))
         cluster.run_numbered_round(number)
 

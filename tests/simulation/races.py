@@ -1,0 +1,41 @@
+"""Scripted failover races whose windows are too narrow for random faults. Each begins in a calm cluster with leases."""
+
+from __future__ import annotations
+
+from tests.simulation.cluster import Cluster
+
+
+def return_with_late_lease_report(cluster: Cluster) -> None:
+    """An unfenced node returns with its virtual IP, and its controller learns late that the lease has expired."""
+    former = next(node for node in cluster.nodes.values() if "vip" in node.machine.active)
+    controller = former.processes["crmd"]
+    cluster.slow, cluster.power.failing = 0.0, 1.0
+    cluster.judge.touch(former.id)
+    controller.freeze(4.0)  # otherwise it would stop the address for lack of quorum
+    cluster.net.partition(tuple(id for id in cluster.net.members if id != former.id))
+    cluster.net.run(3.9)
+    controller.leases.delay = 0.4
+    cluster.net.heal()
+    cluster.net.run(5.0)
+    controller.leases.delay = 0.0
+
+
+def schedule_before_planned_start_is_recorded(cluster: Cluster) -> None:
+    """The DC places the virtual IP elsewhere while the CIB does not yet show its start from a failover plan."""
+    dc, lost, successor, *_ = sorted(cluster.nodes.values(), key=lambda node: not node.processes["crmd"].core.ctx.is_dc)
+    cluster.slow = 0.0
+    cluster.judge.touch(*cluster.net.members)
+    for node, score in ((lost, 20000), (successor, 10000)):
+        rule = f'<rsc_location id="prefer-{node.name}" rsc="vip" node="{node.name}" score="{score}"/>'
+        cluster.configure(dc.id, "constraints", rule)
+    cluster.net.run(10.0)
+    lost.power_off()
+    executor = successor.processes["crmd"].core.lrm
+    cluster.net.run_until(lambda: executor.state.find_pending_start("vip") is not None, 3.0)
+    successor.processes["cib"].freeze(1.5)
+    dc.processes["schedulerd"].freeze(0.3)
+    cluster.set_standby(successor, True, dc.id)
+    cluster.net.run(4.0)
+
+
+RACES = {race.__name__: race for race in (return_with_late_lease_report, schedule_before_planned_start_is_recorded)}

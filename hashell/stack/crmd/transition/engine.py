@@ -107,7 +107,8 @@ class TransitionEngine:
         """Return the seconds until time alone may change the scheduler's decision or release a held action."""
         interval = self.ctx.options.recheck_interval
         due = self.graph.recheck_by - self.ctx.epoch if self.graph.recheck_by else interval
-        timeouts = (row.period.deadline - self.ctx.now for row in self.holds.list_inherited())
+        timeouts = [row.period.deadline - self.ctx.now for row in self.holds.list_inherited()]
+        timeouts += (max(1.0, deadline - self.ctx.now) for deadline in self.slow_remotes.list_deadlines())
         return min((max(1.0, min(due, interval)) if interval else 86400.0, *timeouts))
 
     def handle_join_offered(self) -> None:
@@ -360,7 +361,7 @@ class TransitionEngine:
         self.ctx.cib("cib_modify", "status", update, CallOption.CAN_CREATE)
 
     def node_lost(self, peer: Peer) -> None:
-        """Fail all unconfirmed actions of a lost node."""
+        """Fail all unconfirmed actions of a lost node, and forget those that outlived earlier transitions."""
         lost = []
         for action in self.graph.actions.values():
             if action.kind == "pseudo_event" or action.confirmed or action.task == "stonith":
@@ -369,6 +370,7 @@ class TransitionEngine:
                 self.confirm(action)
                 self.graph.fail(action)
                 lost.append(action.key)
+        self.in_flight.remove(SentAction, lambda sent: sent.node.lower() == peer.name.lower())
         if lost:
             self.restart("Node failure")
         self.advance()

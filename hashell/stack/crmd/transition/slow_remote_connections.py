@@ -64,6 +64,10 @@ class SlowRemotes:
             self._ctx.emit(SetTimer(TIMER, _STALL_TIMEOUT))
         return False
 
+    def list_deadlines(self) -> list[float]:
+        """Return the times at which the stalled connection starts are overdue and may be sent again."""
+        return [start.period.deadline for start in self._list_starts(awaited=False)]
+
     def find_repeated_starts(self, graph: Transition) -> list[Action]:
         """Return a transition's starts of remote connections for which an earlier, slow start is still pending."""
         stalled = {start.resource for start in self._list_starts(awaited=False)}

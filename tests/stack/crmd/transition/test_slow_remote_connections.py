@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import pytest
+from lxml import etree
+
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 from tests.stack.crmd.remote.remotecluster import OPTIONS, SERVICE, cluster, records
@@ -123,4 +126,31 @@ def test_a_node_whose_history_is_cleaned_up_meanwhile_is_connected_when_it_comes
     world.run(30)  # the start has run out of time, and nobody records that
     world.remotes.boot(fresh)
     world.run(15)
+    assert fresh.links
+
+
+@pytest.mark.parametrize(("restarts", "seconds"), [(True, 15), (False, 130)], ids=["host_restarts", "deadline_passes"])
+def test_a_stalled_start_that_left_no_record_is_repeated(
+    monkeypatch: pytest.MonkeyPatch, restarts: bool, seconds: int
+) -> None:
+    world, _ = cluster()
+    host = next(id for id, each in world.hosts.items() if id != 1 and not each.core.ctx.is_dc)
+    send, dropped = world.send_peer, []
+
+    def drop_first_start(node_id: int, element: etree._Element, to: str | None) -> None:
+        if not dropped and element.find(".//rsc_op[@operation_key='r2_start_0']") is not None:
+            dropped.append(to)
+        else:
+            send(node_id, element, to)
+
+    monkeypatch.setattr(world, "send_peer", drop_first_start)
+    rule = f'<rsc_location id="l9" rsc-pattern="r2" node="n{host}" score="9000"/>'
+    world.configure("constraints", f"<constraints>{rule}</constraints>")
+    fresh = add(world, "r2", "10.0.0.10")
+    world.run(12)
+    assert dropped == [f"n{host}"] and not fresh.links
+    if restarts:
+        world.crash(host, machine=False)
+        world.start(host)
+    world.run(seconds)
     assert fresh.links

@@ -1,4 +1,4 @@
-"""Scripted failover races whose windows are too narrow for random faults. Each begins in a calm cluster with leases."""
+"""Scripted races whose windows are too narrow for random faults. Each begins in a calm cluster with leases."""
 
 from __future__ import annotations
 
@@ -38,4 +38,23 @@ def schedule_before_planned_start_is_recorded(cluster: Cluster) -> None:
     cluster.net.run(4.0)
 
 
-RACES = {race.__name__: race for race in (return_with_late_lease_report, schedule_before_planned_start_is_recorded)}
+def elect_with_alternating_pauses(cluster: Cluster) -> None:
+    """The DC is lost, and two candidates run only in turns. They must never be DC at the same time."""
+    dc, *others = sorted(cluster.nodes.values(), key=lambda node: not node.processes["crmd"].core.ctx.is_dc)
+    candidates = [node.processes["crmd"] for node in cluster.random.sample(others, 2)]
+    cluster.judge.touch(*cluster.net.members)
+    dc.power_off()
+    for paused in candidates:
+        paused.freeze(2.0)
+        if cluster.net.run_until(lambda: all(each.core.ctx.is_dc for each in candidates), 1.9):
+            cluster.violated(f"{[each.node.name for each in candidates]} are DC at once")
+
+
+RACES = {
+    race.__name__: race
+    for race in (
+        return_with_late_lease_report,
+        schedule_before_planned_start_is_recorded,
+        elect_with_alternating_pauses,
+    )
+}

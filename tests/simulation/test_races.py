@@ -1,4 +1,4 @@
-"""Scripted failover races violate no invariant."""
+"""Scripted races violate no invariant."""
 
 from __future__ import annotations
 

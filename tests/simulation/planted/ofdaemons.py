@@ -293,7 +293,7 @@ FAULTS = (
         "Election.check",
         "if sum(1 for name in active if name in self.voted) < len(active):",
         "if False:",
-        "plain_loss",
+        "elect_with_alternating_pauses",
     ),
     Fault(
         "lost-voter-awaited",

@@ -140,6 +140,8 @@ def test_a_run_killed_after_any_write_is_continued_by_the_next(live: api.Cluster
     for write in ("stop", "secret on node1", "secret on node2", "commit"):
         killed = subprocess.run([sys.executable, "-c", KILLED, *words], capture_output=True)
         assert killed.returncode == -signal.SIGKILL, (write, killed.stderr)
+        # While the resource is still stopping, the next run would repeat the first write.
+        assert run("cluster", "wait_for_startup", "120").code == 0
         assert run("verify").code == run("resource", "secret", "check").code == 0
     assert run(*words, "--check").code == run(*words, "-w").code == 0 and locate(live, "www")
 

@@ -16,6 +16,7 @@ def test_login_and_logout(site, anonymous):
     anonymous.audit("dependencies")
     page.route("**/plan.js", lambda route: route.abort(), times=1)  # the page must recover from an interrupted load
     page.reload()
+    expect(anonymous.button("Log out")).to_be_visible()  # the recovery causes a load event too
     with page.expect_event("load"):
         anonymous.button("Log out").click()
     expect(page.get_by_label("Access token")).to_be_focused()

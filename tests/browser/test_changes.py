@@ -24,19 +24,23 @@ def test_a_move_by_keyboard_applies_only_the_plan_that_was_shown(site, console):
     expect(console.button("web")).to_be_focused()
 
     for remedy in ("Start…", "Clear constraints…"):
+        site.wait_until_idle()
         console.button(remedy).click()
         console.confirm()
     expect(console.row("web-server")).to_contain_text(re.compile(r"Started\s*node1"))
 
 
-def test_standby_and_back(console):
+def test_standby_and_back(site, console):
+    site.wait_until_idle()
     console.plan_action("node2", "Standby")
     expect(console.plan.get_by_role("listitem").first).to_contain_text(re.compile("stop.*db"))
     console.confirm()
     expect(console.row("node2")).to_contain_text("0 resources")
+    site.wait_until_idle()
     console.plan_action("node2", "Bring online")
     console.confirm()
     expect(console.row("db-clone")).to_contain_text("Started 3")
+    site.wait_until_idle()
 
 
 def test_an_edit_whose_resource_fails_shows_the_agents_text_as_text(site, console):

@@ -136,6 +136,10 @@ class Site:
         path.write_text(configuration)
         self.shell("-F", *(["-w"] if wait else []), "configure", "load", "update", str(path))
 
+    def wait_until_idle(self) -> None:
+        """Wait for the running transition, which could otherwise change a plan between its review and its use."""
+        self.shell("cluster", "wait_for_startup", f"{_TIMEOUT:.0f}")
+
     def kill_node(self, name: str) -> None:
         asyncio.run(self.cluster.kill_node(name))
 

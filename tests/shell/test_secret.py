@@ -74,6 +74,12 @@ def wait_until(condition: Callable[[], bool]) -> None:
         time.sleep(0.2)
 
 
+def wait_for_all_nodes() -> None:
+    """Wait until a restarted node has joined, so that the next test does not commit during the join."""
+    wait_until(lambda: "Online: [ node1 node2 node3 ]" in run("status").out)
+    succeed("cluster wait_for_startup 120")
+
+
 @pytest.fixture(scope="module", autouse=True)
 def home(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     base = tmp_path_factory.mktemp("secret")
@@ -191,6 +197,7 @@ def test_stash_erases_the_value_from_the_users_files(home: Path) -> None:
     assert list(history.load_history_strings()) == ["status"]
     assert "Sesame" not in succeed("-d -R -f -", "resource secret plain set fake Sesame")
     assert "Sesame" not in fail("-f -", "resource secret plain set fake 'Sesame")
+    succeed("cluster wait_for_startup 120")
     succeed("-y configure rollback")
     fail("configure show plain")
     succeed("resource secret plain delete fake")
@@ -244,6 +251,7 @@ def test_a_rename_does_not_silently_adopt_the_secret_of_a_deleted_resource() -> 
 def test_a_skipped_node_is_banned_until_it_returns(monkeypatch: pytest.MonkeyPatch) -> None:
     create("late", "old")
     succeed("-y cluster stop node3")
+    succeed("cluster wait_for_startup 120")  # node3 may have been the DC
     break_node(monkeypatch, "node3")
     wait_until(lambda: run("resource", "secret", "late", "set", "fake", "new", "--skip-unreachable").code == 0)
     ban = "secret-pending-late.fake-on-node3"
@@ -256,6 +264,7 @@ def test_a_skipped_node_is_banned_until_it_returns(monkeypatch: pytest.MonkeyPat
     succeed("cluster start node3")
     wait_until(lambda: ban not in succeed("configure show"))
     assert stored("late") == {"new"}
+    wait_for_all_nodes()
 
 
 def test_a_starting_node_fetches_a_missing_secret_without_a_ban() -> None:
@@ -264,6 +273,7 @@ def test_a_starting_node_fetches_a_missing_secret_without_a_ban() -> None:
     shutil.rmtree(directory("node2") / "lost")
     succeed("cluster start node2")
     wait_until(lambda: read("node2", "lost") == "value")
+    wait_for_all_nodes()
 
 
 def test_nodes_added_to_an_embedded_cluster_get_the_secrets() -> None:

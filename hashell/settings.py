@@ -128,6 +128,6 @@ class NodeSettings:
                 continue
             value = data[name]
             if not _VALIDATORS[kind](value):
-                raise ValueError(f"the setting {name} cannot be {json.dumps(value)[:60]}")
+                raise ValueError(f"the setting {name} has the invalid value {json.dumps(value)[:60]}")
             values[name] = Path(value) if kind == "Path" else value
         return cls(**values)

@@ -45,7 +45,9 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
     try:
         await _print_controller(settings, given)
     except TimeoutError:
-        raise ToolError(f"no reply from {given.operand or 'a DC'} in time", ExitCode.UNSATISFIED) from None
+        raise ToolError(
+            f"timed out waiting for a reply from {given.operand or 'the DC'}", ExitCode.UNSATISFIED
+        ) from None
     return ExitCode.OK
 
 

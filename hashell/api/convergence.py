@@ -116,7 +116,7 @@ def _require_remainder(approved: Plan, remaining: Plan, *, is_exact: bool) -> No
         is_exact and not new <= old
     ):
         raise failed(
-            "the plan changed while resources were being stopped for their deletion",
-            "they stay stopped; review the new plan and apply it",
+            "the plan changed while resources were being stopped for deletion",
+            "those resources stay stopped; review the new plan and apply it",
             reason="plan-changed",
         )

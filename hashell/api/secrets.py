@@ -95,7 +95,7 @@ class SecretSync:
                 hint = (
                     f"pass --secrets DIRECTORY, with the value in DIRECTORY/{secret.base.resource}/{secret.parameter}"
                 )
-                raise failed(f"secret {secret} is not on the nodes", hint, reason="secret-missing")
+                raise failed(f"secret {secret} is not stored on the nodes", hint, reason="secret-missing")
             value = values.get(secret) or inventory.choose_value(secret)
             self._compare(inventory, secret, value, is_new=secret in new)
             self._update.add(secret, value, inventory.reached(secret))

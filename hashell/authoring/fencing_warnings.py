@@ -39,7 +39,7 @@ def check_unused_devices(before: Cib, after: Cib) -> Iterator[CheckWarning]:
     new = sorted(_devices(after) - _devices(before, stopped=True))
     if new and not is_fencing_enabled(before.query) and not is_fencing_enabled(after.query):
         message = f"has no effect while fencing is disabled (stonith-enabled): {_HARM}"
-        yield CheckWarning(owner=new[0], message=message, hint="`help Fencing` shows how to enable it")
+        yield CheckWarning(owner=new[0], message=message, hint="`help Fencing` shows how to enable fencing")
 
 
 def _devices(cib: Cib, *, stopped: bool = False) -> set[str]:

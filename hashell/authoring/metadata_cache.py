@@ -51,10 +51,10 @@ class MetadataCache:
         """
         state = path.stat()
         if state.st_uid != os.geteuid() or not 0 <= time.time() - state.st_mtime < _MAX_AGE_SECONDS:
-            raise ValueError("the cache file has expired or belongs to another user")
+            raise ValueError("the agent metadata cache file has expired or belongs to another user")
         file, changed, size, text = path.read_text(encoding="utf-8").split("\n", 3)
         if len(text) != int(size):
-            raise ValueError("the cache file is truncated")
+            raise ValueError("the agent metadata cache file is truncated")
         return (Path(file), int(changed)), text
 
     @staticmethod

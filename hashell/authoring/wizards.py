@@ -84,7 +84,7 @@ class Wizard:
                 return parameter
         near = difflib.get_close_matches(name, names, 1)
         raise failed(
-            f"{self.name} has no parameter {name}",
+            f"wizard {self.name} has no parameter {name}",
             f"did you mean '{near[0]}'?" if near else f"parameters: {' '.join(names)}",
             reason="no-such-parameter",
         )

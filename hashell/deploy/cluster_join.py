@@ -203,7 +203,7 @@ def _own_addresses(text: CorosyncText, options: Options) -> list[str]:
     addresses = wanted or [find_local_address(towards=next(iter(of_link.values()))) for of_link in links.values()]
     if len(addresses) != len(links):
         raise failed(
-            f"the cluster has {len(links)} link{'s' * (len(links) != 1)}, but -i specifies {len(addresses)}",
+            f"the cluster has {len(links)} link{'s' * (len(links) != 1)}, but -i gives addresses for {len(addresses)}",
             f"cluster join -c HOST{' -i ADDRESS' * len(links)}",
             reason="conflicting-arguments",
         )

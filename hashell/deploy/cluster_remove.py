@@ -98,7 +98,7 @@ def _find_absent_hosts(
             warn(
                 tell,
                 f"{error.diagnostics[0].text()}: its cluster files were not deleted",
-                "it must not start with them: delete /etc/corosync/corosync.conf on it",
+                "delete /etc/corosync/corosync.conf on that host, so that it cannot start as a cluster node",
             )
             absent.append(host)
     return [host for host in gone if host in absent or _has_left(tell, running, host, left)]
@@ -129,7 +129,7 @@ def _has_left(tell: ProgressCallback, running: LocalCluster, host: Host, left: S
     own = conf_updates.read_cluster_conf(host) if left and not host.local else None
     if own is None or {*own.names()} & {each.name for each in left}:
         return False
-    elsewhere_now = f"{host.name} now belongs to cluster {own.cluster} of {' '.join(own.names())}"
+    elsewhere_now = f"{host.name} now belongs to cluster {own.cluster} (nodes: {' '.join(own.names())})"
     _check_node_down(running, left, host.name, elsewhere_now)
     note(tell, f"{elsewhere_now}: its services and files are left untouched")
     return True
@@ -154,7 +154,7 @@ def _check_node_down(running: LocalCluster, left: Sequence[Host], name: str, tro
         return
     if state == "UNCLEAN":
         raise failed(
-            f"{name} is lost and was not fenced: its services may still run there, and would be started elsewhere",
+            f"{name} is lost and was not fenced: its resources may still run there, and would be started elsewhere",
             f"switch it off, then: node clearstate {name}",
             reason="node-unclean",
         )

@@ -182,7 +182,7 @@ def _file_steps(hosts: Sequence[Host], booth: Booth) -> list[Step]:
 
 
 def _report_next_steps(hosts: Sequence[Host], tell: ProgressCallback) -> None:
-    note(tell, "resource group g-booth defined; `resource start g-booth` once every site has joined")
+    note(tell, "resource group g-booth defined; run `resource start g-booth` once every site has joined")
     lacking = {host.name: host.run(_LIST_MISSING_PACKAGES).stdout.decode().split() for host in hosts}
     if packages := sorted({package for found in lacking.values() for package in found}):
         without = ", ".join(name for name, found in lacking.items() if found)
@@ -198,7 +198,8 @@ def plan_arbitrator(first: str) -> Plan:
     arbitrators = booth.values("arbitrator")
     if not any(map(is_local_address, arbitrators)):
         raise failed(
-            f"this host is not the arbitrator of {first}'s geo cluster: {', '.join(arbitrators) or 'it has none'}",
+            f"this host is not the arbitrator of {first}'s geo cluster "
+            f"(arbitrators: {', '.join(arbitrators) or 'none'})",
             "the arbitrator is set with geo_init -a ADDRESS",
             reason="no-such-site",
         )

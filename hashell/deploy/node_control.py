@@ -158,14 +158,14 @@ def stop(tell: ProgressCallback) -> None:
     try:
         os.kill(pid, signal.SIGTERM)
     except PermissionError:
-        raise failed("stopping the cluster: permission denied", "run as root", reason="permission-denied") from None
+        raise failed("cannot stop the cluster: permission denied", "run as root", reason="permission-denied") from None
     mark_changed(tell)
     note(tell, f"waiting for the cluster to stop, at most {_STOP_SECONDS:.0f} s; resources are moved away first")
     deadline = time.monotonic() + _STOP_SECONDS
     while running_pid(settings) == pid:
         if time.monotonic() > deadline:
             raise failed(
-                f"the cluster still runs after {_STOP_SECONDS:.0f} s",
+                f"the cluster has not stopped on this host after {_STOP_SECONDS:.0f} s",
                 f"see {settings.log_dir}",
                 reason="service-stop-failed",
             )

@@ -78,7 +78,10 @@ def _assess(context: Context, survival: FaultSimulator, outcome: Outcome) -> Ite
             stranded[unit] = name
     if pinned:
         yield Check(
-            _ID, State.NOTE, f"constraints pin {abbreviate_names(pinned)} to {node}, without failover", node=node
+            _ID,
+            State.NOTE,
+            f"constraints pin {abbreviate_names(pinned)} to {node}, so no failover is possible",
+            node=node,
         )
     if stranded:
         first = next(iter(stranded.values()))

@@ -92,10 +92,14 @@ def _try_survivors(
             yield Check(_ID, state, reason)
             return
         if state is State.UNKNOWN:
-            yield Check(_ID, state, f"{device} was not tested for {target} from {name}: {reason}", "", target, device)
+            yield Check(
+                _ID, state, f"{device} was not tested from {name} for target {target}: {reason}", "", target, device
+            )
         else:
             advice = f"check the device, and its address, credentials and port in `configure show {device}`"
-            yield Check(_ID, state, f"{name} could not fence {target} with {device}: {reason}", advice, target, device)
+            yield Check(
+                _ID, state, f"{name} would be unable to fence {target} with {device}: {reason}", advice, target, device
+            )
 
 
 async def query_device(source: Source, device: str, target: str) -> tuple[State, str]:

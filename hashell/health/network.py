@@ -80,7 +80,7 @@ def check_lease(context: Context) -> Iterator[Check]:
     for nodeid, address in lease.doubles:
         node = names.get(str(nodeid), f"node {nodeid}")
         message = f"duplicate IP address: {node} has {address}, which the cluster runs on another node"
-        yield Check("lease", State.PROBLEM, message, "remove it with ip addr del", node)
+        yield Check("lease", State.PROBLEM, message, "remove the address from that node with ip addr del", node)
     for address in lease.stale:
         message = f"traffic from {address} is blocked here, because this node was isolated"
         yield Check("lease", State.PROBLEM, message, _STALE_ADVICE.format(address), context.local_name)

@@ -84,7 +84,7 @@ async def unblock(cluster: Cluster, plan: UnblockPlan, report: Callable[[str], N
         report("the missing nodes have joined, so none was fenced")
         return
     if current != plan:
-        raise failed("cannot unblock: the membership has changed", "run the command again", reason="no-quorum")
+        raise failed("cannot unblock quorum: the membership has changed", "run the command again", reason="no-quorum")
     for node in plan.nodes:
         if plan.is_confirmed:
             await cluster.confirm_fenced(node, partial(read_node_state, cluster, node))

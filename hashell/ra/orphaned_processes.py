@@ -34,7 +34,7 @@ class AgentRecord:
             self._folder.mkdir(parents=True, exist_ok=True)
             (self._folder / str(pid)).write_text(_start_time(pid))
         except OSError as error:
-            log.warning("cannot record a running agent in %s: %s", self._folder, error.strerror)
+            log.warning("cannot record an agent's process id in %s: %s", self._folder, error.strerror)
 
     def ended(self, pid: int) -> None:
         """Delete the record of an agent that has exited."""
@@ -58,7 +58,7 @@ class AgentRecord:
         for pid in pids:
             self.ended(pid)
         if found:
-            log.warning("killed %d agents that an earlier run of this daemon had left running", len(found))
+            log.warning("killed %d agent processes that an earlier run of this daemon had left running", len(found))
         return len(found)
 
     def _runs(self, pid: int) -> bool:

@@ -88,7 +88,9 @@ def _authorize(request: web.Request) -> None:
         return
     token = authenticate(request).token
     if not token.allows(access):
-        log.warning("refused %s %a for %s, which has %s access", request.method, request.path, token.name, token.access)
+        log.warning(
+            "refused %s %a for token %s, which has %s access", request.method, request.path, token.name, token.access
+        )
         message = f"the token {token.name} has no {access} access"
         raise HttpError(403, "read-only", message, f"use a token that was created with --{access}")
     if access == WRITE and not request.app[SERVICES].allows_changes:

@@ -120,7 +120,7 @@ class Move:
         move_and_ban.remove_constraints(without, made)
         if plan_of(without.root) != plan_of(cib.root):
             stays = Warned(
-                message=f"without its constraint {self._name} would move again, so {_describe_remaining(made)}",
+                message=f"without its move constraint, {self._name} would move again, so {_describe_remaining(made)}",
                 hint=f"resource clear {self._name}; rsc_defaults resource-stickiness=100 keeps resources in place",
             )
             self.holds = True

@@ -95,8 +95,8 @@ def guarded_server(command: str, host: str, port: int, token: str, public_url: s
         # It is installed by overriding a private method, which another textual-serve may no longer call.
         if authentication not in app.middlewares:
             raise failed(
-                "cannot serve the monitor: this version of textual-serve does not install the token check",
-                f"install a supported one: {install_command(shlex.quote(_REQUIREMENT))}",
+                "cannot serve the monitor: this version of textual-serve would bypass token authentication",
+                f"install a supported version: {install_command(shlex.quote(_REQUIREMENT))}",
                 reason="unsupported-version",
             )
 

@@ -123,7 +123,7 @@ def test_a_shadow_cib_deletes_what_runs_only_when_somebody_agrees(busy: Hashell)
     busy("cib", "new", "old")
     busy("-c", "old", "configure", "delete", "--force", "u")
     refused = busy("cib", "commit", "old")
-    assert refused.code == 1 and "lacks running resources: u" in refused.err
+    assert refused.code == 1 and "omits resources that are running: u" in refused.err
     assert busy("cib", "new", "bare", "empty").code == 0
     refused = busy("-F", "cib", "commit", "bare")
     assert refused.code == 1 and "shadow.bare has no resources" in refused.err

@@ -44,4 +44,4 @@ def test_who_runs_elsewhere_after_a_restart_is_told() -> None:
     relocation.report_moved(cast("Session", cluster), {"web": ["node1"]})
     assert not cluster.notes
     relocation.report_moved(cast("Session", cluster), {"web": ["node2"]})
-    assert cluster.notes == ["web ran on node2, and runs on node1 now"]
+    assert cluster.notes == ["web moved from node2 to node1 during the restart"]

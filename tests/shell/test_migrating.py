@@ -76,5 +76,5 @@ def test_a_machine_that_was_taken_out_in_its_turn_is_not_waited_for() -> None:
 
 
 def test_a_release_that_is_not_there(tmp_path: Path) -> None:
-    with pytest.raises(HashellError, match="there is no"):
+    with pytest.raises(HashellError, match="does not exist"):
         upgrade._build_request(upgrade._parse(parse_words("cluster upgrade", [str(tmp_path / "a.whl")])), None, HOSTS)

@@ -138,7 +138,7 @@ class Draft:
         if renamed and instead in self._active(self.config.root):
             raise failed(
                 f"cannot rename {instead} while it is running",
-                "stop it first, and commit that",
+                "stop the resource and commit, then rename it",
                 reason="resource-running",
             )
         with self._space.change() as before:

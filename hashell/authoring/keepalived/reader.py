@@ -65,7 +65,7 @@ class _Tree:
     def begin(self, place: Place) -> None:
         """Handle an opening brace: start the body of the preceding keyword, which may be on the previous line."""
         if not self._current_block:
-            raise _brace_error(place, "a { without a name before it")
+            raise _brace_error(place, "an opening brace has no block name before it")
         if len(self.open) == MAX_NESTING:
             raise _brace_error(place, f"blocks are nested more than {MAX_NESTING} levels deep")
         self._stray = 0
@@ -73,7 +73,7 @@ class _Tree:
 
     def end(self, place: Place) -> None:
         if not self.open:
-            raise _brace_error(place, "a } without an opening brace")
+            raise _brace_error(place, "a closing brace has no matching opening brace")
         self.open.pop()
 
 
@@ -91,7 +91,7 @@ def read(text: str, file: str, preprocessor: Preprocessor | None = None) -> list
             (tree.begin if brace == "{" else tree.end)(place)
         tree.add(words, place)
     if tree.open:
-        raise _brace_error(tree.open[-1].place, f"{tree.open[-1].name} has no }}")
+        raise _brace_error(tree.open[-1].place, f"the {tree.open[-1].name} block has no closing brace")
     return tree.top
 
 

@@ -144,7 +144,7 @@ class Record:
             deadline = time.monotonic() + LOCK_TIMEOUT
             while not _try_lock(handle):
                 if time.monotonic() > deadline:
-                    raise TimeoutError(None, "another process holds the lock")
+                    raise TimeoutError(None, "another process has locked the rollback history")
                 time.sleep(0.02)
             yield
         finally:
@@ -195,7 +195,7 @@ def read_owned_file(path: Path) -> bytes:
 
 def _check_owner(state: os.stat_result) -> None:
     if state.st_uid != os.geteuid():
-        raise PermissionError(None, "it belongs to another user")
+        raise PermissionError(None, "the rollback history or its directory belongs to another user")
 
 
 def change_to_xml(change: Change) -> Element:

@@ -33,7 +33,7 @@ def issue(server: Host, cluster: str) -> bytes:
     if found.returncode:
         raise failed(
             f"{server.name} has no certificate authority: {path} is missing",
-            f"install corosync-qnetd there, or make it with corosync-qnetd-certutil -i; {_WITHOUT}",
+            f"install corosync-qnetd there, or create the CA with corosync-qnetd-certutil -i; {_WITHOUT}",
             reason="certificate-failed",
         )
     try:

@@ -167,7 +167,7 @@ def check_current(text: str, origin: str, targets: Sequence[Host], leaving: Coll
             continue
         if origin in names and origin not in theirs.names():
             raise failed(
-                f"{host.name} is in cluster {theirs.cluster} of {' '.join(theirs.names())}, without {origin}: "
+                f"{host.name} is in cluster {theirs.cluster} (nodes: {' '.join(theirs.names())}), but {origin} is not: "
                 f"refusing to copy files from {origin}",
                 f"if {origin} was removed, use a node of that cluster; if {host.name} has left: "
                 f"cluster remove {host.name}",
@@ -175,7 +175,7 @@ def check_current(text: str, origin: str, targets: Sequence[Host], leaving: Coll
             )
         if lost := [name for name in theirs.names() if name not in (*names, *leaving)]:
             raise failed(
-                f"corosync.conf of {origin} lacks {' '.join(lost)}, which {host.name} has in the cluster",
+                f"corosync.conf of {origin} lacks nodes that are in the node list of {host.name}: {' '.join(lost)}",
                 f"on {origin}: corosync pull {host.name}; or on {host.name}: cluster remove {' '.join(lost)}; if "
                 "this is intended: hashell -F corosync push",
                 reason="corosync-config-outdated",

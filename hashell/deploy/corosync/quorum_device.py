@@ -83,7 +83,7 @@ def _restart_if_idle(tell: ProgressCallback, running: LocalCluster, hosts: Seque
     if not running.is_idle():
         note(tell, f"{done} on {names}; `cluster restart --all` applies the change")
         return ExitCode.OK
-    note(tell, f"{done} on {names}; no resource runs, so the cluster is restarted")
+    note(tell, f"{done} on {names}; no resources are running, so restarting the cluster now")
     with uninterrupted():
         conf_updates.check_files(tell, hosts)
         control_nodes(tell, "restart", hosts)
@@ -139,8 +139,8 @@ def _ensure_server_running(tell: ProgressCallback, server: Host, port: int) -> N
     if not is_port_open(server.name, port):
         reason = f": {last_line(result.stderr)}" if result.returncode else f": cannot connect to port {port}"
         raise failed(
-            f"{_SERVICE} does not run on {server.name}{reason}",
+            f"{_SERVICE} is not running on {server.name}{reason}",
             f"on that host: apt-get install {_SERVICE}; systemctl enable --now {_SERVICE}",
             reason="service-not-running",
         )
-    note(tell, f"{server.name}: {_SERVICE} is started, now and at boot")
+    note(tell, f"{server.name}: {_SERVICE} is started and enabled at boot")

@@ -164,11 +164,11 @@ def _check_own(address: str) -> None:
     except ValueError:
         raise failed(
             f"'{address}' is not an address",
-            "an address or an interface of this machine: -i 192.0.2.1",
+            "specify an address or interface of this host: -i 192.0.2.1",
             reason="invalid-address",
         ) from None
     if not is_local_address(address):
-        raise failed(f"{address} is not an address of this machine", "`ip addr` lists them", reason="wrong-network")
+        raise failed(f"{address} is not an address of this host", "`ip addr` lists them", reason="wrong-network")
 
 
 def is_used(address: str) -> bool:

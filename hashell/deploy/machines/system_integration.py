@@ -195,7 +195,7 @@ def enable_at_boot(tell: ProgressCallback, host: Host) -> None:
         raise _systemctl_error(host, "enable", result.stderr)
     others = result.stdout.decode().split()
     if others:
-        note(tell, f"{host.name}: hashelld is started at boot instead of {' and '.join(others)}")
+        note(tell, f"{host.name}: hashelld will start at boot instead of {' and '.join(others)}")
 
 
 def enable_running(tell: ProgressCallback, host: Host) -> None:
@@ -224,7 +224,7 @@ def set_at_boot(tell: ProgressCallback, hosts: Sequence[Host], *, wanted: bool) 
             enable_at_boot(tell, host)
         if host.run(_BOOT_STATE).stdout != before:
             mark_changed(tell)
-        note(tell, f"{host.name}: the cluster is {'' if wanted else 'not '}started at boot")
+        note(tell, f"{host.name}: the cluster will {'' if wanted else 'not '}start at boot")
 
 
 def _systemctl_error(host: Host, verb: str, said: bytes) -> HashellError:

@@ -101,7 +101,7 @@ def wait_drained(cluster: MonitoredCluster, name: str) -> None:
         idle_since = (idle_since or now) if settled else None
         if idle_since is not None and now - idle_since > _LEAVE_SECONDS:
             raise failed(
-                f"{' '.join(sorted(left))} did not leave {name}",
+                f"{' '.join(sorted(left))} did not move off node {name}",
                 f"`why {min(left)}` shows the reason",
                 reason="resource-not-moved",
             )

@@ -148,7 +148,7 @@ def check_stack_switch(cib: Cib, conf: str, machines: Sequence[Facts], after: St
     for one in machines:
         yield from _check_host_software(one, after)
         if one.services.stack is not None and one.services.starting is None:
-            what = f"{one.name}: {one.services.stack.title} is not started at boot, and {after.title} will be"
+            what = f"{one.name}: {one.services.stack.title} is not enabled at boot, but {after.title} will be"
             yield Warned(message=what, hint="`cluster disable` turns off the start at boot afterwards")
     for path, resources in agent_files(cib, after).items():
         without = [one.name for one in machines if path in one.lacks]
@@ -250,7 +250,7 @@ def _check_for_pacemaker(cib: Cib, machines: Sequence[Facts]) -> Iterator[Diagno
             )
     for name in _HASHELL_ONLY_OPTIONS:
         if cib.configuration.find(f".//nvpair[@name='{name}']") is not None:
-            yield Warned(message=f"Pacemaker does not know {name}, and ignores it")
+            yield Warned(message=f"Pacemaker does not know the option {name}, and ignores it")
     own = [object_id(element) for element in query.primitives() if query.agent(element).provider == PROVIDER]
     if own:
         yield _obstacle(

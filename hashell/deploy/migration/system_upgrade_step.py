@@ -59,7 +59,7 @@ class RunCommand:
             if result.returncode:
                 said = last_line(result.stderr or result.stdout)
                 raise failed(
-                    f"{host.name}: the command exited with status {result.returncode}: {said}",
+                    f"{host.name}: the --run command exited with status {result.returncode}: {said}",
                     "run it manually on that host",
                     reason="program-failed",
                 )
@@ -99,7 +99,7 @@ class RunCommand:
         )
         if result.returncode:
             raise failed(
-                f"{host.name}: cannot record that the command succeeded: {last_line(result.stderr)}",
+                f"{host.name}: cannot record that the --run command succeeded: {last_line(result.stderr)}",
                 "free some space in /var",
                 reason="cannot-write",
             )

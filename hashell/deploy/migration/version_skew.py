@@ -58,12 +58,12 @@ def version_skew_warnings(machines: Sequence[Release]) -> Iterator[Warned]:
         if one.installed:
             releases.setdefault(one.installed, []).append(one.name)
     newest = next((mine for mine in releases if all(compare_feature_sets(mine, other) >= 0 for other in releases)), "")
-    former = [f"{' '.join(names)} still {release}" for release, names in releases.items() if release != newest]
+    former = [f"{' '.join(names)} still on {release}" for release, names in releases.items() if release != newest]
     if former:
         having = releases[newest]
         has = "have" if len(having) > 1 else "has"
         yield Warned(
-            message=f"{' '.join(having)} {has} hashell {newest}, and {', '.join(former)}",
+            message=f"{' '.join(having)} {has} hashell {newest}, with {', '.join(former)}",
             hint=f"on {having[0]}, `cluster upgrade --install` upgrades the other nodes",
         )
     if behind := [one.name for one in machines if one.behind]:

@@ -147,7 +147,7 @@ def _check_name(config: Cib, known: RemoteNode | None, name: str, address: str, 
             and (resolve_address(other.address), other.port) == (resolve_address(address), port)
         ):
             raise failed(
-                f"{address}, port {port}, is remote node {other.name} already",
+                f"{address}, port {port}, is already used by remote node {other.name}",
                 f"remove that node first: cluster remove-remote {other.name}; or use another host",
                 reason="node-exists",
             )

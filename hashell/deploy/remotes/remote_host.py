@@ -120,7 +120,7 @@ def check(machine: RemoteHost, host: Host, port: str, *, connected_to_us: bool) 
         )
     if port in machine.connected and not connected_to_us:
         raise failed(
-            f"{name} is a remote node of another cluster, which would fence it if this one connected",
+            f"{name} is a remote node of another cluster, which would fence it if this cluster connected to it",
             "remove it from that cluster first: cluster remove-remote, or delete its resource",
             reason="different-cluster",
         )

@@ -107,8 +107,8 @@ def parse_devices(words: list[str]) -> tuple[str, ...]:
     devices = split_devices(words)
     if len(devices) > MAX_DEVICES:
         raise failed(
-            f"sbd takes at most {MAX_DEVICES} devices, and {len(devices)} are named",
-            "one is enough; of three, two must be readable",
+            f"sbd takes at most {MAX_DEVICES} devices, but {len(devices)} were specified",
+            "one device is enough; with three, two must stay readable",
             reason="invalid-value",
         )
     for device in devices:

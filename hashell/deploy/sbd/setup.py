@@ -75,7 +75,7 @@ def new_setup_for_running_cluster(
     if old and set(old) != set(devices) and not force:
         raise failed(
             f"this cluster uses sbd with {', '.join(old)} already",
-            "sbd device add DEVICE adds one; `hashell -F cluster init sbd -s DEVICE` replaces the disks",
+            "`sbd device add DEVICE` adds a disk; `hashell -F cluster init sbd -s DEVICE` replaces the disks",
             reason="already-configured",
         )
     return new_setup(tell, hosts, devices, watchdog, quorum_device=has_quorum_device(hosts[0]))
@@ -186,8 +186,8 @@ def setup_for_joining_host(contact: Host, here: Host) -> Setup | None:
         theirs = host_operations.inspect_disk(contact, path)
         if theirs.header is None:
             raise failed(
-                f"{contact.name}: {path} is not readable for sbd",
-                "repair it first: sbd status there",
+                f"{contact.name}: cannot read the sbd header of {path}",
+                "repair the disk first; see `sbd status` on that node",
                 reason="sbd-disk-unusable",
             )
         _check_shared({contact.name: theirs, here.name: host_operations.inspect_disk(here, path)})
@@ -293,7 +293,7 @@ def with_disks(tell: ProgressCallback, hosts: Sequence[Host], setup: Setup, adde
     if seen.timeouts != setup.timeouts:
         raise failed(
             "the new sbd disk is in use by nodes outside this cluster, with different timeouts",
-            f"name another one, or set these first: sbd configure watchdog-timeout={seen.timeouts.watchdog}",
+            f"name another disk, or adopt its timeouts first: sbd configure watchdog-timeout={seen.timeouts.watchdog}",
             reason="sbd-timeouts-invalid",
         )
     return _with_devices(tell, seen, devices)
@@ -318,7 +318,7 @@ def without_disks(tell: ProgressCallback, setup: Setup, removed: Sequence[str]) 
     devices = [path for path in setup.devices if path not in removed]
     if not devices:
         raise failed(
-            "cannot remove the last disk: fencing depends on it",
+            "cannot remove the last sbd disk: fencing depends on it",
             "`sbd purge` ends the use of sbd",
             reason="sbd-last-disk",
         )
@@ -327,7 +327,7 @@ def without_disks(tell: ProgressCallback, setup: Setup, removed: Sequence[str]) 
 
 def _with_devices(tell: ProgressCallback, setup: Setup, devices: Sequence[str]) -> Setup:
     if len(devices) == MAX_DEVICES - 1:
-        warn(tell, "with two disks, fencing must write to both, so it fails if either is lost", "use one, or three")
+        warn(tell, "with two disks, fencing must write to both, so it fails if either is lost", "use one disk or three")
     return _with_values(setup, SBD_DEVICE=";".join(devices))
 
 

@@ -123,7 +123,7 @@ class ClusterSecrets:
                     if parameter.is_secret(current.root):
                         raise failed(
                             f"cannot delete {parameter}: the resource would inherit another secret for that parameter",
-                            f"give it that value instead: {parameter.secret.command('set')}",
+                            f"set this secret to the inherited value instead: {parameter.secret.command('set')}",
                             reason="secret-inherited",
                         )
                 secret_references.remove_obsolete_bans(current.root)
@@ -174,7 +174,7 @@ class ClusterSecrets:
 
             self._apply(update, edit)
         for node, copies in update.changes.items():
-            note(self._tell, f"copied to {node}: {', '.join(map(str, copies))}")
+            note(self._tell, f"secrets copied to {node}: {', '.join(map(str, copies))}")
         if problems:
             raise HashellError(*(diagnostic for error in problems for diagnostic in error.diagnostics))
         if not update.changes:
@@ -262,7 +262,9 @@ class ClusterSecrets:
                 errors[node] = error.diagnostics[0].text()
         for node, reason in errors.items():
             for secret in unused:
-                warn(self._tell, f"{node} may still have {secret}: {reason}", f"later: {secret.command('delete')}")
+                warn(
+                    self._tell, f"{node} may still have secret {secret}: {reason}", f"later: {secret.command('delete')}"
+                )
 
 
 def refuse_fencing_newline(cib: Cib, secrets: Collection[Secret], value: str) -> None:

@@ -46,7 +46,7 @@ def plan_provisioning(
             if inventory.errors or inventory.values(secret) or inventory.values(secret.base):
                 copies[secret] = Copy.from_value(inventory.choose_value(secret))
             else:
-                warn(tell, f"no other node has secret {secret} for {target.name}", secret.command("set"))
+                warn(tell, f"no other node has secret {secret} to copy to {target.name}", secret.command("set"))
         former.update(read_copies(target, list(copies)))
         write_copies(target, copies)
 

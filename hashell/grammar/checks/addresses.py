@@ -136,7 +136,7 @@ def _wrong_address_warning(server: Element, name: str, near: str, pair: str) -> 
     it.
     """
     message = f"the resource listens on the address of {name}, but is colocated with {near}"
-    return CheckWarning(owner=server.get("id", ""), message=message, hint=f"{pair} is the address of {near}")
+    return CheckWarning(owner=server.get("id", ""), message=message, hint=f"set {pair} to use the address of {near}")
 
 
 def _group_of(element: Element) -> str:
@@ -220,7 +220,9 @@ def check_required_addresses(config: Cib, elements: list[Element]) -> Iterator[C
         for address in addresses:
             if address not in brought:
                 hint = "add a colocated resource such as IPaddr2, or configure the address on every node"
-                yield CheckWarning(owner=owner, message=f"no resource provides its address {address}", hint=hint)
+                yield CheckWarning(
+                    owner=owner, message=f"no resource provides the required IP address {address}", hint=hint
+                )
 
 
 def _addresses(config: Cib, element: Element) -> Iterator[str]:

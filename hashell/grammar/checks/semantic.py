@@ -476,7 +476,7 @@ def _check_options(element: Element, keyword: str) -> Iterator[Diagnostic]:
                     else f"expected a value of type {option.kind}"
                 )
                 used = option.instead or option.default
-                yield _error(element, f"invalid value '{value}' for {name}: {used} would be used", hint)
+                yield _error(element, f"invalid value '{value}' for {name}: {used} would be used instead", hint)
 
 
 def _check_unique_parameters(config: Configuration) -> Iterator[Diagnostic]:
@@ -492,7 +492,7 @@ def _check_unique_parameters(config: Configuration) -> Iterator[Diagnostic]:
         if len(owners) > 1:
             said = ", ".join(f"{name}={value}" for name, value in values)
             yield CheckWarning(
-                message=f"{' and '.join(owners)} have {said}, which only one resource may have",
+                message=f"{' and '.join(owners)} have {said}, which the agent requires to be unique",
                 hint=f"`configure edit {owners[-1]}` opens one of them",
             )
 

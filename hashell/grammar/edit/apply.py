@@ -163,7 +163,7 @@ class _Applier:
         if old is not None and element.get("id") and old.get("id") != element.get("id"):
             raise statement_error(
                 statement,
-                f"node {element.get('uname')} has the id {old.get('id')}",
+                f"node {element.get('uname')} already exists with the id {old.get('id')}",
                 f"write node {old.get('id')}: {element.get('uname')}",
             )
         if old is None:

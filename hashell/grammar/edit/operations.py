@@ -88,7 +88,7 @@ def apply_advised_timeouts(cib: Cib, names: list[str], agents: AgentDirectory) -
         info = agents.info(*cib.query.agent(element)) if element.tag == "primitive" else None
         if info is None:
             raise object_error(
-                f"default-timeouts: {name}: no agent metadata", "it needs a primitive whose agent is known"
+                f"default-timeouts: {name}: no agent metadata", "specify a primitive whose agent is installed"
             )
         operations = own_operations(element)
         present = [o.get("name") for o in cib.query.operations(element)]

@@ -67,7 +67,7 @@ def trace(cib: Cib, name: str, operation: str = "", interval: str = "", folder: 
             if value:
                 set_pair(cib, op, f"{op.get('id')}-{_TAG}", parameter, value, tag=_TAG)
     place = f"{folder.rstrip('/') or _TRACES}/{cib.query.agent(owner).type}"
-    cib.note(f"{name} is traced into {place}; `resource untrace {name}` turns tracing off")
+    cib.note(f"traces of {name} are written to {place}; `resource untrace {name}` turns tracing off")
 
 
 def _copy_inherited(cib: Cib, owner: Element, operation: str) -> None:

@@ -44,7 +44,7 @@ def upgrade_target(current: str | None, limit: str | None) -> str | None:
     if top <= rank:
         return None
     if rank < schema_rank("pacemaker-3.0"):
-        raise ValueError(f"documents of schema {current} must be upgraded with an older release first")
+        raise ValueError(f"a CIB with schema {current} must be upgraded with an older release first")
     return schema_names()[top]
 
 

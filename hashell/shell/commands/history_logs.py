@@ -149,7 +149,7 @@ def refresh(session: Session, words: list[str]) -> None:
     found = session_records(session)
     if isinstance(found, LiveRecords):
         refresh_records(session, found, force=True)
-    session.note(f"the history has {len(found.inputs())} transitions of {', '.join(found.nodes()) or 'no node'}")
+    session.note(f"the history has {len(found.inputs())} transitions from {', '.join(found.nodes()) or 'no node'}")
 
 
 def info(session: Session, words: list[str]) -> None:
@@ -198,7 +198,11 @@ def _print(session: Session, lines: list[LogLine]) -> None:
 def _check_nodes(found: Records, words: list[str]) -> list[str]:
     for word in words:
         if isinstance(found, LiveRecords) and word in found.silent:
-            raise failed(f"{word} did not respond", "history refresh tries again", reason="host-unreachable")
+            raise failed(
+                f"node {word} did not respond to the history request",
+                "`history refresh` tries again",
+                reason="host-unreachable",
+            )
         if word not in found.nodes():
             raise failed(
                 f"no records of node {word}", f"records exist for {', '.join(found.nodes())}", reason="no-history"

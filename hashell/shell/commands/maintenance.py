@@ -76,7 +76,7 @@ def _run_on_active_nodes(session: Session, name: str, what: str) -> ExitCode:
     if not nodes:
         raise failed(
             f"{name} is not running",
-            f"to run it on this host: maintenance action {name} {what}",
+            f"to run the action on this host: maintenance action {name} {what}",
             reason="resource-not-running",
         )
     force = "-F " if session.options.force else ""

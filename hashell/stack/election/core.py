@@ -173,9 +173,7 @@ class Election:
     def _count(self, sender: str, owner: str, task: str, active: Sequence[str]) -> list[Effect]:
         if owner != self.node_id:
             return [
-                LogLine(
-                    "error", f"ignored {task} from {sender} in an election that node {owner} started, not this node"
-                )
+                LogLine("error", f"ignored {task} from {sender} for an election started by another node (id {owner})")
             ]
         if self.state is not ElectionState.IN_PROGRESS:
             return []

@@ -334,7 +334,7 @@ class RingHost:
             try:
                 changed = transport.reconfigure(knet)
             except HashellError as error:
-                log.error("a link of the reloaded configuration cannot be used: %s", error)
+                log.error("cannot use a knet link of the reloaded corosync.conf: %s", error)
                 return
             if changed:
                 log.info("the cluster authkey has changed")

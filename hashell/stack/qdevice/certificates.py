@@ -36,8 +36,8 @@ def tls_context(folder: Path) -> ssl.SSLContext:
     pem = folder / PEM_FOLDER
     if not (pem / "ca.pem").exists():
         raise FileNotFoundError(
-            f"no certificates: neither {bundle} (made by corosync-qdevice-net-certutil -M on one "
-            f"node, copied to the others) nor {pem / 'ca.pem'} is there"
+            f"no quorum device certificates: neither {bundle} (made by corosync-qdevice-net-certutil -M on one "
+            f"node, copied to the others) nor {pem / 'ca.pem'} exists"
         )
     context = _context(cafile=str(pem / "ca.pem"))
     if (pem / "node.pem").exists():

@@ -305,7 +305,7 @@ class Qdevice:
 
     def _set_vote(self, yes: bool) -> None:
         if yes != self.vote:
-            self._out.append(LogLine("notice", f"the quorum device votes {'yes' if yes else 'no'}"))
+            self._out.append(LogLine("notice", f"the quorum device votes {'for' if yes else 'against'} this partition"))
         self.vote = yes
         self._cast()
 

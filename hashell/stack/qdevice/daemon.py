@@ -250,7 +250,7 @@ class QdeviceDaemon(Daemon[Qdevice]):
             # The ring has changed in the meantime. Its event will trigger a new vote.
             log.debug("votequorum rejected the vote: %s", error)
         except (OSError, TimeoutError) as error:
-            log.warning("votequorum does not answer: %s", error)
+            log.warning("cannot send the quorum device's vote to votequorum: %s", error)
             self._lost()
 
     # ------------------------------------------------------------- connection

@@ -176,7 +176,7 @@ class RemoteNodeDaemon(ExecutorBase):
     def _handle_proxy_message(self, host: _Host, element: etree._Element) -> None:
         op = element.get("lrmd_ipc_op")
         if op == "shutdown_nack" and self._leaving:
-            log.info("the cluster leaves the resources running because of maintenance mode")
+            log.info("exiting with resources still running on this remote node, because of maintenance mode")
             self.end(ExitCode.OK)
         elif op == "shutdown_ack":
             log.info("the cluster is moving all resources off this remote node")

@@ -223,7 +223,9 @@ class Fencer(Operations):
         if twin is not None and self._can_merge(twin, op):
             op.state = State.DUPLICATE
             self._duplicates.setdefault(twin.id, []).append(op.id)
-            log = LogLine("notice", f"{action} of {target} is already in progress; merging the duplicate request")
+            log = LogLine(
+                "notice", f"action '{action}' on {target} is already in progress; merging the duplicate request"
+            )
             return [log, *self._extend_duplicates(twin.id, [op.id])]
         return self._carry_out(op, call)
 

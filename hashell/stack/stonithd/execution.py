@@ -140,7 +140,11 @@ class Execution:
             if result.ok and action == "on" and (unfencing := [other for other in rest if other.unfences]):
                 return log + self._try_devices(command, op, unfencing, then, send)
             if not result.ok and rest and not (action == "on" and device.unfences):
-                log.append(LogLine("warning", f"{action} of {target} with {device.id} failed, trying {rest[0].id}"))
+                log.append(
+                    LogLine(
+                        "warning", f"action '{action}' on {target} with device {device.id} failed, trying {rest[0].id}"
+                    )
+                )
                 return log + self._try_devices(command, op, rest, then, send)
             return log + send(messages.execution_reply(command, device.id, _outcome(result), result.stdout))
 

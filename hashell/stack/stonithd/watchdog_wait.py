@@ -61,7 +61,9 @@ def handle_target_return(drive: OwnedOperation, *, resumed: bool) -> list[Effect
     if not drive.resetting:
         return []
     if resumed:
-        log = LogLine("notice", f"{drive.op.target} rejoined, possibly without a reboot; repeating the reset request")
+        log = LogLine(
+            "notice", f"{drive.op.target} rejoined, possibly without a reboot; repeating the watchdog reset request"
+        )
         return [log, *begin(drive)]
     if drive.peer and drive.mark:
         drive.returns += 1

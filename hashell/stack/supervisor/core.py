@@ -331,7 +331,7 @@ class Supervisor:
         child = self.children.get(name)
         if child is None or not child.pid or self.phase is not Phase.RUNNING:
             return []
-        return [LogLine("error", f"{name} hangs: it is not responding; killing and restarting it"), Kill(name)]
+        return [LogLine("error", f"{name} is not responding; killing and restarting it"), Kill(name)]
 
     def resumes(self, name: str) -> bool:
         """Return whether a daemon is being started on an already running node, as opposed to at node startup."""

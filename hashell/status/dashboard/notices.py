@@ -84,7 +84,7 @@ def _tickets(board: Board) -> Iterator[Problem]:
             f"{_describe_waiting(names)} for it"
         )
         remedy = f"site ticket {'activate' if rests else 'grant'} {ticket}"
-        yield Problem(what, remedy, "; {} changes that", "resource", names[0], down=True)
+        yield Problem(what, remedy, "; {} makes the ticket available", "resource", names[0], down=True)
 
 
 def _stopped_notices(board: Board) -> Iterator[Problem]:
@@ -98,7 +98,7 @@ def _stopped_notices(board: Board) -> Iterator[Problem]:
         yield Problem(
             f"stopped on purpose: {abbreviate_names(names)}",
             f"resource start {names[0]}",
-            "; {} starts the first",
+            "; {} starts the first of them",
             "resource",
             names[0],
             down=True,
@@ -172,7 +172,7 @@ def _confinement_notices(board: Board) -> Iterator[Problem]:
     for one in board.confined:
         if one.places and one.resource in up:
             what = f"{one.resource} can run only on {one.places[0]} and cannot fail over: {one.text()}"
-            yield Problem(what, one.remedy(), "; {} changes that", "resource", one.resource)
+            yield Problem(what, one.remedy(), "; {} removes the constraint", "resource", one.resource)
 
 
 def _standby(board: Board) -> Iterator[Problem]:

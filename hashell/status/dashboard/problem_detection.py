@@ -121,7 +121,7 @@ def _root_causes(board: Board) -> Iterator[Problem]:
     if not board.have_quorum:
         yield _without_quorum(board)
     if not board.dc:
-        yield Problem("no DC elected: no decisions are being made", "corosync status", RING, state=NO_DC)
+        yield Problem("no DC elected: no actions are being scheduled", "corosync status", RING, state=NO_DC)
     for since in (since for node, daemon, since in board.silent if (node, daemon) == (board.dc, CONTROLLER)):
         what = f"the DC {board.dc} is not responding: no resources are started or recovered"
         yield Problem(
@@ -173,7 +173,7 @@ def _not_running_problems(board: Board) -> Iterator[Problem]:
         kept = confined.get(name)
         if kept is not None and not kept.places and board.have_quorum:
             what = f"{name} is not running: {kept.text()}"
-            yield Problem(what, kept.remedy(), "; {} changes that", "resource", name, down=True)
+            yield Problem(what, kept.remedy(), "; {} removes the constraint", "resource", name, down=True)
             continue
         current = replace(board, failures=tuple(f for f in board.failures if not f.over))
         failures = (

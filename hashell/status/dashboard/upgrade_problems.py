@@ -30,7 +30,7 @@ def find_mixed_cluster_problems(board: Board) -> Iterator[Problem]:
     """Yield problems for a feature set that is held at an older version and for a DC that runs Pacemaker."""
     if board.kept:
         what = f"the feature set is held at {board.kept} so that nodes with an older release can rejoin"
-        yield Problem(what, "cluster migrate --finish", "; {} releases it", grave=False)
+        yield Problem(what, "cluster migrate --finish", "; {} raises the feature set", grave=False)
     if board.foreign_dc:
         remedy, advice = (
             "configure property dc-preference=hashell",

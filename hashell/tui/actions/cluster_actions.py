@@ -219,7 +219,7 @@ class ClusterActions(MonitorBase):
             with self.suspend():
                 failed = subprocess.run(words, env=environment).returncode != 0
         except SuspendNotSupported:
-            self.warn(f"an editor needs a terminal: hashell {command}")
+            self.warn(f"cannot open an editor here; run in a terminal: hashell {command}")
         else:
             self.view.note(command, began, failed=failed)
             if failed:  # the board has already covered its output

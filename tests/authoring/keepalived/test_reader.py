@@ -26,7 +26,7 @@ vrrp_instance a
 
 @pytest.mark.parametrize(
     ("text", "said"),
-    [("a {\n b\n", "a has no }"), ("a\n}\n", "a } without an opening brace"), ("{\n}", "a { without a name")],
+    [("a {\n b\n", "a block has no closing brace"), ("a\n}\n", "no matching opening brace"), ("{\n}", "no block name")],
 )
 def test_braces_that_do_not_match_are_told_with_their_line(text: str, said: str) -> None:
     with pytest.raises(HashellError) as caught:

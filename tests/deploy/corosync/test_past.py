@@ -73,7 +73,11 @@ WAYS: dict[str, Callable[[], Plan]] = {
 @pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize(
     ("theirs", "refusal"),
-    [(conf(2, 3), "without node1"), (conf(2, cluster="mail"), "cluster mail"), (conf(1, 2, 3, 4), "lacks node4")],
+    [
+        (conf(2, 3), "but node1 is not"),
+        (conf(2, cluster="mail"), "cluster mail"),
+        (conf(1, 2, 3, 4), "node list of node2: node4"),
+    ],
     ids=["removed", "another cluster", "older"],
 )
 def test_it_is_refused_before_anything_is_done(files: dict[str, str], way: str, theirs: str, refusal: str) -> None:
@@ -98,7 +102,7 @@ def test_nobody_joins_through_a_machine_that_was_removed(
     found = cluster_join.JoinTarget(
         Host("192.0.2.1", NodeSettings()), CorosyncText(files["node1"]), ["192.0.2.4"], None
     )
-    with pytest.raises(HashellError, match="without node1"):
+    with pytest.raises(HashellError, match="but node1 is not"):
         cluster_join.join(quiet, RUNNING, Options(force=True), found)
 
 
@@ -107,7 +111,7 @@ def test_a_machine_that_was_removed_does_not_take_sbd_from_the_others(
 ) -> None:
     files["node2"] = conf(2, 3)
     monkeypatch.setattr(sbd, "all_hosts", lambda _: HOSTS)
-    with pytest.raises(HashellError, match="without node1"):
+    with pytest.raises(HashellError, match="but node1 is not"):
         sbd.purge(cast(Session, SimpleNamespace(environ=dict, cluster=quiet)), [])
 
 
@@ -119,7 +123,7 @@ def test_the_key_of_a_machine_that_was_removed_is_not_copied(
     settings.authkey.write_text("former")
     monkeypatch.setattr(run_copy_diff, "chosen_hosts", lambda *_: [OWN, Host("node2", settings)])
     session = cast(Session, SimpleNamespace(options=SimpleNamespace(force=False), note=quiet, environ=dict))
-    with pytest.raises(HashellError, match="without node1"):
+    with pytest.raises(HashellError, match="but node1 is not"):
         run_copy_diff.copy(session, [str(settings.authkey)])
 
 

@@ -154,7 +154,7 @@ def test_options_of_one_side_are_told() -> None:
     lease = '<nvpair id="a" name="fencing-lease" value="no"/>'
     odd = '<nvpair id="b" name="site-wide" value="1"/>'
     to_pacemaker = [one.text() for one in check_stack_switch(cib(lease), CONF, [WELL], PACEMAKER)]
-    assert to_pacemaker == ["Pacemaker does not know fencing-lease, and ignores it"]
+    assert to_pacemaker == ["Pacemaker does not know the option fencing-lease, and ignores it"]
     assert [one.text() for one in check_stack_switch(cib(odd), CONF, [WELL], HASHELL)] == [
         "hashell does not know the option site-wide, and ignores it"
     ]

@@ -101,7 +101,8 @@ TWO = (
 
 
 @pytest.mark.parametrize(
-    ("address", "hints"), [("192.0.2.9", []), ("192.0.2.10", ["listenaddress=192.0.2.10 is the address of vip2"])]
+    ("address", "hints"),
+    [("192.0.2.9", []), ("192.0.2.10", ["set listenaddress=192.0.2.10 to use the address of vip2"])],
 )
 def test_a_server_belongs_to_the_address_that_it_runs_with(address: str, hints: list[str]) -> None:
     config = configured(f"primitive vip2 IPaddr2 params ip={address}\n{TWO}")

@@ -158,10 +158,10 @@ def test_defaults_and_containers_have_types_too() -> None:
         ("primitive p @nosuch", "error: p: nosuch: no such resource template"),
         ("primitive p Thing params ip=1\nlocation l p 1: elsewhere", "warning: l: referenced node elsewhere"),
         ("primitive p Thing params ip=1\nlocation l p rule 1: #uname EQ node1", "'EQ' is not a comparison"),
-        ("primitive p Thing params ip=1\nprimitive q Thing params ip=1", "p and q have ip=1, which only one"),
+        ("primitive p Thing params ip=1\nprimitive q Thing params ip=1", "p and q have ip=1, which the agent requires"),
         (
             "primitive p Thing params ip=1 host=a\nprimitive q Thing params ip=2 host=a door=80",
-            "have host=a, door=80, which only one",
+            "have host=a, door=80, which the agent requires",
         ),
         ("location l /x(/ 1: node1", "not a valid regular expression"),
         ("property stonith-enabled=true", "no fencing device"),
@@ -310,4 +310,4 @@ def test_a_rule_about_an_attribute_that_the_cluster_sets_is_checked(rule: str, s
 
 def test_what_is_unique_together_may_differ_in_one() -> None:
     text = "primitive p Thing params ip=1 host=a\nprimitive q Thing params ip=2 host=a door=81"
-    assert not any("only one resource" in one for one in findings(text))
+    assert not any("requires to be unique" in one for one in findings(text))

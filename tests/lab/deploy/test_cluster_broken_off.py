@@ -103,5 +103,5 @@ def test_a_machine_that_was_removed_while_it_was_off_gives_its_files_to_nobody(h
     hosts[2].place(KEY).write_bytes(hosts[0].place(KEY).read_bytes())
     for words in ("corosync push", "cluster rename past"):
         said = hosts[2].run("hashell", *words.split(), timeout=200)
-        assert said.returncode and "without node3" in said.stderr, said
+        assert said.returncode and "but node3 is not" in said.stderr, said
     assert hosts[0].read(CONF) == hosts[1].read(CONF) == now

@@ -67,7 +67,7 @@ def test_a_cluster_gets_a_quorum_device(hosts: list[Host]) -> None:
     device = ("--qnetd-hostname", server.name)
     shell(one, "cluster", "remove", "--qdevice", "-y")
     shell(two, "cluster", "join", "-y", "-c", "node1")
-    assert "the cluster is restarted" in shell(two, "cluster", "init", "qdevice", *device)
+    assert "restarting the cluster" in shell(two, "cluster", "init", "qdevice", *device)
     assert one.read(CONF) == two.read(CONF) and "two_node" not in two.read(CONF)
     assert "already" in shell(two, "cluster", "init", "qdevice", *device, code=1)
     online(two, "node1", "node2")
@@ -107,4 +107,4 @@ def test_a_cluster_of_two_is_made_from_one_machine(hosts: list[Host]) -> None:
     shell(two, "cluster", "remove", "--qdevice")
     one.run("mv", "/etc/corosync/qnetd", "/root/", check=True)
     refused = shell(two, "cluster", "init", "qdevice", "--qnetd-hostname", "node1", code=1)
-    assert "corosync-qnetd does not run on node1" in refused
+    assert "corosync-qnetd is not running on node1" in refused

@@ -76,7 +76,7 @@ def test_joining_what_is_no_cluster(hosts: list[Host], words: tuple[str, ...], m
 @pytest.mark.parametrize(
     ("words", "message"),
     [
-        (("-i", "203.0.113.1"), "203.0.113.1 is not an address of this machine"),
+        (("-i", "203.0.113.1"), "203.0.113.1 is not an address of this host"),
         (("-i", "eth7"), "interface eth7 has no address"),
         (("-N", "node9"), "node9 cannot be reached"),
         (("-s", "/dev/sdz"), "apt-get install sbd fence-agents-sbd"),

@@ -93,7 +93,7 @@ def test_a_quorum_device_has_a_server(hosts: list[Host]) -> None:
     four.run("systemctl", "stop", _QNETD)
     four.run("systemctl", "mask", _QNETD, check=True)
     device = ("cluster", "init", "qdevice", "--qnetd-hostname", "node4")
-    assert "corosync-qnetd does not run on node4" in shell(one, *device, code=1)
+    assert "corosync-qnetd is not running on node4" in shell(one, *device, code=1)
     assert one.read(CONF) == before
     four.run("systemctl", "unmask", _QNETD, check=True)
     assert "node4: corosync-qnetd is started" in shell(one, *device)

@@ -121,7 +121,7 @@ def test_disks_come_and_go(hosts: list[Host]) -> None:
     assert "/dev/disk2: watchdog 6 s, msgwait 12 s, nodes" in shell(hosts[1], "sbd", "status")
     assert 'devices="/dev/disk1,/dev/disk2"' in shell(hosts[1], "configure", "show")
     shell(hosts[1], "sbd", "device", "remove", "/dev/disk2")
-    assert "last disk" in shell(hosts[1], "sbd", "device", "remove", "/dev/disk1", code=1)
+    assert "last sbd disk" in shell(hosts[1], "sbd", "device", "remove", "/dev/disk1", code=1)
 
 
 # -- using it ----------------------------------------------------------------------------------------------------

@@ -71,7 +71,7 @@ def test_a_machine_with_our_daemon_becomes_a_remote_node(hosts: list[Host]) -> N
 
 def test_a_second_connection_to_it_is_refused(hosts: list[Host]) -> None:
     """It would break the first one, and the node would be fenced."""
-    assert "is remote node node2 already" in shell(
+    assert "already used by remote node node2" in shell(
         hosts[1], "cluster", "add-remote", "-y", "-n", "web", "node2", code=1
     )
 

@@ -92,7 +92,7 @@ def test_a_problem_dates_from_what_was_seen_to_happen() -> None:
     assert since["node1 is offline"] == since[no_quorum] == int(NOW - 60)
     disabled = replace(new, stonith_enabled=False, dc="")
     since = {p.what: p.since for p in add_start_times(problems_of(disabled), events)}
-    assert since["no DC elected: no decisions are being made"] == 0
+    assert since["no DC elected: no actions are being scheduled"] == 0
     assert all(when == 0 for text, when in since.items() if "disabled" in text)
 
 

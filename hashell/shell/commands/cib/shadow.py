@@ -202,7 +202,7 @@ def commit(session: Session, words: list[str]) -> ExitCode:
     lost = session.run(_find_running_deleted(session, path))
     if lost:
         names = ", ".join(lost[:5]) + (f" and {len(lost) - 5} more" if len(lost) > 5 else "")
-        session.confirm(f"The shadow CIB {name} lacks running resources: {names}. Stop and delete them")
+        session.confirm(f"The shadow CIB {name} omits resources that are running: {names}. Stop and delete them")
     take = _build_replacement(path, session.run(_read_cib_file(path)))
     with session.bypass_shadow():
 

@@ -218,5 +218,5 @@ def link_remove(session: Session, words: list[str]) -> None:
 
 def _number(word: str) -> int:
     if not word.isdigit():
-        raise failed(f"'{word}' is not the number of a link", "`corosync link show` lists them", reason="invalid-value")
+        raise failed(f"'{word}' is not a link number", "`corosync link show` lists them", reason="invalid-value")
     return int(word)

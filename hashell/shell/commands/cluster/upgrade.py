@@ -145,7 +145,7 @@ def _stage_wheel(source: Path) -> Path:
     folder = resume_state.job_directory(NodeSettings()) / "new"
     if not source.exists():
         raise failed(
-            f"there is no {source} to upgrade from",
+            f"cannot upgrade: {source} does not exist",
             "name a wheel of hashell, or a source directory",
             reason="no-such-file",
         )

@@ -92,7 +92,7 @@ def _revert(session: Session, changes: list[Change], *, plan_only: bool, force: 
     for change in changes:
         session.out(f"rolling back: {_describe_with_author(change)}")
     for failure in changes[-1].failed:
-        session.tell(Warned(message=f"the configuration being restored had a failure: {failure}"))
+        session.tell(Warned(message=f"a resource had failed under the configuration being restored: {failure}"))
     if changes[0].takes_back:
         session.note(
             "the last change was a rollback, so this reapplies the change that it reverted; to go further back give "

@@ -74,8 +74,8 @@ def new(session: Session, words: list[str]) -> None:
     unknown = [key for key in given if not any(wizard.has(key) for wizard in wizards)]
     if unknown:
         raise failed(
-            f"no script has a parameter {' '.join(unknown)}",
-            f"`script show {scripts[0]}` lists them",
+            f"none of the specified scripts has a parameter {' '.join(unknown)}",
+            f"`script show {scripts[0]}` lists its parameters",
             reason="no-such-parameter",
         )
     _write(path, "\n".join(line for wizard in wizards for line in _section(wizard, given)))

@@ -169,7 +169,7 @@ def setnodes(session_: Session, words: list[str]) -> None:
     found.places = [place for place in found.places if place[0] in words]
     session_.note(
         f"the history is restricted to {', '.join(found.nodes()) or 'no node'}; "
-        "choose the `history source` again to reset"
+        "set `history source` again to include all nodes"
     )
 
 

@@ -156,7 +156,7 @@ def _refuse_guest_node(session: Session, name: str, what: str) -> None:
     remote = session.cib().remote_node(name)
     if remote is not None and remote.kind is not NodeKind.REMOTE:
         raise failed(
-            f"{name} is a {remote.words}, and no fence device {what}",
+            f"{name} is a {remote.words}, which {what}",
             f"restart it: resource restart {remote.resource}",
             reason="wrong-node-type",
         )
@@ -164,7 +164,7 @@ def _refuse_guest_node(session: Session, name: str, what: str) -> None:
 
 def fence(session: Session, words: list[str]) -> None:
     session.cib().node(words[0])
-    _refuse_guest_node(session, words[0], "is needed to stop it")
+    _refuse_guest_node(session, words[0], "is stopped through its resource, not by a fence device")
     answered = session.options.yes or session.options.force
     if not answered and not session.is_file and not has_fencing_method(session.cib().query):
         raise failed(
@@ -184,7 +184,7 @@ def clearstate(session: Session, words: Arguments) -> None:
     from hashell.status.simulation.outage_prediction import describe_partition_risk
 
     name = _target_nodes(session, words)[0]
-    _refuse_guest_node(session, name, "has to be waited for")
+    _refuse_guest_node(session, name, "is recovered through its resource, so there is no fencing to confirm")
     if not session.is_file:
         unknown = describe_partition_risk(session.cib().root, [name], "its services may run twice")
         asked = f"Confirm only if {name} is really down: its resources are started elsewhere. Is it down"

@@ -140,7 +140,7 @@ def trace(session: Session, words: list[str]) -> None:
     operation, interval = (*(words[1:-1] if folder else words[1:]), "", "")[:2]
     apply_edit(session, lambda cib: tracing.trace(cib, words[0], operation, interval, folder))
     if operation in ("start", "stop"):
-        session.note(f"the next {operation} is traced: `resource restart {words[0]}` triggers one")
+        session.note(f"the next {operation} will be traced: `resource restart {words[0]}` triggers one")
 
 
 def untrace(session: Session, words: list[str]) -> None:

@@ -139,7 +139,7 @@ def report_moved(session: Session, places: dict[str, list[str]]) -> None:
     for name, before in places.items():
         now = active_nodes(session, name)
         if before and now and {*now} != {*before}:
-            session.note(f"{name} ran on {' '.join(before)}, and runs on {' '.join(now)} now")
+            session.note(f"{name} moved from {' '.join(before)} to {' '.join(now)} during the restart")
 
 
 def _stop_and_wait(session: Session, before: dict[str, dict[str, str]], places: dict[str, list[str]]) -> None:
@@ -159,7 +159,7 @@ def _stop_and_wait(session: Session, before: dict[str, dict[str, str]], places: 
     if code is not ExitCode.OK or left:
         _change_quietly(session, lambda cib: _restore(cib, before))
         raise failed(
-            f"not everything stopped: {', '.join(left) or ' '.join(before)}",
+            f"cannot restart, because the stop did not complete: {', '.join(left) or ' '.join(before)}",
             "`status` shows failed actions",
             reason="resource-not-stopped",
         )

@@ -143,7 +143,7 @@ def _report_exposure(session: Session, cib: etree._Element, parameter: Parameter
     assert isinstance(source, LiveSource)
     warn(
         session.tell,
-        f"the plain value remains on each node in the CIB archives ({source.settings.cib_dir}) and scheduler inputs "
+        f"the plaintext remains on each node in the CIB archives ({source.settings.cib_dir}) and scheduler inputs "
         f"({source.settings.pengine_dir}), and may remain in logs, shadow CIBs, backups, your login shell's history, "
         "and hashell's history of other users and hosts",
         f"change it on the device or service, then: {parameter.secret.command('set')}",

@@ -81,7 +81,7 @@ def _policy(ws: WorkingSet, element: _Element, role: int) -> str:
             element,
             id=element.get("id") or "",
             name="loss-policy=stop",
-            value="loss-policy=fence needs fencing",
+            value="loss-policy=fence needs fencing, which is disabled",
         )
         return TicketLoss.STOP
     if text in (TicketLoss.STOP, TicketLoss.DEMOTE, TicketLoss.FENCE, TicketLoss.FREEZE):

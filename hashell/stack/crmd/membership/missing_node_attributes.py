@@ -10,7 +10,7 @@ node has and which is written last. See docs/reference/daemons.md 3.9.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 
 from lxml import etree
 
@@ -34,6 +34,7 @@ class UnwrittenAttributes:
         self._before: set[tuple[str, str]] = set()
         self._lost: set[tuple[str, str]] = set()  #: node ids, each with the name of an attribute
         self._since: float | None = None
+        self._is_status_lost = False  #: a CIB without status, as read from disk, has won since the last wait ended
 
     def to_be_replaced(self, states: Iterable[etree._Element], source: str) -> None:
         """Remember the node attributes before a peer's CIB replaces the local one, to detect any it loses.
@@ -42,9 +43,10 @@ class UnwrittenAttributes:
         """
         self._before |= _collect_attribute_keys(state for state in states if state.get("uname") != source)
 
-    def replaced(self, states: Iterable[etree._Element]) -> None:
+    def replaced(self, states: Collection[etree._Element]) -> None:
         """Record which node attributes disappeared when a peer's CIB replaced the local one."""
         self._since = None
+        self._is_status_lost |= not any(len(state) for state in states)
         if self._before:
             self._lost |= self._before - _collect_attribute_keys(states)
             self._before = set()
@@ -60,8 +62,8 @@ class UnwrittenAttributes:
         if self._lost:
             members = {state.get("id") for state in filter(is_member, states)}
             self._lost = {pair for pair in self._lost - _collect_attribute_keys(states) if pair[0] in members}
-        if not self._lost and not _lacks_feature_set(states, peers):
-            self._since = None
+        if not self._lost and not _lacks_feature_set(states, peers, self._is_status_lost):
+            self._since, self._is_status_lost = None, False
             return 0.0
         self._since = now if self._since is None else self._since
         if now < self._since + _MOST:
@@ -74,12 +76,12 @@ def _collect_attribute_keys(states: Iterable[etree._Element]) -> set[tuple[str, 
     return {(state.get("id", ""), pair.get("name", "")) for state in states for pair in state.iterfind(_PAIRS)}
 
 
-def _lacks_feature_set(states: list[etree._Element], peers: Iterable[Peer]) -> bool:
-    """Return whether a joined hashell node lacks `#feature-set` while other nodes have it.
+def _lacks_feature_set(states: list[etree._Element], peers: Iterable[Peer], is_status_lost: bool) -> bool:
+    """Return whether a joined hashell node lacks `#feature-set` while other nodes have it, or all have lost it.
 
     Nodes without history are ignored, because they only get probes at first.
     """
     joined = {str(peer.node_id) for peer in peers if peer.phase is JoinPhase.CONFIRMED and peer.takes_orders}
     bare = [state for state in states if state.find(_LAST) is None]
     known = (state for state in bare if state.find("lrm/lrm_resources/lrm_resource") is not None)
-    return len(bare) < len(states) and any(state.get("id") in joined for state in known)
+    return (is_status_lost or len(bare) < len(states)) and any(state.get("id") in joined for state in known)

@@ -46,3 +46,18 @@ def test_the_cluster_does_not_wait_for_ever(monkeypatch: pytest.MonkeyPatch) -> 
     stage = Stage(monkeypatch)
     back_with_the_newest_cib(stage, mute=30.0)
     assert stage.net.run_until(lambda: bool(stage.n2.machine.active), 10.0)
+
+
+def test_a_primary_stays_when_a_cib_without_status_wins_the_join(monkeypatch: pytest.MonkeyPatch) -> None:
+    """After a commit that causes no status update, the copy on disk has the same version as the others' CIBs."""
+    stage = Stage(monkeypatch)
+    stage.cluster.change(1)
+    stage.net.run(3.0)
+    for node in stage.cluster.nodes.values():
+        node.processes["attrd"].freeze(4.0)
+    for node in (stage.n1, stage.n2):
+        node.processes["crmd"].freeze(0.5)  # n3 returns before another DC has written anything
+    stage.n3.kill("cib")
+    cib = stage.n1.processes["cib"].core
+    assert stage.net.run_until(lambda: not cib.document.xpath("//node_state//nvpair"), 3.0)
+    assert not stage.net.run_until(lambda: stage.primaries() != [stage.n1], 8.0)

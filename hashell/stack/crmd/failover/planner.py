@@ -186,6 +186,6 @@ class FailoverPlanner:
         peer = self.ctx.peers.by_id(str(lost))
         name = peer.name if peer else f"node {lost}"
         starts = f"{len(plan.orders)} starts, for version {basis.version} of the CIB"
-        self.ctx.log("info", f"precomputed the failover plan for the loss of {name}: {starts}")
+        self.ctx.log("info", f"precomputed the failover plan for {name}: {starts}")
         orders = FailoverPlans(basis, {lost: plan})
         self.ctx.send(self.ctx.request(TASK, "dc", "crmd", payload=orders.element(), origin="standing"))

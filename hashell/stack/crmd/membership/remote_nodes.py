@@ -6,7 +6,7 @@ DC passes the cache to joining nodes, and reads from the CIB which remote nodes 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
 from lxml import etree
@@ -48,6 +48,7 @@ class RemoteNodes:
     def __init__(self) -> None:
         self._nodes: dict[str, RemoteNode] = {}
         self._looked = False  #: a CIB was read before
+        self._unclean: frozenset[str] = frozenset()  #: the nodes that the latest transition fences, in lower case
 
     def __len__(self) -> int:
         return len(self._nodes)
@@ -83,8 +84,15 @@ class RemoteNodes:
         came = self.heard(name, now, here=here, host=host, place=attributes.get(PLACE) or "")
         node = self._nodes[name.lower()]
         node.double = DOUBLE in attributes
-        node.unused = node.unused or (not here and bool(node.place))
+        node.unused = node.unused or (not here and bool(node.place) and name.lower() not in self._unclean)
         return came
+
+    def expect_fencing(self, names: Iterable[str]) -> None:
+        """Record which nodes a new transition fences.
+
+        It stops their connections without stopping their resources first, so such a stop is no graceful shutdown.
+        """
+        self._unclean = frozenset(name.lower() for name in names)
 
     def fenced(self, name: str) -> None:
         """Mark a fenced node as running no resources until it is connected again."""

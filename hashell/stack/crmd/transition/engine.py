@@ -83,6 +83,7 @@ class TransitionEngine:
         """
         assert self.graph.complete, "the previous transition is not complete"
         self.graph, self._unstarted = graph, unstarted
+        self.ctx.remotes.expect_fencing(action.node for action in graph.actions.values() if action.removes_node)
         relax_probe_ordering(graph, len(self.ctx.peers.active()) + len(self.ctx.remotes))
         self.holds.order_promotions(graph)
         graph.prioritize(self.failing, self.ctx.questions.covered if self.ctx.expired_lease_node_ids else ())

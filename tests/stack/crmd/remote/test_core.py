@@ -7,6 +7,7 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption
 from hashell.stack.crmd import effects as fx
+from hashell.stack.crmd.state_tables import State
 from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld
 from tests.stack.crmd.remote.remotecluster import CONNECTION, OPTIONS, SERVICE, WITHOUT_MONITOR, cluster, records, state
@@ -452,3 +453,25 @@ def test_a_removed_remote_node_is_not_fenced_for_what_an_absent_member_remembers
         world.configure("nodes", '<nodes><node id="r1" type="remote" uname="r1"/></nodes>')
         world.run(20)
     assert not any(host.fencing for host in world.hosts.values())
+
+
+def test_stopping_a_second_connection_does_not_replace_fencing() -> None:
+    """A start from an earlier partition connects late. That fails the first connection and erases the history."""
+    world, remote = cluster()
+    dc = next(host.core.ctx for host in world.hosts.values() if host.core.ctx.is_dc)
+    start = (
+        f'<rsc_op id="1" operation="start" operation_key="r1_start_0" on_node="{dc.name}"'
+        ' transition-key="1:1:0:00000000-0000-0000-0000-000000000000">'
+        '<primitive id="r1" class="ocf" provider="pacemaker" type="remote"/>'
+        '<attributes server="10.0.0.9" CRM_meta_timeout="30000"/></rsc_op>'
+    )
+    message = dc.request("lrm_invoke", "tengine", "lrmd", to=dc.name, payload=etree.fromstring(start), origin="test")
+    world.configure(
+        "resources", '<resources><primitive id="e" class="ocf" provider="heartbeat" type="Dummy"/></resources>'
+    )
+    world.run_until(lambda: dc.state is State.TE, 5)  # an idle DC executes no actions
+    world.send_peer(dc.node_id, message, dc.name)
+    for _ in range(100):
+        world.run(0.1)
+        assert len(world.holders("d")) + len(remote.active) <= 1
+    assert world.hosts[dc.node_id].fencing == ["r1"]

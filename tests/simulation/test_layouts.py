@@ -116,3 +116,17 @@ def test_a_stop_that_fails_in_isolation_does_not_ban_the_remote_resource(with_re
         with_remote.peace()
 
     assert Copy(isolate_until_timeout).result()[1] == ""
+
+
+def test_a_remote_node_that_reboots_unnoticed_before_a_migration_is_probed(with_remote: ClusterScenario) -> None:
+    def reboot_and_migrate() -> None:
+        cluster, remote = with_remote.cluster, with_remote.cluster.remote
+        host = remote.sockets[0].node
+        cluster.slow = 0.0
+        cluster.judge.touch(*cluster.nodes)
+        remote.power_off()
+        remote.boot()
+        cluster.set_standby(host, True)
+        assert cluster.net.run_until(lambda: JOB in remote.active, 15.0)
+
+    assert Copy(reboot_and_migrate).result()[1] == ""

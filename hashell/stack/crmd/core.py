@@ -313,7 +313,7 @@ class Controller(StateMachine):
         return self._finish()
 
     def remote_connected(self, node: str, number: int, uptime: float, start_state: str, now: float) -> list[Effect]:
-        """Handle a successful connection to a remote node whose executor has run for `uptime` seconds."""
+        """Handle a successful connection to a remote node whose executor has run for `uptime` s (-1: unknown)."""
         return self._dispatch_to_connection(node, now, lambda found: found.connected(number, uptime, start_state))
 
     def remote_refused(self, node: str, number: int, reason: str, hopeless: bool, now: float) -> list[Effect]:

@@ -113,7 +113,7 @@ class _Link(ExecutorCalls):
             elif not self._ended:
                 self._registered = True
                 start_state = answer.get("node_start_state") or ""
-                self._news.connected(self.node, self.number, integer_of(answer, "uptime"), start_state)
+                self._news.connected(self.node, self.number, integer_of(answer, "uptime", -1), start_state)
 
     def _refuse(self, reason: str, *, hopeless: bool) -> None:
         if not self._ended:

@@ -26,6 +26,8 @@ PLACE = "connection_place"
 DOUBLE = "connection_double"
 # Seconds within which a fencing result reaches all nodes. A younger connection was made after the fencing.
 FENCING_NOTICE_DELAY = 2.0
+# A remote node's clock may be slower than the local one, and it reports its uptime in whole seconds.
+_CLOCK_RATE, _UPTIME_RESOLUTION = 0.9, 1.0
 
 
 @dataclass(slots=True)
@@ -40,6 +42,11 @@ class RemoteNode:
     unused: bool = False  # never connected since it was added, fenced or gracefully shut down
     came: float = 0.0  # monotonic time of its last arrival
     orphaned: float | None = None  # monotonic time at which its connection host was lost
+    announced: float | None = None  # monotonic time at which a connection to it was last reported
+
+    def has_restarted(self, uptime: float, now: float) -> bool:
+        """Return whether an executor with this uptime in seconds started after the last reported connection."""
+        return self.announced is not None and 0 <= uptime < (now - self.announced) * _CLOCK_RATE - _UPTIME_RESOLUTION
 
 
 class RemoteNodes:
@@ -70,7 +77,7 @@ class RemoteNodes:
         if came:
             node.came = now
         if here:
-            node.host, node.orphaned = host, None
+            node.host, node.orphaned, node.announced = host, None, now
         if here or host:
             node.unused = False
         return came

@@ -302,6 +302,9 @@ class Connection:
         if number != self._number or self.phase is not Phase.CONNECTING or self._current is None:
             return
         known, taken_over = self.ctx.remote(self.name), self._current.operation.action == "migrate_from"
+        if taken_over and known is not None and known.has_restarted(uptime, self.ctx.now):
+            self.ctx.log("warning", f"remote node {self.name} restarted unnoticed; probing its resources again")
+            taken_over = False
         self.phase, self._may_move = Phase.UP, False
         self.since = known.came if taken_over and known is not None else self.ctx.now
         moved = self._former or taken_over

@@ -14,6 +14,8 @@ from hashell.ra import bundled_agents
 
 SETUP = """set -e
 ip link set lo up; ip link add card type veth peer name wire; ip link set card up; ip link set wire up
+# The kernel activates the links asynchronously, and drops frames until then.
+for link in card wire; do until ip link show $link | grep -q "state UP"; do sleep 0.05; done; done
 ip addr add 10.9.9.1/24 dev card; ip -6 addr add 2001:db8::1/64 dev card nodad
 set +e
 """

@@ -11,6 +11,8 @@ import pytest
 
 SETUP = """set -e
 ip link set lo up; ip link add card type veth peer name wire; ip link set card up; ip link set wire up
+# The kernel activates the links asynchronously, and drops frames until then.
+for link in card wire; do until ip link show $link | grep -q "state UP"; do sleep 0.05; done; done
 ip addr add 10.9.9.1/24 brd + dev card; ip addr add 2001:db8::1/64 dev card nodad
 exec "$0" -c "$1"
 """
@@ -79,7 +81,7 @@ def test_it_is_announced_at_once_and_again_as_long_as_it_is_there() -> None:
         "answers, gone = [True, False], asyncio.Event()",
         "async def still_there(): return answers.pop(0) or gone.set()",
         "wire = wire_of(0x0806)",
-        "with Netlink() as kernel: card = kernel.card('card')",
+        "with Netlink() as kernel: card = kernel.get_interface('card')",
         "announcer = Announcer(); announcer.prepare()",
         "announcer.begin(ip_address('10.9.9.70'), card, still_there)",
         "print(len(wire.recv(99)), len(wire.recv(99)))",

@@ -16,6 +16,7 @@ from hashell.grammar.edit.nvpairs import set_parameter
 from hashell.grammar.edit.objects import delete
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.status.simulation.transition_preview import plan_of
+from tests.authoring.connections import close_connections  # noqa: F401
 from tests.status.clusters import cluster
 
 

@@ -19,6 +19,7 @@ from hashell.client.undo.change import revert_changes
 from hashell.client.undo.history_file import Record
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import HIDDEN
+from tests.authoring.connections import close_connections  # noqa: F401
 from tests.status.clusters import cluster
 
 NEW = "primitive new ocf:pacemaker:Dummy op monitor interval=10s"

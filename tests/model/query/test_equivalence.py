@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import closing
 from copy import deepcopy
 from pathlib import Path
 from random import Random
@@ -27,7 +28,8 @@ from tests.model.query.equivalents import ADDED, generate_configuration, respell
 def observe(hashell: Hashell, cib_file: Path, configuration: etree._Element) -> dict[str, object]:
     cib, _ = as_if_started(configuration)
     cib_file.write_bytes(etree.tostring(cib))
-    refused, found = Session().workspace.findings(everything=True)
+    with closing(Session()) as session:
+        refused, found = session.workspace.findings(everything=True)
     assert not refused
     health = hashell("cluster", "health").out
     assert "checks passed" in health

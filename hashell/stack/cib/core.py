@@ -535,7 +535,7 @@ class CibCore:
     def _release(self, change: HeldChange) -> list[Effect]:
         effects: list[Effect] = []
         if caveat := change.reply.get(messages.CAVEAT):
-            effects.append(LogLine("warning", f"a change of the CIB is in effect but may be lost: {caveat}"))
+            effects.append(LogLine("warning", f"a CIB change is in effect but may be lost: {caveat}"))
         if change.needs_disk and not self._is_provisional and not self._commits.partition.has_majority:
             self._is_provisional = True  # it was applied before this node noticed that it was cut off
             effects.append(self._write())

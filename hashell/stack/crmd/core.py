@@ -222,7 +222,7 @@ class Controller(StateMachine):
         if self.ctx.is_dc and (
             renewed and self._status_replaced(notification, diff) or self._removes_joined_node(diff)
         ):
-            self.ctx.log("notice", "node entries or states in the CIB were replaced or removed; rejoining all nodes")
+            self.ctx.log("notice", "node entries or states in the CIB were replaced or removed; all nodes must rejoin")
             self.ctx.raise_input("ELECTION")
         return self._finish()
 

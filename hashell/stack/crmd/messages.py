@@ -107,7 +107,7 @@ class Router:
         elif self.ctx.held and task == "noop" and message.get("reference") == self.ctx.held:
             self._release()
         elif self._is_from_other_dc(sender, message):
-            self.ctx.log("warning", f"another node also claims to be the DC: {sender} ({task})")
+            self.ctx.log("warning", f"another node also claims to be the DC: {sender} (it sent {task})")
             if self.ctx.state is not State.ELEC:
                 self.ctx.raise_input("ELECTION")
         else:
@@ -279,7 +279,7 @@ class Router:
     def retry_membership_check(self) -> None:
         """Resend the message that confirms this node's membership after a process pause, if it is unanswered."""
         if self.ctx.held:
-            self.ctx.log("warning", f"membership was not confirmed within {_HOLD_AGAIN:.0f} s; retrying")
+            self.ctx.log("warning", f"this node's membership was not confirmed within {_HOLD_AGAIN:.0f} s; retrying")
             self._send_membership_check(self.ctx.held)  # any copy that comes back will do
 
     def _release(self) -> None:

@@ -174,7 +174,7 @@ def test_a_node_that_was_fenced_and_lives_is_started_again(host: Host) -> None:
     wait_for("the ticket's service", lambda: "Started node1" in _line(host, "ticketed"), 60)
     host.run("crm_ticket", "-t", "right", "--revoke", "--force", check=True)
     wait_for("the end of the node", lambda: not _active(host, "hashelld"), 60)
-    assert "we were fenced" in host.read("/var/log/hashell/hashell.log")
+    assert "this node was fenced" in host.read("/var/log/hashell/hashell.log")
     host.run("systemctl", "restart", "hashelld", check=True, timeout=60)
     wait_for("the node online", lambda: "Online: [ node1 ]" in host.run("crm_mon", "-1").stdout, 90)
 

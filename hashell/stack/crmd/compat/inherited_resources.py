@@ -110,7 +110,8 @@ class InheritedResources:
             }
             if self._executor.has_unprobed() or left:
                 self.ctx.log(
-                    "notice", "delaying shutdown until the DC has probed resources from before the controller restart"
+                    "notice",
+                    "delaying shutdown until the DC has probed resources inherited from the previous controller",
                 )
                 self._looks = _MAX_POLLS
                 self.ctx.emit(SetTimer(INHERITANCE_TIMER, _POLL_INTERVAL))

@@ -59,7 +59,9 @@ class AttributesConnection:
                     raise  # rejected, so retrying is pointless
                 log.info("the attribute manager disconnected during a request, retrying: %s", error)
             except TimeoutError:
-                log.warning("the attribute manager has not answered for %d seconds: asking again", _REPLY_TIMEOUT)
+                log.warning(
+                    "the attribute manager has not answered for %d seconds; repeating the request", _REPLY_TIMEOUT
+                )
                 await self._client.close()
 
     async def _ask(self, effect: AttrdEffect) -> None:

@@ -80,9 +80,9 @@ class FencerConnection:
                 outcome = await client.fence(asked.target, asked.action, asked.timeout, delay=asked.delay)
                 ok, has_device = outcome.ok, not outcome.no_device
                 if not ok:
-                    log.warning("fencing of %s: %s", asked.target, outcome.why)
+                    log.warning("cannot fence %s: %s", asked.target, outcome.why)
         except FAILURES as error:
-            log.warning("fencing of %s: %s", asked.target, str(error) or "no answer from the fencer")
+            log.warning("no result for the fencing of %s: %s", asked.target, str(error) or "no answer from the fencer")
         self._on_result(asked.token, ok, has_device)
 
     def _handle_notification(self, kind: str, element: etree._Element) -> None:

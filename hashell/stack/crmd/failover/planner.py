@@ -161,7 +161,7 @@ class FailoverPlanner:
         cost = self.ctx.now - current.asked_at
         self._paid = max(self._paid, self.ctx.now) + cost / _SHARE
         if element is None or cost > _LONGEST:
-            self.ctx.log("info", f"failover planning postponed: the scheduler is busy ({cost:.1f} s)")
+            self.ctx.log("info", f"failover planning postponed: the scheduler is busy (its reply took {cost:.1f} s)")
             self._rested = self.ctx.now + _RETRY_DELAY
             self.settle()
             return True

@@ -94,7 +94,8 @@ class FailoverRunner:
             self._loss, self.unserved = _Loss(node_ids[0], version, at), node_ids[0]
         if self._loss and self._known and self._known.basis.version != version:
             self.ctx.log(
-                "info", f"failover plans are outdated: made for CIB {self._known.basis.version}, not {version}"
+                "info",
+                f"failover plans are outdated: computed for CIB version {self._known.basis.version}, not {version}",
             )
         self.look()
 

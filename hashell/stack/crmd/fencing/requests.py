@@ -245,9 +245,12 @@ class Fencing:
         rejoins = self.ctx.state is State.NDC and not panics
         taken_back = came_since and (rejoins or all(peer.make == OURS for peer in others))
         if taken_back or (younger and not self._active()):
-            self.ctx.log("info", f"ignoring fencing ({action}) by {origin}: it was requested before this node rejoined")
+            self.ctx.log(
+                "info",
+                f"ignoring this node's fencing ({action}) by {origin}: it was requested before the node rejoined",
+            )
             return
-        self.ctx.log("critical", f"we were fenced ({action}) by {origin}")
+        self.ctx.log("critical", f"this node was fenced ({action}) by {origin}")
         self.ctx.emit(BlockVirtualIps())
         self.ctx.emit(Exit(101 if panics else 100))
 

@@ -196,7 +196,7 @@ class DcJoin:
             # Only the nodes joining in this round upload their histories, and those of the others were overwritten.
             self.ctx.log(
                 "notice",
-                f"join round {self.join_id}: the CIB of {spread_by} may lack resource history; rejoining all nodes",
+                f"join round {self.join_id}: the CIB of {spread_by} may lack resource history; all nodes must rejoin",
             )
             self.ctx.raise_input("ELECTION_DC")
             return

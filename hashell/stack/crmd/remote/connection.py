@@ -438,7 +438,7 @@ class Connection:
         # Without a failure the scheduler would go on as if the node were there.
         told = told or self.phase is not Phase.UP or says_so
         if self.phase is Phase.UP:
-            self.ctx.log("warning", f"lost the connection to {self.name}: {reason}")
+            self.ctx.log("warning", f"lost the connection to remote node {self.name}: {reason}")
         self.phase = Phase.DOWN
         for token, monitor in list(self._monitors.items()):
             self._end_monitor(token)

@@ -336,7 +336,9 @@ class RemoteNodeManager:
         for history in (each for state in others if state is not None for each in state.iter("lrm_resource")):
             name = history.get("id", "")
             if name in candidates and _supersedes(history, candidates[name]):
-                self.ctx.log("notice", f"discarding the connection to {name}: another node has reconnected")
+                self.ctx.log(
+                    "notice", f"discarding the connection to remote node {name}: another node has connected to it"
+                )
                 if name in self._own.state.resources:
                     self._own.stop_monitoring(name)
                 self._own.state.forget(name)
@@ -422,7 +424,9 @@ class RemoteNodeManager:
     def wants_to_stop(self, node: str) -> None:
         """Handle a remote node's shutdown request by moving its resources away, unless it is in maintenance mode."""
         if node.lower() in self._maintained:
-            self.ctx.log("notice", f"{node} is shutting down in maintenance mode; its resources keep running")
+            self.ctx.log(
+                "notice", f"remote node {node} is shutting down in maintenance mode; its resources keep running"
+            )
             self._released[node.lower()] = None
             self.ctx.emit(AnswerRemoteStop(node, wait=False))
             return

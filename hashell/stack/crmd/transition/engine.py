@@ -121,7 +121,10 @@ class TransitionEngine:
         joining = {p.name for p in self.ctx.peers.active() if p.phase is JoinPhase.WELCOMED and p.takes_orders}
         for sent in () if self.holds.quorate else self.in_flight[SentAction].values():
             if sent.task == "stop" and sent.node in joining and sent.action.may_outlive_transition:
-                self.ctx.log("info", f"{sent.action.key} on {sent.node} waits for its node to report it when joining")
+                self.ctx.log(
+                    "info",
+                    f"not waiting for {sent.action.key} on {sent.node}: the node reports the result when it joins",
+                )
                 sent.awaited = False
         self.advance()
 

@@ -15,10 +15,13 @@ if TYPE_CHECKING:
 
 
 def write_atomically(path: Path, content: str | bytes, *, mode: int | None = None) -> None:
-    """Write `content` (text as UTF-8) to `path` through a temporary file in the same directory. Raises OSError.
+    """Replace a file atomically, by writing a temporary file in the same directory and renaming it.
 
-    The file gets `mode`. With None it keeps its mode and owner, and a new file is private. Symbolic links are followed,
-    except that another user's file or link in a world-writable directory is replaced.
+    Text is encoded as UTF-8. `mode` sets the file's permissions. If it is None, an existing file keeps its permissions
+    and owner, and a new file gets mode 0600.
+
+    Symbolic links are normally followed. However, another user's file or link in a world-writable directory is not
+    trusted, and is replaced with a new file. Raises OSError.
     """
     strange = _is_untrusted(path)
     target = path.parent.resolve() / path.name if strange else path.resolve()

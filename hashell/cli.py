@@ -26,7 +26,11 @@ _UNWRITABLE = (errno.ENOSPC, errno.EIO, errno.EDQUOT, errno.EBADF)
 
 
 def main(argv: list[str] | None = None) -> int:
-    """Run hashell and return the exit code. Only SystemExit from a subprogram's option parser is raised."""
+    """Run the hashell command line and return the exit code.
+
+    Exceptions are converted to exit codes. Only SystemExit propagates, which the option parser of a subcommand may
+    raise.
+    """
     prepare_streams()
     sanitize_path(os.environ)
     arguments = [decode_argument(word) for word in (sys.argv[1:] if argv is None else argv)]

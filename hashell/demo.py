@@ -147,9 +147,10 @@ class Demo:
             raise HashellError(ScriptFailed(script=self._script.name, said=said.strip()))
 
     def has_address(self, address: str) -> bool:
-        """Try to reserve a virtual IP for the demo. Return False if another cluster on this host holds it.
+        """Try to reserve a virtual IP for the demo, and return whether the demo now has it.
 
-        The demo would otherwise mistake that cluster's web page for its own. The IPaddr2 agent makes the reservation.
+        The address is reserved by running the bundled IPaddr2 agent, which fails if another cluster on this host holds
+        it. Without this check, the demo could mistake that cluster's web page for its own.
         """
         node = self._nodes.names[0]
         environ = {

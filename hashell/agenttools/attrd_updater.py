@@ -70,8 +70,8 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
 async def set_from_stdin(settings: NodeSettings, words: list[str]) -> int:
     """Set several transient node attributes from `NAME VALUE` lines on standard input; return the exit code.
 
-    This avoids one process per attribute. All share one dampening delay. Raises IpcError or TimeoutError if the
-    attribute manager is unavailable.
+    This avoids starting one process per attribute. The first command-line argument, if any, is the dampening delay for
+    all of the attributes. Raises IpcError or TimeoutError if the attribute manager is unavailable.
     """
     client = AttrdClient(settings, "attrd_updater")
     try:

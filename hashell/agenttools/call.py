@@ -38,10 +38,11 @@ def _call_server(server: bytes) -> int | None:
 
 
 def _needs_own_process() -> bool:
-    """Return whether this tool call must run in its own process instead of in the tool server.
+    """Return whether this tool call must run in its own process instead of in the shared tool server.
 
-    The server gets only the three standard descriptors, so it cannot open the /dev/fd/63 of a process substitution.
-    Agents find a daemonized crm_mon by its command line, and `crm_resource --restart` replaces its process.
+    There are three such cases. The call may name a path such as /dev/fd/63, which is valid only in the calling process.
+    It may daemonize crm_mon, which agents later look for by its command line. Or it may be `crm_resource --restart`,
+    which replaces its process with another program.
     """
     paths = " ".join([*sys.argv, posix.environ.get(b"CIB_file", b"").decode(errors="replace")])
     daemonizes = sys.argv[1] == "crm_mon" and ("-d" in sys.argv or "--daemonize" in sys.argv)

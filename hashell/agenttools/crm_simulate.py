@@ -1,4 +1,4 @@
-"""`crm_simulate`: `hashell simulate`, bound to the node that the tool runs on."""
+"""The `crm_simulate` tool, which runs `hashell simulate` with the local node as its live cluster."""
 
 from __future__ import annotations
 

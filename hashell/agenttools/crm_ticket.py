@@ -1,7 +1,8 @@
-"""`crm_ticket`: read and write ticket state, as the booth ticket manager needs it.
+"""`crm_ticket`: read and write ticket state, with the options that the booth ticket manager uses.
 
-Each call is one CIB change (docs/reference/booth.md 4). The cluster does not check ticket expiry, so while booth is not
-running, its agent uses --revoke-expired: another site may hold those tickets by now.
+Each call makes at most one CIB change (docs/reference/booth.md 4). The cluster itself does not check whether a ticket
+has expired, and another site may already hold such a ticket. While booth is not running, booth's resource agent
+therefore calls this tool with --revoke-expired.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""`fence_lease`: a fence agent without a device, which reports a lost node as off once its lease has expired.
+"""`fence_lease`: a fence agent that reports a lost node as off once the node's fencing lease has expired.
 
-It cuts no power. An expired lease blocks the node's traffic from the virtual IPs in its filter, which is enough if the
-node ran nothing else that matters. Any resource not known to be harmless makes the agent fail, so that the next level
-of the fencing topology is tried.
+The fencing lease is a node's time-limited permission to send traffic from its virtual IPs. The agent uses no device and
+cuts no power, so it is sufficient only if the node ran nothing but those IPs and stateless resources. If the node may
+have run any other resource, the agent fails, and the next level of the fencing topology is tried.
 """
 
 from __future__ import annotations
@@ -79,9 +79,10 @@ def read_options(words: Sequence[str], lines: Sequence[str]) -> dict[str, str]:
 
 
 def obstacle(cib: etree._Element, node: int, covered: Collection[str]) -> str:
-    """Return why the expiry of a node's fencing lease is not enough to fence it, or "" if it is enough.
+    """Return the reason why a node cannot count as fenced when its fencing lease expires, or "" if it can.
 
-    covered: the virtual IPs that the expired lease blocks.
+    An expired lease only blocks the node's traffic from the virtual IPs listed in `covered`. That is not enough if, for
+    example, the node ran a stateful resource.
     """
     state = cib.find(f"status/node_state[@id='{node}']")
     if state is None:

@@ -30,7 +30,8 @@ def agent_meta(name: str) -> str:
 def attribute_target(name: str | None) -> str | None:
     """Return the node whose attributes a `--node` value selects, or None for the local node.
 
-    An agent in a bundle with `container-attribute-target=host` keeps its attributes on the container's host.
+    If the calling agent runs in a bundle with `container-attribute-target=host`, the default is the container's host
+    instead of the local node.
     """
     if name is not None and name.lower() not in LOCAL_NAMES:
         return None if name and name.lower() == agent_meta("on_node").lower() else name

@@ -90,9 +90,10 @@ class Options(argparse.ArgumentParser):
         self._value_options.update(dict.fromkeys(names, max(names, key=len)))
 
     def command(self, *names: str, text: str, operand: str = "") -> None:
-        """Add an option that selects the tool's operation, such as `--query`. If several are given, the last wins.
+        """Add a command-line option that selects the tool's operation, such as `--query`.
 
-        Its first long name is stored as `command` in the parsed options, and its value as `operand`.
+        After parsing, the `command` attribute holds the option's long name, and the `operand` attribute holds the
+        option's value, if it takes one. If the user passes several such options, the last one wins.
         """
         name = next((name for name in names if name.startswith("--")), names[0]).lstrip("-")
         common: dict[str, Any] = {"action": _SelectCommand, "const": name, "dest": "command"}

@@ -1,7 +1,7 @@
 """A stub of `pacemakerd` that supports `--version`, which resource agents use to detect Pacemaker.
 
-Without it, agents take `uname -n` for the node name instead of asking `crm_node`. `--features` must keep failing:
-set-up and migration use it to detect the real Pacemaker on other hosts.
+Without this stub, agents would use `uname -n` as the node name instead of asking `crm_node`. The stub must not support
+`--features`, because hashell's setup and migration commands use that option to detect a real Pacemaker installation.
 """
 
 from __future__ import annotations

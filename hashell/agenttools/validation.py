@@ -18,8 +18,9 @@ from hashell.model.schema.elements import find_element_errors
 def find_new_violations(cib: etree._Element, request: CibRequest) -> list[str]:
     """Return a message for each schema violation that a request would add to the CIB.
 
-    Existing violations are ignored, so that they do not block a repair or a handler script. A request that fails for
-    another reason is left to the CIB manager, because ACLs may hide parts of `cib`.
+    Existing violations are ignored, so that they do not block a repair or a handler script. The result is empty if the
+    request cannot be applied to `cib` at all. The CIB manager must judge such a request, because ACLs may have hidden
+    parts of this copy.
     """
     outcome = perform(cib, request, RequestContext(now_text=""))
     if outcome.rc != Rc.OK or not (violations := _list_violations(outcome.document)):

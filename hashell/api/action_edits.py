@@ -50,7 +50,10 @@ def cib_edit_for(action: Action) -> Callable[[Cib], object] | None:
 
 
 async def clear_overriding_attribute(cluster: Cluster, action: Action) -> None:
-    """Remove the transient node attribute that would override a standby or maintenance action."""
+    """Delete a node's transient standby or maintenance attribute so that the requested mode takes effect.
+
+    The action changes the permanent attribute, and a transient attribute of the same name would override it.
+    """
     if action.verb in ("standby", "maintenance"):
         clear = clear_transient if action.argument == "off" else clear_transient_if_false
         await clear(cluster, action.subject, action.verb)

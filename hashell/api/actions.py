@@ -88,7 +88,8 @@ class ActionRequest:
     def run(self, expect: str, wait: float) -> None:
         """Carry out this resource or node action, and wait up to `wait` seconds for it to take effect.
 
-        If `expect` holds the id of a reviewed plan, the action is refused when its plan has changed since.
+        `expect` is the id of a plan (a preview of the effects) that the caller has reviewed, or "". If it is given, the
+        action is refused when its effects would now differ from that plan.
         """
         caller, connection = self._caller, self._caller.connection
         caller.plan = self.plan()

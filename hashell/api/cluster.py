@@ -38,11 +38,14 @@ def connect(
 ) -> Cluster:
     """Connect to a CIB file, an embedded node or, by default, the cluster that the shell would use.
 
-    user: apply the CIB ACLs of this user. That needs root or hacluster, and restricts nothing without enable-acl.
-    read_only: refuse all changes.
-    local: for requests from the network. Use no SSH, query no fence device, inspect no path that a text names, and
-    keep no rollback record.
-    source: an internal alternative to `file` and `node`, for hashell's own front ends.
+    `user` names a user whose CIB ACLs apply to all requests. Only root and hacluster may act for another user, and the
+    ACLs apply only if enable-acl is set. With `read_only`, all changes are refused.
+
+    Set `local` when serving requests from the network, to limit what they can reach. The connection then uses no SSH,
+    queries no fence device, and does not inspect paths named in configuration text. It also does not record changes for
+    rollback.
+
+    `source` is an internal alternative to `file` and `node`, for hashell's own front ends.
     """
     environ = {**os.environ, **({"HASHELL_TALK_TO": node} if node else {})}
     if file is not None:
@@ -53,10 +56,13 @@ def connect(
 
 
 class Cluster:
-    """A connection, for one thread at a time. Methods never print or prompt, and raise HashellError on failure.
+    """A connection to a cluster, through which the Python API reads its status and makes changes.
 
-    In all changing methods, `expect` is the id of the only acceptable plan, and `wait` is the number of seconds to wait
-    for the requested state. With 0, they return after the commit.
+    Use it from one thread at a time. Its methods never print or prompt, and they raise HashellError on failure.
+
+    The methods that change the cluster share two parameters. `expect` is the id of a plan from an earlier dry run; the
+    change is refused if its plan now differs. `wait` is the number of seconds to wait for the requested state. With
+    `wait=0`, the method returns right after the commit.
     """
 
     def __init__(self, caller: Caller) -> None:
@@ -130,7 +136,7 @@ class Cluster:
         return options is None or acl.is_enabled(options)
 
     def configuration(self) -> Configuration:
-        """Return the configuration as masked text, for display or for `edit`."""
+        """Return the configuration as crm text with secrets masked, for display or as input to `edit`."""
         text = render_editable(Workspace(self._begin().connection, self._caller).config)
         return Configuration(text, compute_revision(text))
 
@@ -149,12 +155,15 @@ class Cluster:
         expect: str = "",
         wait: float = 0,
     ) -> Result:
-        """Create or update the objects that the text defines, keeping the settings of operators and agents.
+        """Create or update the configuration objects that a crm text defines.
 
-        prune: delete all other objects. Running resources are stopped first, which blocks even without `wait`.
-        secrets: a directory with the value of each `lrm://` in RESOURCE/PARAMETER.
-        force: accept validation errors and risks.
-        allow: the DISRUPTIONS that the change may cause. Any other raises Refused.
+        Settings that operators and agents made at run time, such as target-role, are kept unless the text sets them.
+        With `prune`, objects that the text omits are deleted. Running resources are stopped before their deletion, so
+        the call may block even without `wait`.
+
+        `secrets` is a directory that holds the value of each secret (`lrm://`) parameter in a file named
+        RESOURCE/PARAMETER. With `force`, validation errors and risks are accepted. `allow` lists the kinds of
+        disruption (see DISRUPTIONS) that the change may cause, such as "restart". Any other disruption raises Refused.
         """
         return self._converge("apply", _build_request(text, prune, secrets, force), allow, expect, wait)
 
@@ -165,9 +174,11 @@ class Cluster:
     def edit(
         self, text: str, revision: str, *, allow: Collection[str] = (), expect: str = "", wait: float = 0
     ) -> Result:
-        """Replace the configuration with an edited `configuration().text`, unless it has changed since `revision`.
+        """Replace the configuration with an edited copy of the text that `configuration()` returned.
 
-        Omitted objects are deleted as with `prune`, and masked secrets keep their values.
+        Pass the `revision` that came with that text. The edit is refused if the cluster's configuration has changed
+        since then. Objects that were removed from the text are deleted. Secrets that are still masked in the text keep
+        their values.
         """
         return self._converge("edit", TextRequest({"": _require_string(text)}, revision), allow, expect, wait)
 
@@ -195,10 +206,10 @@ class Cluster:
         return self.run_action("stop", resource, expect=expect, wait=wait)
 
     def move(self, resource: str, node: str = "", *, expect: str = "", wait: float = 0) -> Result:
-        """Move a resource or its promoted role to `node`, by default to any other.
+        """Move a resource, or its promoted role, to `node`. Without `node`, move it to any other node.
 
-        With `wait`, the constraint is removed afterwards unless the resource would move back. Otherwise it stays until
-        `clear`.
+        The move adds a location constraint. With `wait`, that constraint is removed after the move, unless the resource
+        would then move back. Without `wait`, the constraint stays until `clear` is called.
         """
         return self.run_action("move", resource, node, expect=expect, wait=wait)
 

@@ -19,7 +19,7 @@ T = TypeVar("T")
 
 
 class Context(ABC):
-    """The cluster connection and message output used by operations that the shell and the API share."""
+    """The base class of shell sessions and API connections, which provides cluster access and message output."""
 
     connection: Connection
 

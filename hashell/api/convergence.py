@@ -90,9 +90,10 @@ def _commit(caller: Caller, before: etree._Element, after: etree._Element) -> No
 
 
 def _stop_resources(caller: Caller, request: TextRequest, proposal: Proposal, seconds: float) -> TextRequest:
-    """Stop the resources that a request will delete, and return the updated request.
+    """Stop the resources that a configuration request will delete, and return the request to continue with.
 
-    Stopping them changes the configuration, so the revision that the request expects is recomputed.
+    A request may be tied to one revision (a hash) of the configuration. Stopping resources changes the configuration,
+    so the returned request is tied to the new revision.
     """
     stopping, baseline = build_stopping_cib(proposal.before, proposal.to_stop), take_baseline(caller)
     caller.note(f"stopping {' '.join(proposal.to_stop)} before the deletion")
@@ -105,9 +106,10 @@ def _stop_resources(caller: Caller, request: TextRequest, proposal: Proposal, se
 
 
 def _require_remainder(approved: Plan, remaining: Plan, *, is_exact: bool) -> None:
-    """Raise HashellError if a recomputed plan contains changes that the approved plan did not.
+    """Raise HashellError if the work that remains of a change goes beyond the plan that the user approved.
 
-    is_exact: also reject resource disruptions that the approved plan did not contain.
+    The `remaining` plan may contain only configuration changes that are also in `approved`. With `is_exact`, the same
+    rule applies to disruptions, such as resource restarts.
     """
     old, new = (
         {(step.disruption, step.resource) for step in plan.steps if step.disruption} for plan in (approved, remaining)

@@ -1,4 +1,4 @@
-"""Checks that apply to every change that deletes objects by omitting them."""
+"""Safety checks for replacing the configuration, which deletes the objects that the new text omits."""
 
 from __future__ import annotations
 

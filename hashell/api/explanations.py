@@ -25,9 +25,10 @@ from hashell.status.why.node_explanation import explain_node, explain_voter, is_
 
 
 def explain_state(context: Context, names: list[str], *, thorough: bool = False) -> Explanation:
-    """Explain NODE or RESOURCE [NODE], and report related warnings. Raises HashellError.
+    """Explain why a node or resource is in its current state, and report related warnings.
 
-    thorough: also inspect hosts that were not asked about, which can take seconds.
+    `names` holds a node, a resource, or a resource followed by a node. With `thorough`, the cluster's hosts are also
+    inspected for problems, which can take seconds. Raises HashellError.
     """
     cib, source, is_live = context.cib().root, context.cluster().source, not context.is_file
     if is_live and not is_partial(cib) and cib.find("status/node_state[@in_ccm]") is None:

@@ -55,8 +55,8 @@ def prepare_move(
 ) -> MoveRequest:
     """Validate a resource move and return it as a MoveRequest.
 
-    Raises HashellError if the move would have no effect or is ambiguous. keep: the constraint is meant to stay, so the
-    resource may be on the target node already.
+    Raises HashellError if the move would have no effect or is ambiguous. Set `keep` if the move's location constraint
+    is meant to be permanent. It is then no error if the resource already runs on the target node.
     """
     cib = context.cib()
     cib.resource(name)
@@ -88,7 +88,10 @@ def prepare_move(
 
 
 def move_and_wait(context: Context, request: MoveRequest, seconds: float) -> None:
-    """Move a running resource and wait for it. An error reverts the constraint; an interrupt only ends the wait."""
+    """Move a running resource by adding a location constraint, and wait until the move has finished.
+
+    If an error occurs, the constraint is rolled back. Ctrl-C only ends the waiting, and the move continues.
+    """
     context.connection.approve_change()
     move = Move(context.cluster(), request.resource, request.edit, request.node, request.origins)
     baseline = take_baseline(context)

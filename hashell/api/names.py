@@ -1,4 +1,4 @@
-"""Validation of names that may exist only in the operation history."""
+"""Validation of resource and node names that also accepts deleted ones still in the CIB's status section."""
 
 from __future__ import annotations
 

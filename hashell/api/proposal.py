@@ -137,9 +137,9 @@ def _validate(caller: Caller, workspace: Workspace, statements: Sequence[Stateme
 def _predict(caller: Caller, before: Element, after: Element, changed: set[str]) -> tuple[list[Step], list[str]]:
     """Predict the cluster actions that a configuration change causes, and warn about its risks.
 
-    Return the actions and the resources to stop first. A deleted resource loses its ordering constraints and stop
-    timeout, so it is stopped under the old configuration. Fence devices are exempt, because a failed stop may need
-    them.
+    Return the actions, and the ids of the running resources that the change deletes. These resources must be stopped
+    before the commit, while their order constraints and stop timeouts still exist. Fence devices are not stopped early,
+    because a failed stop of another resource may require fencing.
     """
     spared = {each.get("id") for each in (*resources_of(after), *find_fence_primitives(CibQuery(before)))}
     deleted = [
@@ -187,7 +187,8 @@ def _select_active(board: Board, names: Sequence[str]) -> list[str]:
 def build_stopping_cib(cib: Element, names: Sequence[str]) -> Element:
     """Return a copy of the CIB with target-role=Stopped set on the named resources.
 
-    Their parent groups and clones are left unchanged, because those may outlive the deletion.
+    This is used to stop resources before they are deleted. Their parent groups and clones are left unchanged, because
+    the parents may stay in the configuration.
     """
     stopping = Cib(deepcopy(cib))
     for name in names:

@@ -1,4 +1,4 @@
-"""Compares the nodes' secret files with a directory of values, and delivers them ahead of a commit."""
+"""Reads secret values from a user's directory and, before a commit, copies them to nodes that lack them."""
 
 from __future__ import annotations
 
@@ -63,9 +63,12 @@ def require_readable_value(context: Context, value: str) -> None:
 class SecretSync:
     """Plans and writes the secret files that the nodes need for a configuration change.
 
-    These are the supplied values, and any secrets that the new CIB starts to require. The constructor reads the nodes'
-    files, removes from the new CIB the bans that the delivery makes obsolete, and raises HashellError if a node could
-    be left without a current value.
+    It covers the secret values that the caller supplies, and any secrets that the new CIB requires for the first time.
+    The constructor reads the nodes' current files, and raises HashellError if a node could be left without a current
+    value.
+
+    A resource is banned from a node that lacks its secret. The constructor removes such bans from the new CIB for the
+    nodes that will receive the secret.
     """
 
     def __init__(self, context: Context, before: Element, after: Element, values: dict[Secret, str]) -> None:

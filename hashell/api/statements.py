@@ -19,10 +19,10 @@ from hashell.model.text.input_limits import MAX_LINES, MAX_TEXT_BYTES
 
 
 def parse_files(files: Mapping[str, str], *, deletes: bool) -> list[Statement]:
-    """Parse crm configuration texts, keyed by file name, into statements. Raises HashellError with all errors.
+    """Parse crm configuration texts, keyed by file name, into statements.
 
-    Set `deletes` if omitted objects will be deleted. Even one empty file is then refused, as generating it may have
-    failed.
+    Set `deletes` if the caller will delete all objects that the texts do not define. An empty file is then an error,
+    because it suggests that the tool that generated the file has failed. Raises HashellError with all syntax errors.
     """
     parser, result = CrmParser(), ParseResult()
     defined: dict[Key, Statement] = {}

@@ -60,9 +60,12 @@ def wait_for_transition(
 ) -> ExitCode:
     """Wait until the DC has finished its transition, and return the exit code OK or TIMEOUT.
 
-    Raises HashellError if a failure since the `baseline` snapshot has left a resource down or a node fenced. Unless
-    `goals` is None, it also raises if a requested state was not reached, or if a changed resource is not as configured.
-    A CIB file needs no waiting.
+    `baseline` is the cluster's state before the change. Raises HashellError if a failure since then has left a resource
+    down or a node fenced.
+
+    `goals` lists the states that the command requested, such as a resource being started. Unless it is None,
+    HashellError is also raised if a goal was missed, or if a changed resource is not in its configured state. For a CIB
+    file, return OK at once.
     """
     if context.is_file:
         return ExitCode.OK
@@ -125,8 +128,8 @@ def _refuse_stalled_transition(cib: Cib) -> None:
 def _refuse_new_fencing(context: Context, before: Board, after: Board) -> None:
     """Raise HashellError if a failure during the command caused a node to be fenced.
 
-    This applies even if the resource is now stopped. Fencing without a preceding failure, such as of a node that never
-    joined, is not the command's fault.
+    For example, a failed stop that led to fencing is an error, even though the resource ends up stopped. Fencing
+    without a preceding failure, such as the fencing of a node that never joined, is ignored.
     """
     known = {(event.target, event.state, event.when) for event in before.fencing}
     new = [event for event in after.fencing if (event.target, event.state, event.when) not in known]

@@ -36,9 +36,10 @@ class _CacheEntry:
     when: float
 
     def holds(self, stamp: object) -> bool:
-        """Return whether this cached agent lookup is still valid.
+        """Return whether this cached agent metadata is still valid, given the agent file's current version stamp.
 
-        Failed lookups expire after a while, because a fix may not change the local agent file.
+        A failed lookup also expires after a while, because its cause may be fixed without any change to the local agent
+        file.
         """
         good = self.info is not None and not self.info.fault and not self.info.recorded
         return stamp == self.stamp and (good or time.monotonic() - self.when < _ABSENT_SECONDS)
@@ -71,9 +72,9 @@ class ClusterAgents:
         return self._registry
 
     def _settings(self) -> NodeSettings:
-        """Return the node settings used to locate agents: those of the node that commands would connect to.
+        """Return the settings, such as agent directories, of the node that commands would connect to.
 
-        If no node is running, those of a stopped embedded cluster are used if there is one.
+        If no node is running but a stopped embedded cluster exists, return the settings of that cluster's first node.
         """
         from hashell.client.cluster_source import LiveSource, embedded_nodes, find_source, is_running
         from hashell.settings import NodeSettings, embedded_dir
@@ -135,9 +136,10 @@ class ClusterAgents:
         return known.info
 
     def holders(self, standard: str, provider: str, agent: str) -> list[str] | None:
-        """Return the other cluster nodes on which an agent is installed, for an agent that is missing locally.
+        """Return the other cluster nodes on which an agent is installed. Used when the agent is missing locally.
 
-        Return None for a CIB file, or if no responding node has it but some did not respond.
+        Return None if the answer is unknown. That is the case for a CIB file, or if the agent was not found and some
+        nodes did not respond.
         """
         nodes = self._nodes()
         return nodes.holders(standard, provider, agent) if nodes is not None else None
@@ -249,9 +251,10 @@ def _has_bundled_agents(settings: NodeSettings) -> bool:
 
 
 def _with_fallback_agent_dir(settings: NodeSettings) -> NodeSettings:
-    """Return settings with a private agent state directory if the stack has not created the usual one.
+    """Return node settings that use a private fallback if the agents' usual state directory does not exist.
 
-    Agents' state files have predictable names, so a world-writable directory would allow symlink attacks.
+    The fallback is in the user's cache directory. A world-writable directory such as /tmp would allow symlink attacks,
+    because agents' state files have predictable names.
     """
     if settings.agent_dir.is_dir():
         return settings

@@ -57,9 +57,10 @@ class Reader(Protocol):
 
 
 class CompletionCache:
-    """A cache of the cluster snapshot, agent metadata and file names, for completion and highlighting.
+    """A cache of the cluster's state, agent metadata and file names, for completion and highlighting.
 
-    `working` returns the working copy, if any. `open_reader` is called in the background thread.
+    A background thread fills the cache, and calls `open_reader` to open its data source. The `working` callback returns
+    the user's uncommitted configuration, or None if there is none.
     """
 
     def __init__(
@@ -123,14 +124,20 @@ class CompletionCache:
         return self._infos.get(name)
 
     def holders(self, standard: str, provider: str, agent: str) -> list[str] | None:
-        """Report the nodes that have an agent as unknown (None), because querying them would delay typing."""
+        """Always return None, meaning that it is unknown which nodes have the agent installed.
+
+        Querying the nodes would delay the user's typing.
+        """
         return None
 
     def near(self, standard: str, agent: str) -> str:
         return find_similar_agent(standard, agent, [candidate.text for candidate in self._cached_candidates("agents")])
 
     def has_network(self, address: str) -> bool | None:
-        """Report as unknown (None) whether an address is in a node's subnet, because a query would delay typing."""
+        """Always return None, meaning that it is unknown whether the address is in any node's subnet.
+
+        Querying the nodes would delay the user's typing.
+        """
         return None
 
     def owner_of(self, address: str) -> str:

@@ -12,7 +12,10 @@ EXAMPLES = Path(__file__).resolve().parents[1] / "examples"
 
 
 def readable_path(path: str) -> Path:
-    """Return the given path, or the bundled example if it names one and does not exist locally."""
+    """Resolve a path of the form `examples/NAME` to the example file that is bundled with hashell.
+
+    The path is returned unchanged if it exists locally or does not name a bundled example.
+    """
     given = Path(path)
     if len(given.parts) == 2 and given.parts[0] == "examples" and not given.exists():
         example = EXAMPLES / given.parts[1]

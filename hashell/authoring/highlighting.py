@@ -57,9 +57,10 @@ class Span:
 
 
 class LineHighlighter:
-    """A collector of the highlighting spans of one logical line.
+    """Collects the text ranges to highlight in one command or statement, which may span several lines.
 
-    `starts` holds the offset of each physical line. `finished` is whether the last word is complete.
+    `starts` holds the offset at which each line begins in the whole input text. `finished` is false while the user is
+    still typing the last word.
     """
 
     def __init__(self, line: LogicalLine, starts: list[int], known: ClusterLookup, finished: bool) -> None:
@@ -104,7 +105,10 @@ class LineHighlighter:
         self.found += [Span(start, cut, "name"), Span(cut + 1, end, "value")]
 
     def _faults(self, words: list[Word]) -> Iterator[tuple[Word, str]]:
-        """Yield each invalid word with its error. Words that have not been typed yet are not errors."""
+        """Yield (word, error message) for each invalid word in a crm statement that the user is typing.
+
+        A statement that is merely incomplete yields no error.
+        """
         keyword = KEYWORDS.get(words[0].text.lower(), words[0].text)
         if keyword in ("primitive", "rsc_template"):
             if len(words) > 2 and (meant := self._known.misspelt(words[2].text)):
@@ -195,7 +199,8 @@ def highlight_lines(
 ) -> list[Span]:
     """Return the syntax highlighting spans of a multi-line text, sorted by position.
 
-    look: a callback that highlights one line's words, given whether the last one is complete.
+    The `look` callback highlights each logical line. It receives a LineHighlighter, the line's words, and whether the
+    user has finished typing the last word.
     """
     starts = [0]
     for raw in text.split("\n"):

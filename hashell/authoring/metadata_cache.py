@@ -20,8 +20,8 @@ _MAX_AGE_SECONDS = 86400.0
 class MetadataCache:
     """A disk cache of each agent's metadata, stored with a stamp that identifies the agent file's version.
 
-    place: a cache key that separates nodes whose metadata may differ. Read and write errors are treated as cache
-    misses.
+    `place` identifies the node and is part of every cache key, because an agent may print different metadata on
+    different nodes. Read and write errors are treated as cache misses.
     """
 
     def __init__(self, folder: Path, place: str) -> None:

@@ -39,7 +39,11 @@ class NodeNetworks:
         return False
 
     def owner_of(self, address: str) -> str:
-        """Return the node that owns an address, or "". For other nodes, only their Corosync addresses are known."""
+        """Return the name of the node that has an IP address, or "" if no such node is known.
+
+        The local node's addresses come from its routing table. For the other nodes, only the addresses in corosync.conf
+        are checked.
+        """
         if any(f" src {address} " in f"{line} " for each in self._routes(False) or () for line in each.splitlines()):
             return this_host().name
         with suppress(OSError):

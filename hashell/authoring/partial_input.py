@@ -13,9 +13,9 @@ def split_partial(text: str) -> tuple[list[str], str]: ...
 @overload
 def split_partial(text: str, *, strict: bool) -> tuple[list[str], str] | None: ...
 def split_partial(text: str, *, strict: bool = False) -> tuple[list[str], str] | None:
-    """Return a line's complete words and the word being typed ('' after a space).
+    """Split a partly typed line into its complete words and the word being typed ('' after a space).
 
-    An open quote is treated as closed; with `strict`, it makes the result None.
+    A missing closing quote is tolerated by default. If `strict` is set, return None for such a line.
     """
     line = LogicalLine(text, [(0, 1, 1)])
     for closing in ("",) if strict else ("", '"', "'"):

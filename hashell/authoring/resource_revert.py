@@ -1,4 +1,4 @@
-"""Reverting a draft's changes to individual resources, when a conflict is resolved in favour of the other side."""
+"""Reverts a draft's edits to individual resources when the cluster's version wins a merge conflict."""
 
 from __future__ import annotations
 

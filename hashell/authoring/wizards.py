@@ -32,9 +32,11 @@ _ID = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]*\Z")
 
 @dataclass(frozen=True)
 class WizardParameter:
-    """A wizard parameter. `kind` is string, id, ip, netmask, number, node, resource or list.
+    """A parameter of a configuration wizard.
 
-    `like` names a list parameter that must have the same length. `names` are its aliases in crmsh's script.
+    `kind` is its type: string, id, ip, netmask, number, node, resource or list. For a list, `like` may name another
+    list parameter that must have the same number of items. `names` holds the parameter's names in the equivalent crmsh
+    script, which are accepted as aliases.
     """
 
     name: str

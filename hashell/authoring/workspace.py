@@ -112,10 +112,10 @@ class Workspace:
         self._apply_preferences(self.config)
 
     def follow(self, current: Element, settled: Mapping[str, bool] | None = None) -> None:
-        """Rebase the working copy onto the `current` CIB, keeping the pending changes.
+        """Rebase the working copy onto the `current` CIB, keeping the uncommitted changes.
 
-        `settled` maps conflicting object ids to whether our version wins. An unresolved conflict raises HashellError
-        with Conflict and changes nothing.
+        `settled` holds the user's decisions on conflicts, by object id: True keeps the working copy's version, and
+        False takes the cluster's. Any other conflict raises HashellError with Conflict, and nothing is changed.
         """
         theirs = [name for name, is_ours in (settled or {}).items() if not is_ours]
         ours = revert_resources(theirs, self._base, self.config.root) if theirs else self.config.root
@@ -171,16 +171,16 @@ class Workspace:
         return bool(self._planned[0]) and self._planned[0] == _canonical_text(self.config)
 
     def knows(self, plan: object) -> bool:
-        """Return whether the user has already seen this plan as the latest preview of the uncommitted changes."""
+        """Return whether the user has already seen these predicted cluster actions for the current working copy."""
         return self.is_previewed and self._planned[1] == plan
 
     # -- current CIB -----------------------------------------------------------------------------------------
 
     def present(self) -> Element:
-        """Return the cluster's current CIB, which must not be modified. Raises HashellError.
+        """Return the cluster's current CIB, which the caller must not modify. Raises HashellError.
 
-        The working copy's status may be hours old. The CIB is not read again if this command has just read it, or if
-        the cluster is stopped.
+        Use this to get the cluster's status, because the status section in the working copy may be hours old. The CIB
+        that was read earlier is reused if it is known to be current, or if the cluster is still stopped.
         """
         try:
             cluster = self._connection.cluster()
@@ -208,9 +208,10 @@ class Workspace:
 
     @contextmanager
     def change(self) -> Iterator[Element]:
-        """Wrap one atomic, undoable change of the working copy, and yield the document from before it.
+        """Make the edits to the working copy inside a `with` block one atomic step that the user can undo.
 
-        Side effects of the change are reported at the end.
+        Yield the CIB as it was before the edits. When the block ends, the user is shown any notes about side effects of
+        the edits.
         """
         with self.config.attempt() as before:
             yield before
@@ -256,7 +257,8 @@ class Workspace:
     def _step(self, source: list[_UndoStep], target: list[_UndoStep]) -> bool:
         """Perform one undo or redo. Return False if there is nothing to restore.
 
-        The latest state that differs is popped from the `source` stack, and the current one is pushed onto `target`.
+        Saved configurations are popped from the `source` stack until one differs from the working copy, and that one is
+        restored. The replaced configuration is pushed onto the `target` stack.
         """
         self._said.clear()
         current, now = _canonical_text(self.config), _UndoStep(self._base, self.config.root)
@@ -365,10 +367,10 @@ class Workspace:
         return [downgrade_to_warning(f) if f in old else f for f in found]
 
     def _downgrade_cycles(self, found: list[Diagnostic]) -> list[Diagnostic]:
-        """Downgrade validation errors about pre-existing ordering cycles to warnings.
+        """Downgrade validation errors about ordering cycles to warnings if the cycles are already committed.
 
-        They would otherwise block other repairs. As in crmsh, a CIB file without node states also accepts new cycles
-        that the user wrote explicitly.
+        Such errors would otherwise block unrelated repairs. For compatibility with crmsh, a new cycle is downgraded too
+        if the user wrote it explicitly and the CIB has no node states, as in an offline file.
         """
         from hashell.grammar.checks.order_cycles import list_order_cycles
 
@@ -386,7 +388,8 @@ class Workspace:
     def _is_explicit(self, cycle: OrderCycle) -> bool:
         """Return whether the user wrote an ordering cycle directly, rather than causing it by a later edit.
 
-        That is so if the cycle exists in the earliest undo state that has all of its constraints.
+        The cycle counts as written directly if it existed as soon as all of its constraints had been defined. The undo
+        history is used to check this.
         """
         from hashell.grammar.checks.order_cycles import list_order_cycles
 
@@ -422,8 +425,11 @@ class Workspace:
     ) -> bool:
         """Validate and commit the pending changes. Return False if there are none. Raises HashellError.
 
-        `last` skips reloading the working copy afterwards. `known` lists pre-existing findings to ignore. `shown` is
-        the CIB that the user approved: any other result is a Conflict, even if only unrelated objects differ.
+        Set `last` if the working copy will not be used again, to skip reloading it. `known` lists validation problems
+        that existed before and are to be ignored.
+
+        `shown` is the CIB that the user approved in a preview. If it is given, the commit fails with Conflict when it
+        would produce any other configuration, even if only unrelated objects differ.
         """
         text = _canonical_text(self.config)
         if not self._differs(text):
@@ -574,9 +580,10 @@ def _merge_or_raise(
 
 
 def _with_command(finding: Diagnostic, names: Collection[str]) -> Diagnostic:
-    """Add a `configure edit` hint to a validation error, unless it already suggests a command.
+    """Return a validation error with a hint to run `configure edit` on the faulty object.
 
-    The hint is added only for objects in `names`, those that will still exist after the current command.
+    `names` lists the objects that will still exist after the current command. The error is returned unchanged if its
+    object is not among them, or if its hint already suggests a command.
     """
     if not isinstance(finding, CheckError) or finding.owner not in names or commands_in(finding.hint):
         return finding

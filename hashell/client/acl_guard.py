@@ -1,7 +1,7 @@
-"""An extra ACL check for id-only XML elements, which the CIB manager lets any user create.
+"""An extra ACL check for XML elements that have no attribute other than `id`.
 
-Under Pacemaker's ACL rules, that includes the members of tags and resource sets, which constraints apply to. Without
-this check, a read-only user could move resources.
+Pacemaker's ACL rules let any user create such elements. The members of tags and resource sets have this form. Without
+this check, a read-only user could add a resource to a constraint and so make it move.
 """
 
 from __future__ import annotations
@@ -16,7 +16,10 @@ from hashell.stack.wire.cib.permissions import AclChecker
 
 
 async def may_create_bare_elements(settings: NodeSettings, user: str, old: etree._Element, new: etree._Element) -> bool:
-    """Return whether ACLs give the user write access to all id-only XML elements that a CIB change adds."""
+    """Return whether ACLs give the user write access to all bare XML elements that a CIB change adds.
+
+    A bare element has no children and no attribute other than `id`, such as a member of a resource set.
+    """
     added = set(_find_bare_leaves(new)) - set(_find_bare_leaves(old))
     if not added or user in SUPERUSERS:
         return True

@@ -51,7 +51,8 @@ class _Difference:
     def compare(self, old: etree._Element, new: etree._Element) -> etree._Element | None:
         """Compare two versions of a CIB element and return an XML fragment of the additions and updates, or None.
 
-        Deletions and replacements cannot be merged, so they are collected as separate commands.
+        Such a fragment cannot express deletions or replacements. CIB commands for those are appended to `self.deletes`
+        and `self.replaces`.
         """
         if _text(old) == _text(new):
             return None

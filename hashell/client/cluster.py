@@ -103,7 +103,8 @@ class Cluster(ABC):
     async def check_stored(self) -> None:  # noqa: B027  # a file holds nothing in memory
         """Report a problem if too few nodes could write the current configuration to disk.
 
-        A request that changes nothing needs this, because it may repeat a change that is still only in memory.
+        Call this when a request turns out to need no change. The user may be retrying an earlier change that took
+        effect in memory but was never saved.
         """
 
     async def lacks_quorum(self) -> bool:
@@ -139,12 +140,12 @@ class Cluster(ABC):
     async def change(
         self, edit: Callable[[Cib], object], *, read: etree._Element | None = None
     ) -> tuple[etree._Element, Cib]:
-        """Apply `edit` to the current configuration, commit it, and return the CIB before and after.
+        """Apply the `edit` function to the current configuration, commit it, and return the CIB before and after.
 
-        After a conflict, `edit` is called again on the newer configuration. Raises HashellError.
+        If another client commits first, `edit` is called again on the newer configuration. Raises HashellError.
 
-        read: a CIB that the caller has already read. `edit` must then not modify it in place, but set `root` to another
-        document.
+        To save a query, pass an already fetched CIB as `read`. That CIB is not copied, so `edit` must not modify it in
+        place. Instead, `edit` must assign a new document to its argument's `root`.
         """
         from hashell.grammar.cib import Cib
 
@@ -204,16 +205,18 @@ class Cluster(ABC):
     async def fence(
         self, node: str, action: str = "reboot", timeout: float = 120.0, *, asked: float | None = None
     ) -> None:
-        """Fence a node and wait for confirmation. action: reboot, off or on.
+        """Fence a node and wait for the result. `action` is reboot, off or on.
 
-        asked: when the user was prompted, in epoch seconds. Fencing that completed since then satisfies the request.
+        `asked` is the time at which the user was asked to confirm the fencing, in epoch seconds. If the node has been
+        fenced since then, it is not fenced again.
         """
         raise self._needs_live(f"fencing {node}")
 
     async def confirm_fenced(self, node: str, state: Callable[[], Awaitable[str]]) -> None:
         """Manually confirm that a node is down, so that the cluster treats it as fenced.
 
-        state: a callback that returns the node's current state.
+        The `state` callback returns the node's current state. It is used to refuse the confirmation while the node is
+        still online.
         """
         raise self._needs_live(f"confirming that {node} is down")
 
@@ -248,8 +251,8 @@ class Cluster(ABC):
     async def find_unresponsive_controller(self, seconds: float) -> str | None:
         """Check whether the controller daemons of the local node and of the DC respond.
 
-        Return this node's name if the local one does not, and "" if the DC's does not. Return None if both respond, or
-        if the user may not query them.
+        Return the local node's name if its controller is unresponsive. Return "" if the DC's controller is
+        unresponsive. Return None if both respond, or if the user may not query them.
         """
         return None
 

@@ -51,10 +51,11 @@ def is_crm_file(path: Path) -> bool:
 
 
 def find_source(environ: Mapping[str, str] | None = None, node: str = "") -> Source:
-    """Return the cluster that commands use by default.
+    """Return the live cluster or CIB file that commands use by default.
 
-    In order of precedence: CIB_file, CIB_shadow, the named embedded node, this host's daemons if they are running, any
-    running embedded node, and finally this host's daemons, so that connecting reports them as stopped. Raises
+    The environment variables CIB_file and CIB_shadow take precedence, in that order. Next come the embedded node named
+    by `node` or HASHELL_TALK_TO, this host's running daemons, and any running embedded node. If nothing is running,
+    this host's daemons are returned anyway, so that the connection attempt reports a stopped cluster. Raises
     HashellError for an unknown node name.
     """
     env = os.environ if environ is None else environ

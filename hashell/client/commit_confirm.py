@@ -1,11 +1,12 @@
 """Cluster-wide confirmation of a change that is otherwise rolled back automatically.
 
-A user who was connected through a virtual IP that moved may reconnect to another node. The pending change is therefore
-announced in a private node attribute, which hashell and Pacemaker both support and never write to the CIB. If that
-fails, the change can be confirmed only on the node where it was made.
+If the change moves a virtual IP, the user may reconnect to another node and confirm there. The pending change is
+therefore announced in a private node attribute, which hashell and Pacemaker both support and never write to the CIB. If
+the announcement fails, the change can be confirmed only on the node where it was made.
 
-The attribute changes from `MARK UNTIL` to `MARK kept` when a user confirms. The rollback process, which alone knows
-whether that was in time, then sets `MARK stays` or `MARK back`.
+The attribute starts as `MARK UNTIL`, where MARK is the change's id and UNTIL is the deadline. A user's confirmation
+sets it to `MARK kept`. The rollback process has the final say: it sets `MARK stays` if the confirmation came in time,
+and `MARK back` otherwise.
 """
 
 from __future__ import annotations

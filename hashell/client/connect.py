@@ -16,7 +16,10 @@ async def open_cluster(source: Source, user: str = "") -> Cluster:
 
 
 async def open_file(source: FileSource) -> Cluster:
-    """Open a CIB file or a .crm file, without ever suspending. Raises HashellError."""
+    """Open a CIB file or a .crm file as a `Cluster`. Raises HashellError.
+
+    This coroutine never suspends, so it can be run without an event loop.
+    """
     if is_crm_file(source.path):
         from hashell.client.crm_file import CrmFile
 

@@ -22,13 +22,14 @@ T = TypeVar("T")
 
 
 class Connection:
-    """A blocking connection to the cluster that the environment selects. Every method may raise HashellError.
+    """A blocking connection to a cluster or CIB file. Every method may raise HashellError.
 
-    environ: called each time a connection is opened.
-    tell: receives warnings, such as when a stopped cluster's saved CIB is read instead.
-    place: returns the source to use, overriding the environment.
-    user: the ACL user on whose behalf a live cluster is accessed.
-    is_local: the input comes from a remote caller, so validation must not use SSH or inspect the paths that it names.
+    The `environ` callback returns the environment variables that select the cluster, and is called for each new
+    connection. The optional `place` callback overrides that selection by returning the cluster or file to use. The
+    `tell` callback receives warnings, for example that the cluster is stopped and its saved CIB was read.
+
+    `user` is the user whose ACLs apply on a live cluster. Set `is_local` when serving requests from the network, to
+    limit what they can reach. Validation then uses no SSH and does not inspect paths named in the configuration.
     """
 
     def __init__(
@@ -100,9 +101,10 @@ class Connection:
 
     @contextmanager
     def deferring_caveats(self, *, to_outer: bool = False) -> Iterator[None]:
-        """Defer reports that a committed change may not be durable until the `with` block ends.
+        """Hold back reports that a committed change may still be lost until the `with` block ends.
 
-        The block can then run all its steps. to_outer: leave the report to an enclosing block, if there is one.
+        Such a report, for example that too few nodes saved the change to disk, could otherwise abort a command between
+        its steps. With `to_outer`, a nested block leaves the reporting to the enclosing block.
         """
         if to_outer and self._caveats is not None:
             yield
@@ -140,7 +142,10 @@ class Connection:
         self.result_of(cluster.check_stored())
 
     def approve_change(self) -> None:
-        """Call the `before_change` hook, which may veto cluster changes, unless it has already approved them."""
+        """Call the `before_change` hook, which can veto a change to the cluster by raising an exception.
+
+        The hook is skipped if an earlier call has already passed it.
+        """
         if not self._is_approved:
             self.before_change()
             self._is_approved = True
@@ -166,9 +171,9 @@ class Connection:
             return self.read_saved_cib(self.place(), error)
 
     def read_saved_cib(self, place: Source, error: HashellError) -> etree._Element:
-        """Return the CIB last saved on disk, with a warning, as a fallback when the cluster is unreachable.
+        """Return the CIB last saved on disk, with a warning, as a fallback when the cluster is not running.
 
-        Raises the original connection error if there is none.
+        `error` is the error from the failed connection attempt. It is raised again if no saved CIB can be used.
         """
         from hashell.client.saved_cib import find_saved_cib
 

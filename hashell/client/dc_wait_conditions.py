@@ -1,4 +1,4 @@
-"""Queries the conditions that the DC is waiting for."""
+"""Asks the DC which events it is waiting for before it can proceed, such as fencing or a node's join."""
 
 from __future__ import annotations
 
@@ -14,7 +14,10 @@ _TIMEOUT = 2.0
 
 
 async def read_waits(source: Source) -> tuple[Wait, ...]:
-    """Return the conditions that the DC is waiting for, or () if it is unreachable, which is reported separately."""
+    """Return the events that the DC is waiting for before it can proceed, such as fencing or a node's join.
+
+    Return () if the DC cannot be reached. Other checks report that problem.
+    """
     if not isinstance(source, LiveSource):
         return ()
     client = CrmdClient(source.settings)

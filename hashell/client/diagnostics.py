@@ -108,7 +108,7 @@ class Conflict(Diagnostic):
 
 
 class ChangedSince(Diagnostic):
-    """A value to be rolled back has been changed again since."""
+    """The error for a rollback that is refused because a later change modified the same value."""
 
     code = "H528"
     exit_code = ExitCode.OLD
@@ -185,10 +185,10 @@ class CommandFailed(FreeTextDiagnostic):
 
 
 def failed(message: str, hint: str = "", *, reason: str = "command-failed") -> HashellError:
-    """Return the error for a failed command.
+    """Build the HashellError for a failed command from a message and an optional hint.
 
-    Every call in hashell passes a `reason` from `hashell.model.error_reason_codes`, which a test enforces. The default
-    is for outside callers.
+    `reason` is a machine-readable code from `hashell.model.error_reason_codes`. A test enforces that every call in
+    hashell passes one. The default value exists only for code outside hashell.
     """
     return HashellError(CommandFailed(message=message, hint=hint, reason=reason))
 
@@ -201,7 +201,7 @@ class Note(Diagnostic):
 
 
 class HostChanged(Note):
-    """An unprinted diagnostic that marks a command's result as `changed` because a host was modified."""
+    """A note that a command has modified a host. It is never printed, but marks the result as `changed`."""
 
 
 class Warned(FreeTextDiagnostic):

@@ -1,4 +1,7 @@
-"""Tests a fence device from a node that may use it. A node is often banned from the device that fences it."""
+"""Tests a fence device from a node that is allowed to use it.
+
+Not every node can run the test, because a location constraint often bans a device from the node that it fences.
+"""
 
 from __future__ import annotations
 

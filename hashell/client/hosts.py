@@ -89,9 +89,10 @@ class Host:
         return result
 
     def open(self, command: str) -> subprocess.Popen[bytes]:
-        """Start a long-running shell command with pipes for input and output. It ends when its connection does.
+        """Start a long-running shell command on this host, and return the process with pipes for input and output.
 
-        It runs in its own session, so Ctrl-C reaches only the caller, which may still need the command for cleaning up.
+        The command ends when the connection to it closes. It runs in its own session, so Ctrl-C does not kill it. The
+        caller can therefore still use it while cleaning up after an interrupt.
         """
         words = self._build_argv(command)
         return subprocess.Popen(

@@ -100,9 +100,10 @@ class LiveCluster(Cluster):
 
     @classmethod
     async def open(cls, source: LiveSource, user: str = "") -> LiveCluster:
-        """Connect, optionally with the ACLs of `user`. Raises HashellError with NotConnected or NotPermitted.
+        """Connect to a node's CIB manager. Raises HashellError with NotConnected or NotPermitted.
 
-        A connection for a user does not follow changes, because the notifications would bypass that user's ACLs.
+        If `user` is given, that user's ACLs apply. The connection then does not subscribe to CIB change notifications,
+        because they would bypass the ACLs.
         """
         if user and not _may_act_as(source.settings, user):
             error = failed(f"cannot act as user {user}", "run as root or hacluster", reason="permission-denied")
@@ -376,7 +377,11 @@ class LiveCluster(Cluster):
         self.change_count += 1
 
     async def confirm_fenced(self, node: str, state: Callable[[], Awaitable[str]]) -> None:
-        """Confirm that a node is down, retrying briefly because the membership may not have detected the loss yet."""
+        """Manually confirm that a node is down, so that the cluster treats it as fenced.
+
+        A refused confirmation is retried for a short time, because the cluster may not have noticed yet that the node
+        is gone.
+        """
         deadline = time.monotonic() + _NOTICED_SECONDS
         while reason := await self._confirm(node, await state()):
             if time.monotonic() > deadline:
@@ -453,9 +458,10 @@ class LiveCluster(Cluster):
         raise HashellError(Refused(what=f"failing {resource}", reason=f"it was never active on {node}"))
 
     async def _check_delete_permission(self, places: list[HistoryPlace]) -> None:
-        """Raise if ACLs forbid the user to delete the given resource operation history.
+        """Raise HashellError if ACLs forbid the user to delete the given resource operation history.
 
-        The attribute manager itself does not check ACLs.
+        `cleanup` and `refresh` need this check because they clear failures through the attribute manager, which does
+        not check ACLs.
         """
         for place in places if os.geteuid() or self._cib.user else ():
             await self._require_write_access(place.path, place.deletion_description)

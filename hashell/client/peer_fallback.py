@@ -19,7 +19,10 @@ _PAUSE, _PATIENCE, _UNHEARD = 0.5, 5.0, 10.0
 
 
 def running_peers(settings: NodeSettings) -> list[LiveSource]:
-    """Return the other running nodes of an embedded cluster. A real cluster has none that can be reached locally."""
+    """Return the other running nodes of an embedded cluster, whose nodes all run on this host.
+
+    The result is empty for a regular cluster, because its other nodes cannot be reached through local sockets.
+    """
     return [LiveSource(node) for node in _others(settings) if is_running(node)]
 
 

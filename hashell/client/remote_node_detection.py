@@ -19,7 +19,10 @@ _SECONDS = 5.0
 
 @dataclass(frozen=True)
 class OwnRemoteNode:
-    """This host as a remote node. `name` is "" while no member is connected, because only members know it."""
+    """The identity of this host when it is a Pacemaker Remote node.
+
+    `name` is its node name. Only the cluster nodes know that name, so it is "" while none of them is connected.
+    """
 
     name: str
 

@@ -67,8 +67,9 @@ def find_histories(cib: etree._Element, resource: str, node: str) -> Iterator[Hi
 def select_deletable(places: Iterable[HistoryPlace], node: str) -> list[HistoryPlace]:
     """Return the resource history entries that are safe to delete.
 
-    An entry is kept if its resource may still run on an offline node, because the resource could otherwise start twice.
-    Raises HashellError if the user named that node explicitly.
+    An entry is not safe to delete if its resource may still be running on an offline node, because the cluster could
+    then start a second instance. Such entries are normally skipped. If the user asked for that specific `node`,
+    HashellError is raised instead.
     """
     found = list(places)
     if node and (kept := next((place for place in found if place.left), None)):

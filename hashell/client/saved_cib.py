@@ -40,10 +40,11 @@ def find_saved_cib(source: Source, error: HashellError) -> SavedCib | None:
 
 
 def read_member_cib(source: Source) -> etree._Element | None:
-    """Return a cluster member's CIB file, even while the node is running.
+    """Read the CIB from the local node's cib.xml file, whether or not the node is running.
 
-    This is faster than a query, but may lack the latest change. Return None if the file is unreadable, or if the host
-    is not a member, because the file may then belong to a former cluster.
+    This is faster than querying the CIB manager, but the file may lack the latest change. Return None if the file is
+    unreadable. Also return None if the host has no corosync.conf, because the CIB may then be left over from a former
+    cluster.
     """
     if not isinstance(source, LiveSource) or not source.settings.corosync_conf.exists():
         return None

@@ -28,8 +28,9 @@ async def follow_transition(
 ) -> bool:
     """Wait until the DC is idle or `until(cib)` is true. Return False on timeout.
 
-    `on_state` receives the activity of a busy DC, and `on_operations` the pending operations, or "" if there are none.
-    `on_operations` and `until` poll the CIB, so with either of them a lost connection raises HashellError.
+    Two callbacks report progress. `on_state` receives the DC's state while it is busy. `on_operations` receives a
+    description of the pending operations, or "" if there are none. If `on_operations` or `until` is given, the CIB is
+    polled, and a lost connection raises HashellError.
     """
     idle = asyncio.ensure_future(cluster.wait_idle(seconds, on_state))
     try:

@@ -34,7 +34,10 @@ def resource_hosts(hosts: Sequence[Host]) -> list[Host]:
 
 
 def _was_started_as_voter(settings: NodeSettings) -> bool:
-    """Return whether the node was started with `hashelld --only-ring`, which corosync.conf need not reflect."""
+    """Return whether the node's daemon was started as a quorum-only node (voter), with `hashelld --only-ring`.
+
+    The daemon's command line is checked because corosync.conf does not always mark such a node as a voter.
+    """
     try:
         return b"--only-ring" in Path(f"/proc/{running_pid(settings)}/cmdline").read_bytes().split(b"\0")
     except OSError:

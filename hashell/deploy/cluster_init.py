@@ -112,10 +112,11 @@ def prepare_other_hosts(tell: ProgressCallback, options: Options) -> list[Host]:
 
 
 def _links(addresses: Sequence[str], named: Mapping[str, str], hosts: Sequence[Host]) -> list[dict[str, str]]:
-    """Return each node's address on each Corosync link, chosen from the same subnet as this host's address.
+    """Choose the nodes' addresses for a new cluster, and return one name-to-address mapping per Corosync link.
 
-    `named` holds the resolved address of each of `hosts`, in order, as a fallback for the first link. Raises
-    HashellError if a host has no address in the network of another link.
+    `addresses` holds the local address for each link. Every other host uses its address in the same subnet. `named`
+    maps the node names of `hosts`, in the same order, to their resolved addresses, which serve as the fallback for the
+    first link. For any further link, a host without an address in the subnet raises HashellError.
     """
     links = []
     for number, own in enumerate(addresses):

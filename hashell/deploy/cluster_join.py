@@ -270,7 +270,7 @@ def plan(running: LocalCluster, options: Options, joining: JoinTarget) -> Plan:
 def _plan_secrets(joining: JoinTarget) -> list[Step]:
     """Return the plan steps that copy the CIB secrets to the joining host.
 
-    A voter runs no agents, so it gets none.
+    There are no steps for a quorum-only node (voter), because it runs no resource agents.
     """
     if joining.voter:
         return []
@@ -330,9 +330,9 @@ def _install_cluster_files(joining: JoinTarget, conf: str) -> None:
 
 
 def _update_peers(joining: JoinTarget, conf: str, *, force: bool) -> None:
-    """Write the new corosync.conf to the other nodes and reload it.
+    """Write the corosync.conf that includes the joining host to the existing nodes, and have them reload it.
 
-    They then expect this host's vote, so its node must start immediately.
+    The reload raises the cluster's expected votes, so the caller must start the joining node immediately afterwards.
     """
     map_hosts(joining.others, lambda host: host.write(host.settings.corosync_conf, encode_text(conf)))
     if not force:
@@ -343,7 +343,8 @@ def _update_peers(joining: JoinTarget, conf: str, *, force: bool) -> None:
 def _check_votes(contact: Host, text: CorosyncText) -> None:
     """Raise HashellError if the cluster would lose quorum between adding the joining node and starting it.
 
-    Reloading the new corosync.conf raises the expected votes, also for any nodes whose join was interrupted.
+    Once the new corosync.conf is reloaded, the cluster expects a vote from every node listed in it. That includes any
+    node left in the file by an earlier, interrupted join.
     """
     said = contact.run(_VOTES).stdout.decode(errors="replace")
     votes = _parse_ring_status(said).get("votes") or {key.lower(): int(value) for key, value in _VOTE.findall(said)}
@@ -371,9 +372,10 @@ def _parse_ring_status(said: str) -> dict[str, Any]:
 
 
 def _remove_from_peer_configs(joining: JoinTarget) -> None:
-    """Remove this host from the other nodes' corosync.conf, unless it has become a member.
+    """Remove this host from the other nodes' corosync.conf after a failed join, unless it became a member.
 
-    This restores the expected votes before the local node is stopped, which can take minutes.
+    This lowers the cluster's expected votes again right away. The full rollback would do so only after stopping the
+    local node, which can take minutes.
     """
     ring = _parse_ring_status(joining.contact.run(_STATUS).stdout.decode(errors="replace"))
     members = [ring["names"].get(str(node)) for node in ring.get("members", ())]

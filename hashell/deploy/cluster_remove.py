@@ -300,10 +300,10 @@ def _warn_about_ssh_key(manager: Host, name: str, tell: ProgressCallback) -> Non
 
 
 def _warn_about_leftovers(host: Host, others: Sequence[str], tell: ProgressCallback) -> None:
-    """Warn about old CIBs and authorized ssh keys left on a removed host.
+    """Warn about old CIBs and authorized ssh keys left on a removed host, with commands that delete them.
 
-    The CIBs are kept in case the wrong node was removed, but may contain passwords. The keys are listed last, because
-    they are needed to delete the rest.
+    The CIBs are kept in case the wrong node was removed, but they may contain passwords. The warning about the keys
+    comes last, because the user still needs ssh access to delete the CIBs.
     """
     state = host.settings.state_dir
     stays = " ".join(f"{state}/{name}" for name in ("cib-*", "pengine", "migration"))

@@ -89,9 +89,9 @@ def booth_conf(clusters: Mapping[str, str], tickets: Sequence[str], arbitrator: 
 
 
 def own_address(running: LocalCluster, hosts: Sequence[Host], clusters: Mapping[str, str]) -> str:
-    """Look up this cluster's booth site address by its cluster name.
+    """Return the local cluster's booth site address from `clusters`, which maps cluster names to addresses.
 
-    Raises HashellError if the name is not listed, or if the cluster already belongs to a geo cluster.
+    Raises HashellError if the local cluster is not in that mapping, or if it already belongs to a geo cluster.
     """
     config = configuration(running)
     name = config.query.options().get("cluster-name") or CorosyncText(local_or_first(hosts).conf()).cluster
@@ -117,14 +117,18 @@ def new_booth(clusters: Mapping[str, str], tickets: Sequence[str], arbitrator: s
 
 
 def new_key() -> bytes:
-    """Generate a booth key whose first byte is not 0, which disables authentication (docs/reference/booth.md 1.2)."""
+    """Generate a random authentication key for booth.
+
+    The first byte is never 0, because booth disables authentication for such a key (docs/reference/booth.md 1.2).
+    """
     return bytes([secrets.choice(range(1, 256))]) + secrets.token_bytes(_KEY_BYTES - 1)
 
 
 def fetch_booth(first: str, address: str = "") -> Booth:
-    """Fetch the booth configuration and key from a node of an existing geo cluster.
+    """Fetch the booth configuration and key from the host `first`, a node of an existing geo cluster.
 
-    Raises HashellError if they are missing, or if `address` is given and is not a site.
+    Raises HashellError if that host lacks the files. `address` is the joining site's IP address, if any. It is also an
+    error if the configuration has no site with that address.
     """
     other = parse_ssh_host(first)
     if other.run(f"test -r {_CONF} -a -r {_KEY}").returncode:

@@ -38,11 +38,11 @@ def control_nodes(
 ) -> None:
     """Run `cluster VERB` (start, stop or restart) on `hosts`. Raises HashellError listing all failures.
 
-    Hosts are handled in parallel, so that resources do not move from one stopping node to the next.
+    Hosts are handled in parallel, so that resources do not move from one stopping node to the next. Set `agreed` if the
+    user has already confirmed the command. It is then run with -y on remote hosts, which cannot prompt.
 
-    agreed: the user has confirmed the consequences, so remote hosts, which cannot prompt, get -y.
-
-    last: hosts to handle after the others, such as voters, whose votes could get a slow node fenced.
+    The hosts named in `last` are handled after all others. This is used when starting quorum-only nodes (voters). Their
+    votes could otherwise give the cluster quorum early, and it would fence a node that is still starting.
     """
     turns = [host for host in hosts if host.name not in last], [host for host in hosts if host.name in last]
     bad = [problem for turn in turns for problem in _control_in_parallel(tell, verb, turn, agreed) if problem]

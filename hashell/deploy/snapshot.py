@@ -70,7 +70,8 @@ class Snapshot:
     def restore(self, tell: ProgressCallback, stopped: Sequence[Host], *further: Callable[[], object]) -> None:
         """Restore the hosts from the snapshot, then run any extra rollback callbacks. Failures become warnings.
 
-        `stopped` lists the hosts on which the cluster was not running before; it is stopped there first.
+        `stopped` lists the hosts that were not running the cluster before the change. On those hosts, the cluster
+        services are stopped before the files are restored.
         """
         faults: list[HashellError] = []
 

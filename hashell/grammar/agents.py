@@ -95,7 +95,7 @@ class AgentDirectory(Protocol):
         """Return whether any node is in a subnet that contains the address, or None if unknown."""
 
     def owner_of(self, address: str) -> str:
-        """Return the node that has this address configured outside the cluster, or "" if none is known."""
+        """Return the node that has this IP address as its own, rather than as a virtual IP, or "" if none is known."""
 
 
 class NoAgents:

@@ -245,10 +245,10 @@ class Cib:
         return list(dict.fromkeys(found))
 
     def command_target(self, name: str) -> Element:
-        """Return the element that a resource command applies to: the parent clone or bundle, else the resource.
+        """Return the XML element that a command such as `resource stop` should change for the named resource.
 
-        A group member is returned itself even if the group is cloned, so that the other members are unaffected. Raises
-        HashellError.
+        If the resource's direct parent is a clone or bundle, that is the parent. Otherwise it is the resource itself. A
+        command on one member of a cloned group therefore does not apply to the other members. Raises HashellError.
         """
         element = self.resource(name)
         parent = element.getparent()

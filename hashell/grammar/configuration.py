@@ -173,9 +173,10 @@ class Configuration(Cib):
         return "\n".join(self.text_of(e, style, one_line) for e in self.sorted(chosen))
 
     def show_xml(self, elements: list[Element] | None = None, *, obscure: tuple[str, ...] = ()) -> Element:
-        """Return a <cib> that has only the given elements and the mandatory sections, and no status.
+        """Return a copy of the CIB without its status section, optionally reduced to the given objects.
 
-        obscure: globs for the names whose values are redacted. None are by default, because the XML serves as a backup.
+        Mandatory sections are kept even if they are empty. `obscure` holds glob patterns for the parameter names whose
+        values are redacted. By default nothing is redacted, because the XML may serve as a backup.
         """
         out = copy.deepcopy(self.root)
         if obscure:
@@ -207,8 +208,8 @@ class Configuration(Cib):
 def render_object(bare: Element, element: Element, style: Style, keyword: str) -> RenderedStatement:
     """Render a configuration object as a crm statement.
 
-    `bare` is the object's normalized copy, which is used except for a fencing topology: that needs the node list of the
-    original element's CIB.
+    `element` is the object in its CIB, and `bare` is a detached copy without default attributes. Normally the copy is
+    rendered. A fencing topology is rendered from `element`, because rendering it requires the CIB's list of nodes.
     """
     return render(element if keyword == "fencing_topology" else bare, style, keyword)
 

@@ -49,7 +49,11 @@ def _resource(config: Configuration, element: Element, depth: int) -> list[str]:
 
 
 def _anchor(config: Configuration, name: str) -> tuple[str, str]:
-    """Return the Graphviz node and subgraph at which edges to a resource end. A primitive's subgraph is ''."""
+    """Return the (node, subgraph) names to which Graphviz edges for a resource attach.
+
+    A group, clone or bundle is drawn as a subgraph, and its first primitive serves as the node. For a primitive, the
+    subgraph name is ''.
+    """
     element = config.find(name)
     if element is None or element.tag == "primitive":
         return name, ""

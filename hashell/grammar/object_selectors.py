@@ -80,7 +80,10 @@ def _match_selector(config: Configuration, spec: str, original: Configuration | 
 
 
 def find_related_objects(config: Configuration, name: str) -> list[Element]:
-    """Return an object with its containers, constraints and tags; if no object has the name, match agent names."""
+    """Return the named object, its parent resources, and the constraints and tags that refer to it.
+
+    If no object has that name, return the primitives and templates whose agent name contains it.
+    """
     objects = config.objects()
     target = config.find(name)
     if target is None:

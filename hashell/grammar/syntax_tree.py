@@ -54,11 +54,13 @@ _UNFIT = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 
 @dataclass
 class Statement:
-    """One parsed statement.
+    """One parsed crm configuration statement.
 
-    keyword: the canonical statement word (`primitive`, `location`, …); id: object id, node uname or '' for the
-    sets whose id is chosen on application; element: the XML without generated ids, containers naming their
-    children by CHILD_REF elements; comments: the `#` lines before it.
+    `keyword` is the statement's canonical keyword, such as `primitive` or `location`. `id` is the object's id or the
+    node's name. It is '' for an attribute set that gets its id only when the statement is applied.
+
+    `element` is the object's XML, still without generated ids. In it, a group, clone or bundle refers to its members
+    through CHILD_REF placeholder elements. `comments` holds the `#` lines above the statement.
     """
 
     keyword: str

@@ -44,7 +44,10 @@ class Word:
         return self._line.text[self.offset : self.offset + self.width]
 
     def place_at(self, offset: int) -> Place:
-        """Return the source location of the character at an offset in this word, before quote removal."""
+        """Return the source location of one character of this word.
+
+        `offset` counts characters in the word as it was typed, including any quotes.
+        """
         return self._line.place(self.offset + offset)
 
     def named(self, text: str) -> Word:
@@ -84,7 +87,11 @@ class LogicalLine:
 
 
 def logical_lines(text: str, file: str = "", first_line: int = 1) -> list[LogicalLine]:
-    """Split `text` into logical lines: stripped, joined at trailing backslashes, comments kept with what follows."""
+    """Split configuration text into logical lines, one for each statement.
+
+    A line that ends in a backslash is joined with the next line, and surrounding white space is stripped. Comment lines
+    are attached to the statement that follows them.
+    """
     return list(iter_lines(text, file, first_line))
 
 
@@ -203,7 +210,8 @@ _QUOTED_ARGUMENTS = re.compile(r"""((?:[\w$#.:-]+=)?(?:"[^"\s]*"|'[^'\s]*'))\0|(
 def words_as_line(words: list[str], *, parse_quotes: bool = False) -> LogicalLine:
     """Join command-line arguments into one statement line, quoting them as needed.
 
-    parse_quotes: treat quotes around a whole value as syntax, as `crm configure $line` in a shell script needs.
+    With `parse_quotes`, quote characters around a whole value are treated as quoting rather than as part of the value.
+    Shell scripts that run `crm configure $line` need this, because the shell passes on the quotes in `$line` literally.
     """
     if parse_quotes:
         found = _QUOTED_ARGUMENTS.findall("".join(f"{word}\0" for word in words))

@@ -115,9 +115,9 @@ def _select_hosts(context: Context, *kinds: str) -> dict[str, Host]:
 
 
 def _conclude(context: Context, id: str, found: list[Check], message: str) -> list[Check]:
-    """Return a consistency check's findings, adding an OK result only if all nodes were compared and agree.
+    """Return the results of a check that compares the nodes, adding an OK result if all nodes agree.
 
-    Other checks report the nodes that could not be compared.
+    No OK result is added if any node could not be inspected. A separate health check reports such nodes.
     """
     names = {node.name for node in context.board.nodes if node.kind == "member"} | dict(context.board.voters).keys()
     return conclude(id, found, message) if names <= context.hosts.keys() else found

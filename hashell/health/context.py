@@ -70,7 +70,10 @@ class Context:
 
     @cached_property
     def access(self) -> dict[str, Host | str]:
-        """Map each online node in scope of the health checks to a `Host` connection, or to the login error message."""
+        """Map each online node that the health checks should inspect to a `Host` for running commands on it.
+
+        If the login to a node fails, its value is the error message instead.
+        """
         names = [n for n in self.list_online("member", "remote", "voter") if self.scope.peers or n == self.local_name]
         return self.connect(names, _HOST_TIMEOUT)
 

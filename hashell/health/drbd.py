@@ -11,8 +11,9 @@ _OPTIONS = ("-a ", "--fencing-attribute ", "--fencing-attribute=")
 def build_handler_test(config: str, node: str, attributes: Iterable[str]) -> str:
     """Return a shell test that fails if DRBD's fence-peer handler would ban promotion on its own node.
 
-    The handler bans every node whose name differs from its own `uname -n`. It can be configured to compare a node
-    attribute instead, but only if the node has that attribute. `config` is the DRBD configuration file.
+    The handler bans promotion on every node whose cluster name differs from the local `uname -n`. If the local node's
+    two names differ, it therefore bans that node too. The test still passes if the handler is configured to identify
+    the node by one of its node `attributes` instead. `config` is the path of the DRBD configuration file.
     """
     accepted = [f" {option}{name} " for name in attributes if not name.startswith("#") for option in _OPTIONS]
     patterns = " ".join(f"-e {quote(text)}" for text in accepted)

@@ -53,7 +53,11 @@ def _simulate_losses(context: Context) -> Iterator[Check]:
 
 
 def _find_late_scored_replicas(context: Context) -> Iterator[tuple[str, str]]:
-    """Yield (resource, node) for healthy unpromoted instances that get a promotion score only at failover."""
+    """Yield (resource, node) for healthy unpromoted instances whose agent sets promotion scores late.
+
+    Such an agent, for example mariadb, gives a replica a score only after the promoted instance is gone. A missing
+    score therefore does not mean that the replica cannot take over.
+    """
     for view in context.board.resources:
         if view.agent in _LATE_SCORING_AGENTS and view.role == "Unpromoted" and not view.failed:
             yield from ((base_name(view.id), node) for node in view.nodes)
@@ -95,6 +99,6 @@ def _assess(context: Context, survival: FaultSimulator, outcome: Outcome) -> Ite
 def _is_bundle_down(bundle: Resource, outcome: Outcome, survival: FaultSimulator) -> bool:
     """Return whether a simulated node loss leaves no replica of a bundle running.
 
-    Unlike clone instances, replicas have distinct resource ids.
+    Each replica is looked up separately, because replicas, unlike clone instances, have distinct resource ids.
     """
     return all(leaf.display_id() in outcome.down for leaf in bundle.leaves() if survival.places.get(leaf.display_id()))

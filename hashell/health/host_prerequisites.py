@@ -75,9 +75,10 @@ class Requirements:
         self._has_managed_interfaces = may_have_unknown_interfaces(Cib(query.root))
 
     def list_for(self, resource: _Element) -> Iterator[Requirement]:
-        """Yield the host prerequisites of a top-level resource.
+        """Yield the agents, tools and files that a host needs to run a top-level resource, as shell tests.
 
-        The resource inside a bundle is skipped, because the container image provides for it.
+        For a bundle, only the container runtime is required. The primitive inside the bundle gets its prerequisites
+        from the container image.
         """
         if resource.tag == "bundle":
             for tag in (str(each.tag) for each in resource.iterchildren("docker", "podman")):

@@ -65,9 +65,10 @@ def _check_encryption(connection: Connection, settings: NodeSettings) -> Iterato
 
 
 def check_lease(context: Context) -> Iterator[Check]:
-    """Report virtual IPs that are duplicated or blocked by the fencing lease.
+    """Check the fencing lease, which blocks a node's virtual IPs when the node loses contact with the cluster.
 
-    Having no lease is only a note: failover then waits for fencing.
+    A virtual IP that is blocked on this node, or is present on two nodes, is reported as a problem. If the cluster uses
+    no lease, that is only a note, because failover still works after regular fencing.
     """
     if context.settings.embedded:
         message = "embedded nodes share one host and have no lease: resources fail over only after fencing"

@@ -78,6 +78,9 @@ class Report:
 
 
 def conclude(id: str, findings: Iterable[Check], message: str) -> list[Check]:
-    """Return a health check's findings, with an OK result added first if none is a problem or unknown."""
+    """Return a health check's findings, preceded by an OK result with `message` if the check passed.
+
+    The check has passed if no finding has the state PROBLEM or UNKNOWN.
+    """
     found = tuple(findings)
     return [Check(id, State.OK, message), *found] if Report(found).state is State.OK else list(found)

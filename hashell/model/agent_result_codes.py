@@ -28,7 +28,7 @@ class ExecStatus(IntEnum):
 
 
 class OcfCode(IntEnum):
-    """Exit codes of OCF agents, and those the cluster itself records in their place."""
+    """The exit codes of OCF agents, plus the codes that the cluster records when an agent gave no result."""
 
     OK = 0
     UNKNOWN_ERROR = 1

@@ -49,8 +49,9 @@ class Expiry(StrEnum):
 class Wait:
     """An event that the DC is waiting for, with its deadline and the resources that it delays.
 
-    `reason` and `expiry` are plain strings, because a newer DC may send other values. Times are seconds relative to the
-    DC's reply, so the nodes' clocks need not agree.
+    `reason` names the event, and `expiry` names the action that the DC takes at the deadline. Both are plain strings
+    rather than enums, because a newer DC may send unknown values. Times are seconds relative to the DC's reply, so the
+    nodes' clocks need not agree.
     """
 
     reason: str

@@ -38,10 +38,11 @@ _LEAST_GRACE, _GRACE_PER_NODE = 0.030, 0.002
 
 
 def allows_early_exclusion(token: float, consensus: float) -> bool:
-    """Return whether the timeouts are short enough for a majority to exclude an unresponsive node early.
+    """Return whether a majority may exclude an unresponsive node before the consensus timeout expires.
 
-    The excluded node still waits for the full consensus timeout, so it stays quorate for longer than the survivors
-    assume. sbd and Pacemaker do not allow for that lag, so it must remain small.
+    The excluded node still waits for the full timeout, so it stays quorate for longer than the other nodes assume. sbd
+    and Pacemaker do not allow for that lag. Early exclusion is therefore allowed only if the token and consensus
+    timeouts are short.
     """
     return token + consensus <= SHORTCUT_LIMIT
 
@@ -104,7 +105,11 @@ def compute_self_fencing_wait(option: float, watchdog: float, detection: float) 
 
 
 def compute_least_watchdog_option(ring: RingTiming, watchdog: float) -> float:
-    """Return the minimum safe `stonith-watchdog-timeout` for Pacemaker's fencer, which adds no margin."""
+    """Return the smallest `stonith-watchdog-timeout`, in seconds, that is safe with Pacemaker's fencer.
+
+    That fencer waits only for the configured time. The value must therefore cover the lost node's delay in noticing the
+    split, sbd's reaction time and the watchdog timeout.
+    """
     return ring.head_start + SBD_LAG + watchdog
 
 
@@ -131,8 +136,10 @@ def compute_report_delay(lease: float) -> float:
 
 
 def compute_kernel_deadline(end: float, now: float, kernel_now: float) -> float:
-    """Convert a fencing lease's expiry time to a deadline on the kernel clock.
+    """Convert a fencing lease's expiry time to a deadline on the kernel's clock.
 
-    The deadline is never late, however that clock is slewed. `kernel_now` must have been read before `now`.
+    `end` is the expiry time and `now` the current time, both on the lease's clock. `kernel_now` is the current time on
+    the kernel's clock, and must have been read before `now`. The remaining time is shortened so that the deadline is
+    not late even if time synchronization slows the kernel's clock.
     """
     return kernel_now + (end - now) * SLEWED_RATE

@@ -122,7 +122,11 @@ def _measure_tickets(query: CibQuery) -> dict[str, float]:
 
 
 def _measure_release(query: CibQuery, name: str, *, demote_only: bool) -> float:
-    """Return the sum of the demote and stop timeouts of a resource's primitives, which a group runs in sequence."""
+    """Return the longest time, in seconds, that demoting and stopping a resource can take.
+
+    The timeouts of all its primitives are added up, because a group stops its members one at a time. With
+    `demote_only`, the stop timeouts of promotable primitives are left out.
+    """
     total = 0.0
     for primitive in query.primitives():
         family = [primitive, *primitive.iterancestors()]

@@ -22,6 +22,9 @@ def format_unresponsive(silent: Mapping[str, int]) -> str | None:
 
 
 def parse_unresponsive(value: str) -> dict[str, int]:
-    """Parse the node attribute that lists unresponsive daemons into names and start times (epoch seconds)."""
+    """Parse the node attribute that lists a node's unresponsive daemons.
+
+    The result maps each daemon's name to the time when it stopped responding, in epoch seconds.
+    """
     pairs = (word.partition("=") for word in value.split())
     return {daemon: integer(since) for daemon, _, since in pairs}

@@ -40,5 +40,8 @@ class AgentClass(Protocol):
         ...
 
     async def run(self, job: AgentJob) -> OperationResult:
-        """Execute one action. Raises only CancelledError, after stopping everything that the action started."""
+        """Execute one agent action and return its result. Failures are returned rather than raised.
+
+        If the call is cancelled, it stops everything that the action started and then raises CancelledError.
+        """
         ...

@@ -51,8 +51,8 @@ def fence_path(name: str) -> Path | None:
 def command(path: Path, python: str) -> list[str]:
     """Return the command line that runs an agent file.
 
-    Bundled agents are passed directly to their interpreter. That skips `env` and site packages, and works without the
-    executable bit.
+    For an agent bundled with hashell, the command line names the interpreter explicitly, so the file need not be
+    executable. This also avoids running `/usr/bin/env` and loading Python's site packages.
     """
     if not path.is_relative_to(AGENTS):
         return [str(path)]

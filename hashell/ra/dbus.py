@@ -43,11 +43,11 @@ Call = Callable[..., Awaitable[list[Any]]]
 
 
 class SystemBus:
-    """A system bus connection, opened on first use and reopened when lost.
+    """A D-Bus system bus connection, opened on first use and reopened when lost.
 
-    `on_signal(interface, member, body)` receives the signals selected by the rules in `matches`. `greet` is awaited on
-    each new connection with a function like `call`, for per-client setup such as subscribing. `address` defaults to the
-    system bus and honours DBUS_SYSTEM_BUS_ADDRESS.
+    `on_signal(interface, member, body)` receives the signals selected by the match rules in `matches`. `greet` is an
+    async callback that sets up each new connection, for example by subscribing to signals. It receives a function for
+    calling methods on that connection. `address` defaults to DBUS_SYSTEM_BUS_ADDRESS or the standard system bus.
     """
 
     def __init__(
@@ -74,11 +74,11 @@ class SystemBus:
     async def call(
         self, destination: str, path: str, interface: str, member: str, signature: str = "", *body: Any
     ) -> list[Any]:
-        """Call a method and return the values of its reply.
+        """Call a D-Bus method and return the values of its reply.
 
-        A call is repeated if its connection ends or its service is not on the bus, so it must be idempotent. That goes
-        on for `patience` seconds, or much longer once a call has succeeded. Raises BusError on an error reply and
-        BusLost without a bus.
+        The call is retried if the connection is lost or the service is not on the bus, so the method must be
+        idempotent. Retries last for the `patience` seconds given to the constructor, or much longer if any earlier call
+        has succeeded. Raises BusLost when that time runs out, and BusError on an error reply.
         """
         loop = asyncio.get_running_loop()
         if self._loop is not loop:  # a connection belongs to the loop that it was made in

@@ -56,9 +56,10 @@ def tools_socket(settings: NodeSettings) -> Path:
 
 
 def _tools(settings: NodeSettings, path: str) -> dict[str, str]:
-    """Return the variables by which agents find attrd_updater and similar tools, preferring Pacemaker's.
+    """Return the environment variables through which agents find attrd_updater and similar tools.
 
-    Embedded nodes always use hashell's tools, because Pacemaker's would act on the host's real cluster.
+    Pacemaker's tools are preferred if they are installed. Nodes of an embedded cluster always use hashell's tools,
+    because Pacemaker's would act on the host's real cluster.
     """
     if settings.embedded:
         # A user's PATH may lack the sbin directories with ip, fping and others.

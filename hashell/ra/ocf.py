@@ -30,11 +30,12 @@ _METADATA_LIMIT = 4 * 1024 * 1024
 
 
 class OcfClass:
-    """Discovery and execution of OCF agents.
+    """Finds and runs OCF agents.
 
-    `env` is the result of environment.daemon_environment, and `record` tracks running agents. `with_bundled` is false
-    when Pacemaker's executor runs the agents, since it lacks hashell's. The executor sets `addresses` to manage virtual
-    IPs in-process.
+    `env` is the agents' base environment, from `environment.daemon_environment`. `record` tracks the running agent
+    processes. `with_bundled` includes the agents shipped with hashell; it is false for a Pacemaker cluster, which
+    cannot run them. hashell's executor sets the `addresses` attribute to a dispatcher that manages virtual IPs
+    in-process.
     """
 
     name = "ocf"

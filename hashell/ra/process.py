@@ -75,7 +75,7 @@ class ProcessResult:
 def _usual_priority() -> Iterator[None]:
     """Keep processes started in the `with` block from inheriting the daemon's raised scheduling priority.
 
-    Agents start long-lived servers, which would keep it.
+    Otherwise the services that agents start would run at that priority permanently.
     """
     if os.getpriority(os.PRIO_PROCESS, 0) >= 0:
         yield

@@ -27,10 +27,13 @@ def redact_values(text: str, params: Mapping[str, str], stored: Iterable[str]) -
 
 
 def extract_evidence(op: Operation, private: Iterable[str], *, remote: bool) -> str:
-    """Return a redacted excerpt of a failed operation's output to store in the CIB; "" for other results.
+    """Return a redacted excerpt of a failed operation's output, to be stored in the CIB.
 
-    `private` names the parameters that the agent's metadata marks as private. On a remote node, a resource with stored
-    secrets gets no excerpt: only the executor can redact those, and it may be Pacemaker's, which does not.
+    Returns "" if the operation did not fail. `private` names the parameters that the agent's metadata marks as private;
+    their values are redacted.
+
+    The result is also "" for a resource on a remote node that uses CIB secrets (`lrm://`). Only that node's executor
+    knows the secret values, and if it is Pacemaker's executor, it does not redact them.
     """
     if not (op.result.output and op.outcome == "failed") or (remote and PLACEHOLDER in op.parameters.values()):
         return ""

@@ -52,8 +52,9 @@ def standard_classes(
 ) -> list[AgentClass]:
     """Return the agent classes supported on this node.
 
-    `inherited` is the agents' base environment, by default this process's. `record` tracks running agents.
-    `with_bundled` is false for a Pacemaker cluster, which cannot run hashell's agents.
+    `inherited` is the agents' base environment, and defaults to `os.environ`. `record` tracks the running agent
+    processes. `with_bundled` includes the agents shipped with hashell; it is false for a Pacemaker cluster, which
+    cannot run them.
     """
     env = daemon_environment(settings, os.environ if inherited is None else inherited, python)
     cwd = agent_working_directory(settings)
@@ -75,10 +76,11 @@ class MetadataCache(Protocol):
 
 
 class AgentRegistry:
-    """All agents of one node. Metadata is cached until the agent's file changes (docs/reference/daemons.md 6.2).
+    """Lists, describes and runs the agents of all classes on one node (docs/reference/daemons.md 6.2).
 
-    `secrets` is the directory of CIB secrets, which are substituted into job parameters. `texts` is an optional cache
-    that may persist across processes.
+    `secrets` is the directory of CIB secrets, whose values replace `lrm://` in an action's parameters. An agent's
+    metadata XML is cached until the agent's file changes. Pass `texts` to supply that cache, for example one that
+    persists across processes.
     """
 
     def __init__(

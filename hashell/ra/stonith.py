@@ -1,6 +1,7 @@
-"""The class `stonith`: fence agents as resources.
+"""The `stonith` agent class, which treats fence agents as resources.
 
-The fencer executes their actions, so the executor supplies a runner. Discovery and metadata need no fencer.
+The fencer executes the actions of these resources, so the executor supplies a callback that forwards each action to it.
+Listing agents and reading their metadata work without the fencer.
 """
 
 from __future__ import annotations
@@ -16,7 +17,11 @@ FenceRunner = Callable[[AgentJob], Awaitable[OperationResult]]
 
 
 class StonithClass:
-    """Fence agents as an agent class. `runner` executes start, stop and monitor; it is None without a fencer."""
+    """The `stonith` agent class, which treats fence agents as resources.
+
+    `runner` is a callback that has the fencer execute a start, stop or monitor. If it is None, every action fails as
+    not connected.
+    """
 
     name = "stonith"
 

@@ -102,9 +102,10 @@ class UnitJobs:
         return replace(result, reason=reason, output=journal.output)
 
     async def _name_command(self, path: str, setting: str) -> str:
-        """Return a unit's failed command as SETTING=PROGRAM, omitting the arguments, which may be secret.
+        """Describe a systemd unit's failed command, in a form such as `ExecStart=/usr/sbin/nginx`.
 
-        systemd forgets the exit statuses at a reload. If several programs remain possible, only the setting is named.
+        The arguments are omitted because they may contain secrets. A setting can list several programs, and after a
+        reload systemd no longer knows which one failed. In that case only the setting's name is returned.
         """
         commands = await self._property(path, setting, f"{_SERVICE}.Service")
         binding = [(program, status) for program, _argv, may_fail, *_, status in commands if not may_fail]
@@ -112,9 +113,11 @@ class UnitJobs:
         return f"{setting}={programs.pop()}" if len(programs) == 1 else setting
 
     async def _find_failed_dependency(self, path: str, journal: UnitJournal) -> str:
-        """Return a failed unit that this one requires, directly or through inactive units, or "".
+        """Return the name of a failed dependency that kept a systemd unit from starting, or "".
 
-        A unit that was never run keeps the state `failed` from an earlier crash, but logs nothing of its own.
+        Dependencies of inactive dependencies are searched too. The search is done only if the unit itself did not run.
+        That is assumed if it is inactive, or if it is `failed` without new journal messages, since that state may
+        remain from an earlier crash.
         """
         state = await self._property(path, "ActiveState")
         paths = [path] if state == "inactive" or (state == "failed" and not journal.output) else []
@@ -221,9 +224,10 @@ class UnitJobs:
         return OperationResult(OcfCode.OK, ExecStatus.DONE)
 
     async def _describe_survivors(self, path: str, unit: str) -> str:
-        """Name the processes that have outlived a stopped service; "" if there are none.
+        """Return a message naming a process that still runs after its systemd service has stopped, or "".
 
-        systemd gives up on a process in uninterruptible I/O, or one that it may not kill. That process can still write.
+        systemd completes a stop even if it cannot kill a process, for example one in uninterruptible I/O. Such a
+        process could still write data.
         """
         if not unit.endswith(".service"):
             return ""
@@ -294,7 +298,8 @@ class UnitJobs:
     async def _find_unmet_conditions(self, path: str, kind: str = "Condition") -> list[str]:
         """Return the `Condition…=` or `Assert…=` settings that kept a systemd unit from starting.
 
-        If a systemd reload has erased their individual results, all settings of that kind are returned.
+        `kind` is "Condition" or "Assert", and selects which settings to check. After a reload, systemd no longer knows
+        which of them failed, so all are returned.
         """
         with contextlib.suppress(BusError):
             if not await self._property(path, f"{kind}Result"):
@@ -311,9 +316,10 @@ class UnitJobs:
         return self._override_folder / f"{unit}.d" / _OVERRIDE
 
     async def _adopt_overrides(self) -> None:
-        """Update the ordering in systemd drop-in files left by Pacemaker or an earlier hashell release.
+        """Update existing systemd drop-ins so that their units keep running until hashell stops them at shutdown.
 
-        Only the first call has an effect.
+        This extends the `Before=` lines in drop-ins left by Pacemaker or an earlier hashell release. Only the first
+        call has an effect.
         """
         if not self._has_adopted:
             self._has_adopted = True

@@ -19,7 +19,11 @@ _ERROR_PRIORITIES = ("0", "1", "2", "3")
 
 @dataclass(frozen=True)
 class UnitJournal:
-    """A systemd unit's journal messages, and the setting name and exit status of its first failed command."""
+    """A systemd unit's journal messages, with details of the unit's first failed command.
+
+    `setting` is the unit file setting that defines the command, such as `ExecStart`. `status` is the command's exit
+    status.
+    """
 
     output: str = ""
     setting: str = ""  #: such as ExecStartPre

@@ -1,6 +1,6 @@
-"""Wrapper scripts that provide hashell's tools at the standard paths of Pacemaker's and Corosync's.
+"""Wrapper scripts that make hashell's versions of cibadmin and similar tools available in /usr/sbin.
 
-Kernel handlers and scripts call the tools at those paths.
+Scripts written for Pacemaker and Corosync, including handlers started by the kernel, expect the tools there.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """Checks bearer tokens and session cookies, and limits failed attempts.
 
-A cookie is SECRET.NONCE.EXPIRY.SIGNATURE. The secret is derived from the token and is not in the token file, and the
-signing key is in the file but not in the cookie. So neither suffices to make a cookie, yet every node with the same
-file can verify one.
+A cookie has the form SECRET.NONCE.EXPIRY.SIGNATURE. SECRET is derived from the client's token and is not stored in the
+token file, so a stolen token file is not enough to forge a cookie. The signing key is stored only in the token file, so
+a stolen cookie is not enough to forge another one. Every node with the same token file can verify a cookie.
 """
 
 from __future__ import annotations

@@ -68,7 +68,10 @@ def cancel_deadline(request: web.Request) -> None:
 
 
 def _is_server_error(record: logging.LogRecord) -> bool:
-    """Drop aiohttp's tracebacks for malformed requests. They quote headers, which may contain a token."""
+    """Filter aiohttp's log records: return False to drop a traceback caused by a malformed request.
+
+    Such tracebacks quote the request's headers, which may contain an access token.
+    """
     return not (record.exc_info and isinstance(record.exc_info[1], HttpProcessingError))
 
 

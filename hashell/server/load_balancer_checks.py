@@ -51,8 +51,9 @@ class RoleGate:
     def record(self, observation: Observation, now: float) -> None:
         """Store a new snapshot of this node's state, from which load balancer checks are answered.
 
-        A newly promoted resource is reported only after a delay, which restarts whenever the node's own check has
-        failed.
+        A newly promoted resource is reported as promoted only after a delay, so that two nodes never claim the role at
+        once. The delay starts again if the previous snapshot was unusable, for example because it was stale or showed
+        no quorum.
         """
         earlier = {} if self.check_node(now) else self._held_until
         end = now + self.max_age * HOLD_OFF_FACTOR

@@ -35,7 +35,8 @@ _STATUS_BY_REASON = {
 class Error:
     """The JSON body of an error response.
 
-    `error` is a stable identifier. If a change was refused, `plan` shows what it would do now.
+    `error` is a stable identifier for the kind of error. If a change was refused, `plan` describes the effects that the
+    change would have on the current cluster.
     """
 
     error: str

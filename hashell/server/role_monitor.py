@@ -85,8 +85,8 @@ class _Observer:
     async def _observe(self) -> Observation | None:
         """Read this node's resource roles, quorum and fencing lease state for load balancer checks.
 
-        Return None if the state looks healthy but none of the node's peers confirmed that it is current. The order of
-        the queries matters.
+        A peer is contacted before anything is read, because its reply proves that the local state is current. Return
+        None if the state looks healthy but none of the node's peers replied.
         """
         started = read_clock()
         is_confirmed = await self._reach_any_peer()
@@ -105,10 +105,10 @@ class _Observer:
         return observation if is_confirmed or not self._local.peers or observation.find_obstacle() else None
 
     async def _reach_any_peer(self) -> bool:
-        """Return whether another node's CIB manager answers a no-op in time.
+        """Return whether another node's CIB manager answers a no-op request in time.
 
-        The answer arrives in the same total order as CIB updates, so the local CIB manager has then applied all
-        earlier ones. Pacemaker logs no-ops only at debug level.
+        The reply is delivered in order with CIB updates, so it proves that the local CIB manager has applied all
+        earlier updates. A no-op is used because Pacemaker logs it only at debug level.
         """
         peers = sorted(self._local.peers, key=lambda peer: peer != self._fastest_peer)
         calls = [asyncio.create_task(self._call_peer(peer, _HEDGE_SECONDS * (peer != peers[0]))) for peer in peers]

@@ -20,7 +20,8 @@ PUBLIC = "public"
 class Route:
     """An HTTP endpoint: its method, path, required permission and handler.
 
-    `result` is the dataclass of a JSON response, another media type, or None for no body.
+    `result` describes the response body. It is a dataclass for a JSON body, a media type string for any other body, or
+    None if there is no body.
     """
 
     method: str

@@ -22,9 +22,10 @@ from hashell.server.watcher import Watcher
 
 
 async def serve(options: argparse.Namespace, source: LiveSource, store: TokenStore) -> None:
-    """Serve until SIGTERM or SIGINT. Raises HashellError if the server cannot start.
+    """Run the HTTP server until SIGTERM or SIGINT. Raises HashellError if the server cannot start.
 
-    An unexpected error in a background task ends the server, so that it never answers from abandoned state.
+    The server also exits on an unexpected error in a task that tracks the cluster's state. Otherwise it would keep
+    answering from data that is no longer updated.
     """
     tls, has_tokens = _load_tls(options), bool(store.load())
     watcher, gate = Watcher(source), RoleGate(options.max_age)

@@ -56,7 +56,10 @@ def default_token_file(settings: NodeSettings) -> Path:
 
 
 def hash_secret(secret: str) -> str:
-    """Return the stored form of a secret. It has 256 random bits, so neither salt nor stretching is needed."""
+    """Return the SHA-256 hash of a token's secret, for storing in the token file.
+
+    The secret has 256 random bits, so the hash needs neither a salt nor key stretching.
+    """
     return hashlib.sha256(secret.encode(errors="replace")).hexdigest()
 
 

@@ -73,7 +73,8 @@ def find_restriction(cib: etree._Element, user: str) -> Restriction | None:
 class Backlog:
     """A buffer of recent cluster events as JSON, from which a client can resume its event stream.
 
-    `count` includes events already dropped. Event ids are SERIES-NUMBER, and each backlog has its own series.
+    An event id has the form SERIES-NUMBER. `series` identifies this buffer, so that ids from another buffer are not
+    accepted. `count` is the number of events ever added, including those since dropped from the buffer.
     """
 
     series: str

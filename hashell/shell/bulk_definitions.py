@@ -1,6 +1,7 @@
 """Applies a script's consecutive configuration statements, such as `primitive`, in bulk.
 
-Each command copies the CIB so that it can fail or be undone on its own, which would make long scripts quadratic.
+Normally each statement copies the whole CIB, so that it can fail or be undone on its own. Without bulk processing, a
+script's run time would therefore grow quadratically with its length.
 """
 
 from __future__ import annotations
@@ -48,9 +49,10 @@ def _is_definition(line: LogicalLine) -> bool:
 
 
 def _apply_valid_prefix(session: Session, lines: deque[LogicalLine], *, may_undo: bool) -> int:
-    """Apply configuration lines as one change up to the first invalid one; return the number applied.
+    """Apply the configuration lines before the first invalid one as a single change, and return their number.
 
-    With `may_undo`, the last UNDO_DEPTH lines are left out, so that each can be undone separately.
+    `may_undo` means that the script may contain an `undo` command. The last UNDO_DEPTH lines are then left for the
+    caller to run one by one, so that each can be undone separately.
     """
     from hashell.authoring.workspace import UNDO_DEPTH
     from hashell.grammar.checks.order_cycles import list_order_cycles

@@ -68,7 +68,8 @@ class Arguments(list[str]):
 def parse_arguments(options: Sequence[Option], words: Sequence[str], *, strict: bool = True) -> Arguments:
     """Separate options from positional arguments, which may come in any order. Raises OptionError.
 
-    Without `strict`, only exact spellings are options, so that an argument such as -INFINITY may begin with a dash.
+    If `strict` is false, a word counts as an option only if it exactly matches a declared option name. Positional
+    arguments such as -INFINITY may then begin with a dash.
     """
     marked = _mark_data(options, words, strict=strict)
     if all(word.startswith(_DATA) for word in marked):  # most commands need not import argparse
@@ -129,9 +130,10 @@ def is_option(word: str) -> bool:
 
 
 def awaits_value(options: Sequence[Option], word: str) -> Option | None:
-    """Return the option that a command-line word names if it takes the next word as its value, else None.
+    """Return the option named by a command-line word, if that option expects the next word as its value.
 
-    The word may be an abbreviation (`--na`) or combined short options (`-yn`).
+    Otherwise return None. The word may be an abbreviated long option (`--na`) or several short options combined
+    (`-yn`).
     """
     by_name = {name: option for option in options for name in option.names}
     found = by_name.get(word)
@@ -155,10 +157,13 @@ def count_leading_options(options: Sequence[Option], words: Sequence[str]) -> in
 
 
 def find_form(words: Sequence[str], *, argv: bool = False) -> tuple[str | None, set[int]]:
-    """Return the output format selected with `--output-as`, and the indexes of that option's words.
+    """Find `--output-as` in a command line, and return the format it selects and the indexes of its words.
 
-    The last occurrence wins. Any command takes this option, except where it is the VALUE of a final `set NAME VALUE`.
-    In the program's own arguments (`argv`), the spelling with `=` is the option even there.
+    The format is None if the option is absent. If the option is repeated, the last one wins.
+
+    In a command that ends with `set NAME VALUE`, VALUE is treated as data even if it looks like this option. There is
+    one exception. If `argv` is true, the words are the program's own arguments, and `--output-as=FORMAT` always counts
+    as the option.
     """
     form, used = None, set()
     for index, word in enumerate(words):

@@ -34,9 +34,10 @@ def report_errors(session: Session, work: Work) -> ExitCode:
 
 
 def run_and_wait(session: Session, work: Work, *, always: bool = False) -> ExitCode:
-    """Run a command and, with -w, wait until the cluster reaches the requested state.
+    """Run a command and, if the user gave -w, wait until the cluster reaches the requested state.
 
-    With `always`, wait even if the command changed and requested nothing.
+    The wait is skipped if the command failed. Unless `always` is true, it is also skipped if the command neither
+    changed the cluster nor named a state to wait for.
     """
     session.goals = []
     if not session.options.wait:

@@ -104,8 +104,9 @@ class Command:
     def choose_misuse_code(self, words: Sequence[str]) -> ExitCode:
         """Return the exit code for a command line with a missing argument or an invalid `--output-as`.
 
-        Exit codes are a stable interface: unless its options are parsed strictly, a command exits with 64 only for a
-        wrong number of words, where options other than -y and --force count as words.
+        Commands that parse their options strictly or check their own usage exit with 64 (usage error). Other commands
+        exit with 64 only if the number of words is wrong, and otherwise with 1. Options count as words here, except -y
+        and --force. This distinction is kept because scripts rely on stable exit codes.
         """
         from hashell.model.exit_codes import ExitCode
 

@@ -30,9 +30,10 @@ def show_disruption(session: Session, cib: _Element) -> None:
 
 
 def preview_if_disruptive(session: Session, *, replace: bool = False) -> bool:
-    """Return whether a commit would interrupt a resource or fence a node, and if so print the plan.
+    """Print the actions that a commit would cause if they interrupt a resource or fence a node.
 
-    A plan that the user has just seen does not count. Raises HashellError if the commit conflicts with the current CIB.
+    Returns whether anything was printed. Nothing is printed if the user has just seen the same actions. Raises
+    HashellError if the commit conflicts with the current CIB.
     """
     plan = _compute_plan(session, session.workspace.outcome(replace=replace))
     if plan is None or not (plan.disturbed or plan.fencing) or session.workspace.knows(plan):

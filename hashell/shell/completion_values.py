@@ -36,8 +36,9 @@ class SessionValues:
     def _cib(self) -> Cib:
         """The CIB that supplies object names for tab completion.
 
-        The login shell starts a new process for each completion. For speed, this creates no working copy and prefers
-        the local CIB file to asking a daemon.
+        This is the session's working copy, if it has one. Otherwise the local CIB file is read, and the CIB manager is
+        queried only as a last resort. Speed matters because shells such as bash start a new process for each
+        completion.
         """
         copy, connection = self._session.working_copy, self._session.connection
         if copy is not None:

@@ -32,10 +32,10 @@ def find_running(session: Session, names: Collection[str]) -> str:
 def refuse_deleting_running(session: Session, before: Element, forced: str = "", *, fencing: bool = True) -> None:
     """Raise HashellError if an edit has deleted a running resource from the working copy.
 
-    -F does not override this: it answers prompts, and the user was never asked whether the omission is intended.
+    The global option -F does not override this check, because the user may have left the resource out by mistake.
 
-    forced: the command to suggest for deleting anyway; "" suggests `configure delete --force`. fencing: also protect
-    fence devices, although deleting them leaves nothing running.
+    `forced` is the command that the error suggests for deleting the resource anyway, by default `configure delete
+    --force`. If `fencing` is false, running fence devices may be deleted, since they leave no service behind.
     """
     devices = [] if fencing else [e.get("id", "") for e in find_fence_primitives(CibQuery(before))]
     gone = deleted_resources(before, session.workspace.config.root)

@@ -120,7 +120,10 @@ def run_words(session: Session, words: list[Word]) -> ExitCode:
 
 
 def _describe_unknown(session: Session, words: list[str]) -> UnknownCommand:
-    """Return the error for an unknown first word, with the equivalent of a pcs command or else similar commands."""
+    """Return the error for an unknown command, with a suggestion.
+
+    If the user typed a pcs command, the error suggests its hashell equivalent. Otherwise it suggests similar commands.
+    """
     from hashell.shell.pcs_equivalents import find_equivalent
 
     word, path, known = words[0], session.path(), tuple(session.level.children())
@@ -199,7 +202,7 @@ def _run_command(session: Session, command: Command, words: list[Word], start: l
 def _has_own_form(command: Command, words: list[Word]) -> bool:
     """Return whether a command's handler produces its own JSON or XML output.
 
-    Commands that modify hosts do so only with `--check`.
+    If the command changes the cluster's hosts, its handler produces such output only when `--check` is given.
     """
     if command.forms and command.changes_hosts:
         try:
@@ -247,9 +250,10 @@ def leave_all(session: Session) -> ExitCode:
 
 
 def _run_navigation(session: Session, move: Callable[[], object], *, ups: int) -> ExitCode:
-    """Change the shell level, waiting for and reporting any implicit commit as `commit` would.
+    """Change the shell's command level, and handle the commit that leaving `configure` may cause.
 
-    `move` performs the change, and `ups` is the number of levels that it exits.
+    As with an explicit `commit`, the result is reported and -w waits for the cluster. `move` is a callback that changes
+    the level, and `ups` is the number of levels that it leaves.
     """
     space = session.working_copy
     if space is None or not any(level.leave for level in session.stack[::-1][:ups]):

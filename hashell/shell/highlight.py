@@ -17,7 +17,10 @@ _LEVEL_ONLY = ("cd", "help", "?")
 
 
 def highlight_spans(text: str, level: Level, known: ClusterLookup) -> list[Span]:
-    """Return the highlighted spans of text typed at a level, in order. Only error spans overlap others."""
+    """Return the syntax highlighting spans for input typed at the given shell level, in text order.
+
+    Spans do not overlap, except for those that mark errors.
+    """
 
     def look(marks: LineHighlighter, words: list[Word], finished: bool) -> None:
         nonlocal level

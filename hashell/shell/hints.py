@@ -1,7 +1,7 @@
-"""Adapts the commands in hints to the user's current level, and finds commands at other levels.
+"""Adapts the commands suggested in hints to the user's current level, and finds commands at other levels.
 
-Hints give full command paths (`configure monitor web 10s`). A login shell needs `hashell` in front of them, and at the
-prompt of a level the name of that level must be omitted.
+A hint gives a command's full path, such as `configure monitor web 10s`. In a shell such as bash, the user must type
+`hashell configure monitor web 10s`. At the `configure` prompt, the user must type `monitor web 10s`.
 """
 
 from __future__ import annotations
@@ -52,7 +52,8 @@ def adapt_hint_to_batch(hint: str) -> str:
 def find_at_other_levels(root: Level, path: str, word: str) -> tuple[str, ...]:
     """Find a command name at other shell levels, and return the full commands to suggest to the user.
 
-    Top-level commands come first, then those of `configure`. The name of a main level is returned by itself.
+    Top-level commands come first, then those of `configure`. If the word is itself the name of a main level, such as
+    `resource`, it is the only suggestion.
     """
     if path and root.level(word) is not None:
         return (word,)

@@ -84,7 +84,10 @@ class Output:
         self._write(self.stdout, text)
 
     def print_value(self, value: str) -> None:
-        """Print a bare value. A script that reads it through a pipe gets its control characters unchanged."""
+        """Print a single value without any formatting.
+
+        If stdout is not a terminal, control characters are left unchanged, so that scripts receive the exact value.
+        """
         self._write(self.stdout, value, exact=not self.stdout.isatty())
 
     def print_wrapped(self, text: str) -> None:
@@ -120,9 +123,10 @@ class Output:
         self._write(self.stdout, text)
 
     def tell(self, diagnostic: Diagnostic, directed: Callable[[str], str] = str, *, stderr: bool = False) -> None:
-        """Print an error or warning to stderr, or a note, by default, to stdout.
+        """Print a diagnostic. Errors and warnings go to stderr, and notes normally go to stdout.
 
-        `directed` rewrites the suggested remedy for the user's current shell level.
+        With `stderr`, a note goes to stderr too. `directed` is a callback that adapts the suggested remedy to the
+        user's current shell level.
         """
         note = diagnostic.severity is Severity.NOTE and not self.collecting and not stderr
         stream = self.stdout if note else self.stderr

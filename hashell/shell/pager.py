@@ -22,7 +22,7 @@ def pager_command(preferred: str = "") -> list[str]:
 def page(text: str, preferred: str, stream: TextIO) -> bool:
     """Show text in the user's pager, and return whether the pager was used.
 
-    It is not if the text fits on the screen, or if there is no terminal or pager.
+    Nothing is shown if the text fits on the screen, the output is not a terminal, or no pager is available.
     """
     if not stream.isatty():
         return False

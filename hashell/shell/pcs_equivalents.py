@@ -126,7 +126,10 @@ _PLACEHOLDER = r"\b[A-Z]{2,}\b"
 
 
 def find_equivalent(words: Sequence[str]) -> str:
-    """Return hashell's command for a pcs command, or "". A single resource or node name is carried over."""
+    """Return the hashell command that is equivalent to a pcs command, or "" if none is known.
+
+    If the pcs command's only argument is a resource or node name, that name is inserted into the result.
+    """
     line = " ".join(words).removeprefix("pcs ")
     for pattern, command in EQUIVALENTS.items():
         if match := re.match(rf"(?:{pattern})(?: |$)", line, re.IGNORECASE):

@@ -176,7 +176,10 @@ class Session(Context):
             return default
 
     def insist(self, question: str) -> bool:
-        """Ask the user whether to proceed despite an error. With -y, return False without asking."""
+        """Ask the user whether to proceed despite an error, and return the answer.
+
+        The option -y never overrides an error, so with -y this returns False without asking.
+        """
         return not self.options.yes and self.ask(question)
 
     def answer(self, question: str, answers: Sequence[str]) -> str:
@@ -195,13 +198,18 @@ class Session(Context):
 
     @property
     def has_agreed(self) -> bool:
-        """Whether -F or -y was given. Callers then skip preparing a prompt, which could hang on a broken cluster."""
+        """Whether the user has confirmed prompts in advance with -F or -y.
+
+        Callers can then skip the cluster queries needed to prepare a prompt. Those queries could hang on a broken
+        cluster.
+        """
         return self.options.force or self.options.yes
 
     def confirm(self, question: str, *, yes: bool = False) -> None:
         """Ask for confirmation of an irreversible action, and raise HashellError unless it is given.
 
-        -F, -y or `yes` confirm in advance, which is the only way without a terminal.
+        The action is confirmed without asking if the user gave -F or -y, or if the argument `yes` is true. Without a
+        terminal, one of these is required.
         """
         if yes or self.has_agreed:
             return
@@ -218,7 +226,10 @@ class Session(Context):
         return self.connection.purpose
 
     def _confirm_without_quorum(self) -> None:
-        """Ask at a terminal before a change without quorum. Scripts go on, and get a warning afterwards."""
+        """Ask the user at a terminal to confirm a change while the cluster has no quorum.
+
+        A script is not asked: its change is applied, and a warning is printed afterwards.
+        """
         if self.terminal and not self.has_agreed and self.connection.result_of(self.cluster().lacks_quorum()):
             self.confirm("There is no quorum, so the change may be discarded when other nodes rejoin. Make it anyway")
 
@@ -278,7 +289,10 @@ class Session(Context):
         self._workspace = None
 
     def end_line(self) -> None:
-        """Close the connection after a line and, outside the configure level, discard the working copy."""
+        """Close the cluster connection after a command line has run.
+
+        The working copy of the configuration is discarded too, unless the shell is inside the configure level.
+        """
         if all(level.name != "configure" for level in self.stack):
             self._workspace = None
         cluster = self.connection.opened

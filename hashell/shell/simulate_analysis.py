@@ -76,9 +76,10 @@ def _print_survival(options: argparse.Namespace, cib: _Element, now: DateTime) -
 
 
 def _read_membership(options: argparse.Namespace) -> RingView | None:
-    """Return the live cluster's membership for a failure simulation, or None if it does not apply.
+    """Return the live cluster's membership for a failure simulation, or None if it cannot be used.
 
-    It does not if the CIB comes from a file, or if the simulation adds nodes or overrides quorum.
+    The result is None if the CIB does not come from the live cluster, or if the simulation brings nodes up or overrides
+    quorum.
     """
     import asyncio
 

@@ -37,7 +37,10 @@ def _truncate(text: str, columns: int) -> str:
 
 
 def _parts(seen: Snapshot, pending: int, top: bool) -> list[tuple[str, str, int]]:
-    """Return the toolbar's parts as (style, text, rank). The highest rank is dropped first."""
+    """Return the parts of the prompt's toolbar as (style, text, rank).
+
+    If the terminal is too narrow for all parts, those with the largest rank number are omitted first.
+    """
     parts: list[tuple[str, str, int]] = []
     if seen.problem:
         parts.append((_BAD, seen.problem, 0))

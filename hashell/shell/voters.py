@@ -1,4 +1,7 @@
-"""Lookup of voters in corosync.conf. They are not in the CIB, so commands would otherwise call them unknown nodes."""
+"""Lookup in corosync.conf of voters: nodes that vote for quorum but run no resources.
+
+Voters are not in the CIB, so without this lookup commands would report them as unknown nodes.
+"""
 
 from __future__ import annotations
 

@@ -14,10 +14,11 @@ log = logging.getLogger(__name__)
 
 
 class BackgroundTasks:
-    """A set of running tasks, in start order.
+    """A daemon's running background tasks, in start order.
 
     If a task raises, the exception is logged and `on_failure()` is called, so that a daemon that depends on the task
-    can exit and be restarted. With `vital`, an unexpected exception is an internal error of the daemon.
+    can exit and be restarted. If `vital` is true, any exception other than HashellError is treated as an internal error
+    and ends the daemon.
     """
 
     def __init__(self, on_failure: Callable[[], None] | None = None, *, vital: bool = False) -> None:

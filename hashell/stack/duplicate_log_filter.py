@@ -15,9 +15,11 @@ _REMEMBERED = 500
 
 
 class RepeatFilter(logging.Filter):
-    """Passes each distinct warning or error once a minute, adding the number of suppressed repeats.
+    """A log filter that lets each distinct warning or error through at most once a minute.
 
-    A notice signals a state change and resets suppression for its logger. Events always pass. `clock` returns seconds.
+    When a message passes again, the number of suppressed repeats is appended to it. A record at NOTICE level indicates
+    a state change, so it resets the suppression for its logger. Records with a structured cluster event or a traceback
+    always pass. `clock` returns the current time in seconds.
     """
 
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:

@@ -47,9 +47,10 @@ class LogLine(Effect):
 
 @dataclass(frozen=True, slots=True)
 class SendPeer(Effect):
-    """Send a message to node `to`, or to all nodes if None. The sender receives it too if it is addressed.
+    """Effect: send a cluster message to the node `to`, or to all nodes if `to` is None.
 
-    `to_daemon` is the receiving daemon; None means the same kind as the sender.
+    A message to all nodes is also delivered on the sending node. `to_daemon` names the daemon that receives the
+    message. If it is None, the receiver is the same kind of daemon as the sender.
     """
 
     element: etree._Element
@@ -86,9 +87,10 @@ class SendEvent(Effect):
 
 @dataclass(frozen=True, slots=True)
 class AskCib(Effect):
-    """Send a request to the CIB manager; the reply arrives through `cib_reply(call_id, rc, output, now)`.
+    """Effect: send a request to the CIB manager, subject to the ACLs of `user`.
 
-    `options` are the `cib_callopt` bits; `section` is an XPath when bit 2 is set; the ACLs of `user` apply.
+    The reply is passed to the state machine's `cib_reply(call_id, rc, output, now)` method. `options` holds Pacemaker's
+    `cib_callopt` flags. `section` names a CIB section, or is an XPath expression if the XPath flag is set.
     """
 
     call_id: int

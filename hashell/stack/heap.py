@@ -36,7 +36,7 @@ class IdleTrimmer:
         self._was_busy = False
 
     def run_periodically(self) -> None:
-        """Check now and then at intervals, for as long as the event loop runs."""
+        """Check whether unused memory should be released, and schedule the next check on the event loop."""
         self.check()
         asyncio.get_running_loop().call_later(_CHECK_SECONDS, self.run_periodically)
 

@@ -102,7 +102,10 @@ def user_blocklist_key(user: str) -> str:
 
 
 def blocklist_keys(given: Input) -> list[str]:
-    """Return the blocklist keys for an input that crashed a daemon: its fingerprint and any unprivileged sender."""
+    """Return the keys under which a request or message that crashed a daemon is put on the blocklist.
+
+    The first key is a hash of the input. If an unprivileged user sent the input, a second key identifies that user.
+    """
     sender = None if isinstance(given, bytes) else given.get(SENDER)
     return [fingerprint(given), *([user_blocklist_key(sender)] if sender and sender not in SUPERUSERS else [])]
 

@@ -75,9 +75,10 @@ def _log_unraisable(failure: sys.UnraisableHookArgs) -> None:
 
 
 def allow_many_files() -> None:
-    """Raise the open file limit as far as allowed, up to 65536, because each client needs four to seven.
+    """Raise this process's limit on open files as far as allowed, up to 65536.
 
-    The default of 1024 exists for programs that use select(). Child processes inherit the new limit.
+    Each IPC client needs four to seven file descriptors. The usual limit of 1024 exists only to protect programs that
+    use select(). Child processes inherit the new limit.
     """
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     wanted = _FILES if hard == resource.RLIM_INFINITY else min(hard, _FILES)
@@ -112,8 +113,9 @@ def run_daemon(
 ) -> int:
     """Run a daemon's main coroutine, `main(settings, stop)`, and return its exit code.
 
-    SIGTERM and SIGINT set `stop`. An internal error terminates the process immediately. If the message that caused it
-    is known, the callback `on_blame` receives each key under which to blocklist it.
+    SIGTERM and SIGINT set the `stop` event. An internal error terminates the process immediately. If the message that
+    caused the error is known, `on_blame` is first called with a hash of that message, and again with a key for its
+    sender if that is an unprivileged user. This allows input that keeps crashing the daemon to be refused.
     """
     log = setup_logging(settings, name)
 

@@ -22,9 +22,10 @@ def _read_local(path: Path) -> bytes | None:
 
 
 def find_settings(name: str, read: Callable[[Path], bytes | None] = _read_local) -> Path:
-    """Return the settings file of "sbd" or "pacemaker", for reading and writing. It may not exist yet.
+    """Return the path of the settings file of "sbd" or "pacemaker". The file may not exist yet.
 
-    The package's unit decides, because a host can have both directories. `read` returns a file of the host, or None.
+    A host can have both /etc/default and /etc/sysconfig, so the EnvironmentFile line in the package's systemd unit
+    determines which is used. The callback `read(path)` returns the contents of a file on the host, or None.
     """
     candidates = [directory / name for directory in reversed(DIRECTORIES)]
     for unit in _UNITS[name]:

@@ -1,4 +1,7 @@
-"""One-sentence summaries of whether a resource fails over by lease or waits for fencing when its node is lost."""
+"""One-sentence summaries of how each resource fails over when its node is lost.
+
+A resource either starts elsewhere as soon as the node's fencing lease expires, or has to wait until the node is fenced.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +45,11 @@ _REMEDIES = {
 
 @dataclass(frozen=True, slots=True)
 class Takeover:
-    """The failover behaviour of one resource or group. `starts` is its last measured start time in seconds."""
+    """Describes how one resource or group fails over when its node is lost.
+
+    `covered` is true if a fencing lease lets it fail over without waiting for fencing. `starts` is the number of
+    seconds that it took to start, as last measured.
+    """
 
     resource: str
     covered: bool
@@ -73,7 +80,10 @@ class Takeover:
         return f"waits for {self.device or 'fencing'} when its node is lost, {'; '.join(filter(None, reasons))}"
 
     def advice(self) -> str:
-        """Return advice to clone the resource's server if that would make failover notably faster, else ""."""
+        """Return advice on making this resource fail over faster, or "" if there is little to gain.
+
+        The advice is to run its server software as a clone on all nodes, so that only the virtual IP has to move.
+        """
         if self.covered and self.servers >= _WORTH_A_CLONE:
             sooner = f"{self.resource} could fail over {self.servers:.1f} s faster"
             return f"{sooner} if its server were cloned on all nodes and only the virtual IP moved"
@@ -107,7 +117,7 @@ def takeovers(cib: _Element) -> dict[str, Takeover]:
 def changed_takeovers(before: _Element, after: _Element, lease: LeaseView) -> list[str]:
     """Compare two CIBs and return a message for each resource whose failover behaviour is new or changed.
 
-    The list is empty unless fencing leases are in use with at least one of the two.
+    Return an empty list if fencing leases are not in effect either before or after the change.
     """
     now, then = lease.under(before), lease.under(after)
     if not now.held and not then.held:
@@ -123,7 +133,7 @@ def _comparison_key(takeover: Takeover, lease: LeaseView) -> tuple[object, ...]:
 
 
 def _start_times(cib: _Element) -> dict[str, float]:
-    """Return each resource's longest recorded start time on any node, in seconds."""
+    """Return how many seconds each resource takes to start, using the slowest start recorded on any node."""
     found: dict[str, float] = {}
     for record in cib.iterfind("status/node_state/lrm/lrm_resources/lrm_resource/lrm_rsc_op[@operation='start']"):
         id = record.get("id", "").removesuffix("_last_0")

@@ -1,7 +1,8 @@
 """Calculation of how often a resource fails.
 
-The CIB has only the fail count and the last failure time, so it is compared with earlier snapshots: those of this
-process, or scheduler inputs that this node saved while it was DC.
+The CIB records only a fail count and the time of the last failure. A rate is therefore derived by comparing the fail
+count with that in earlier CIBs. These are either CIBs that this process read before, or scheduler inputs that this node
+saved while it was the DC.
 """
 
 from __future__ import annotations

@@ -113,7 +113,8 @@ class FencingWatch:
     async def found(self, what: str, wanted: Collection[str] = ()) -> list[Diagnostic]:
         """Return diagnostics for the nodes that were fenced unexpectedly since watching began.
 
-        `what` prefixes the message. Nodes fenced on purpose (`wanted`) or already unclean at the start are ignored.
+        `what` describes the operation in progress, and becomes the start of the message. `wanted` lists the nodes that
+        the caller fences on purpose. They are ignored, as are nodes that were already unclean when watching began.
         """
         new = [
             event
@@ -131,8 +132,10 @@ class FencingWatch:
 async def fail_on_fencing(cluster: Cluster, what: str, wanted: Collection[str] = ()) -> AsyncIterator[None]:
     """Raise HashellError at the end of the `async with` block if a node was fenced unexpectedly during it.
 
-    `wanted` lists nodes that are fenced on purpose. A resource stop also appears to succeed when its node was fenced,
-    so a caller that carried on could get the next node fenced too.
+    `wanted` lists the nodes that the caller fences on purpose.
+
+    If a resource fails to stop and its node is fenced, the resource looks as if it had stopped normally. Without this
+    check, the caller might repeat the step on the next node and get that node fenced too.
     """
     watch = await FencingWatch.begin(cluster)
     try:

@@ -1,7 +1,8 @@
-"""Detection of changes to the address of a remote node that has active resources.
+"""Detects configuration changes to the address of a remote node that has active resources.
 
-If a hashell node holds the connection, the resources are stopped first. Pacemaker connects to the new address
-immediately, so they keep running unmonitored on the old host and are started a second time.
+The effect depends on the cluster node that is connected to the remote node. A hashell node stops the resources before
+it connects to the new address. A Pacemaker node connects immediately. The resources then keep running unmonitored on
+the old host, and are started a second time.
 """
 
 from __future__ import annotations
@@ -44,7 +45,8 @@ def _list_remote_nodes(cib: _Element) -> list[RemoteNode]:
 def warning(node: RemoteNode, host: str) -> tuple[str, str]:
     """Return (warning, remedy) for an address change that would make a remote node's resources run twice.
 
-    `host` is the cluster node connected to it, which runs Pacemaker and so does not stop them first.
+    `host` is the cluster node that is connected to the remote node. It runs Pacemaker, which does not stop the
+    resources before it connects to the new address.
     """
     return (
         f"the resources on {node.name} would keep running at {node.address} and be started a second time: {host} is "

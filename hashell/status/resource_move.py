@@ -1,7 +1,7 @@
-"""Resource moves that remove their location constraint once it is no longer needed.
+"""Moves a resource with a location constraint, and removes the constraint once it is no longer needed.
 
-That depends on the cluster's state and its next transition. The shell and the monitor share these steps, but each does
-its own waiting between them.
+Whether the constraint is still needed depends on the cluster's state and its next transition. Both the shell and the
+monitor use this module. Each of them has its own way of waiting for the cluster to finish the move.
 """
 
 from __future__ import annotations
@@ -30,10 +30,13 @@ SECONDS = 300.0
 
 
 class Move:
-    """A resource move in a running cluster: call `begin`, wait until the cluster is idle, then call `end`.
+    """A move of one resource to another node in a running cluster.
 
-    `edit` creates the constraints. `node` is the target, or "" for any node not in `away_from`. If a step raises
-    HashellError, the caller must call `take_back`. To stop waiting early, call `leave`.
+    The callback `edit` adds the location constraints to a CIB. `node` is the target node. If it is "", the resource may
+    move to any node that is not in `away_from`.
+
+    Call `begin`, wait until the cluster is idle, and then call `end`. If a step raises HashellError, call `take_back`
+    to restore the previous constraints. To stop waiting and let the cluster finish the move on its own, call `leave`.
     """
 
     def __init__(
@@ -62,9 +65,10 @@ class Move:
         await self._cluster.change(self._edit)
 
     async def take_back(self) -> None:
-        """Undo the move's changes to location constraints, even if the move was interrupted while starting.
+        """Restore the location constraints that existed before this resource move.
 
-        Does nothing if the constraints are meant to stay (`holds`).
+        This also works if `begin` was interrupted. It does nothing if `self.holds` is true, which means that the move's
+        constraints are meant to stay.
         """
         if self._begun and not self.holds and self._restore_constraints(Cib(await self._cluster.newest())):
             await self._cluster.change(self._restore_constraints)

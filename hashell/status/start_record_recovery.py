@@ -1,7 +1,8 @@
-"""Reconstruction of start records that a pending stop, demote or migration has overwritten.
+"""Restores the records of resource starts that a pending stop, demote or migration has overwritten.
 
-Without a monitor record, the scheduler considers such a resource stopped. That never affects the DC, which waits for
-the operation, but would make status displays wrong.
+If the CIB has neither a start record nor a monitor record for a resource, the scheduler considers it stopped. The DC is
+not misled, because it waits for the pending operation to finish. A status display, however, would show a running
+resource as stopped.
 """
 
 from __future__ import annotations

@@ -410,7 +410,10 @@ class Monitor(NavigationActions):
                 self.draw_header()
 
     def on_app_blur(self, event: events.AppBlur) -> None:
-        """Ignore blur events in a browser: Textual sends one at startup, possibly after the page has gained focus."""
+        """Ignore Textual's "application lost focus" event when the monitor runs in a browser.
+
+        Textual sends this event at startup, and it can arrive after the page has already gained focus.
+        """
         if self.is_web:
             event.prevent_default()
 

@@ -77,7 +77,8 @@ class EndpointSelector:
     def _others(self, why: str = "does not answer") -> list[MonitorTarget]:
         """Return the other nodes through which the monitor can connect if its preferred node is unavailable.
 
-        For replaying past states, they fall back to the preferred node's saved scheduler inputs.
+        The monitor shows past cluster states from saved scheduler inputs. If another node's inputs are not accessible,
+        those of the preferred node are used.
         """
         if time.monotonic() < self._next_round:
             return []

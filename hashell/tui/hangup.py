@@ -12,10 +12,11 @@ _EXIT_TIMEOUT = 10.0
 
 
 def exit_on_hangup(source: int, word: signal.Signals) -> None:
-    """Start a thread that signals this process to exit gracefully when the given file descriptor hangs up.
+    """Start a thread that makes this process exit gracefully when the other end of a file descriptor closes.
 
-    The web server's or terminal's own notification can be missed during startup or a blocked write. The monitor would
-    then spin on a CPU forever.
+    The terminal or web server normally notifies the monitor when the user has gone. The monitor can miss that
+    notification while it is starting or is blocked in a write. Without this thread, it would then run in a busy loop
+    forever.
     """
     threading.Thread(target=_watch, args=(source, word), name="hashell-seen", daemon=True).start()
 

@@ -198,10 +198,11 @@ _PROBLEMS = next(command.key for command in COMMANDS if command.action == "tab('
 
 
 def key_for(command: str, *, is_listed: bool = False) -> str:
-    """Return a hint on which key to press to run a suggested hashell command from the monitor.
+    """Return a hint that tells the user how to run a suggested hashell command from the monitor.
 
-    It names a shortcut and its target, so that it holds wherever the cursor is, or refers to the Problems tab, which
-    offers the command. `is_listed` means that this tab is already open.
+    If the command has a keyboard shortcut, the hint names the key and the object to select, as in `key c on web`.
+    Otherwise it refers to the Problems tab, from which the command can be run. Pass `is_listed=True` if the hint is
+    displayed on that tab.
     """
     if way := find_key_hint(command, _KEY_HINTS):
         return way

@@ -25,9 +25,10 @@ def targets_from_options(options: argparse.Namespace, source: Source) -> list[Mo
 
 
 def _resolve_and_check_targets(options: argparse.Namespace, source: Source) -> list[MonitorTarget]:
-    """Return the clusters to monitor. If there is only one and it is local, check that a node is reachable.
+    """Return the clusters to monitor, as selected by the command-line options.
 
-    In all other cases, failed connections are retried after startup.
+    If the only target is a local cluster, raise HashellError unless one of its nodes is reachable. Several targets, or
+    a target reached over SSH, are not checked here. The monitor starts and keeps trying to connect to them.
     """
     watched = targets_from_options(options, source)
     if len(watched) == 1 and watched[0].source is not None:

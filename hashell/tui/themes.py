@@ -91,10 +91,12 @@ def themes_for(colours: str | None) -> tuple[Theme, ...]:
 
 
 def palette(theme: Theme) -> dict[str, Style]:
-    """Return a theme's semantic styles, such as ok, warn and bad. Errors are bold, to stand out without colour.
+    """Return a theme's text styles by name, such as "ok", "warn" and "bad".
 
-    `row` is the cursor's line and `columns` the table header. `cursor` and `cursor-away` (unfocused) use reverse video,
-    so they too are visible without colour.
+    "row" is the style of the selected table row, and "columns" that of the table header. "cursor" is the cursor in a
+    focused widget, and "cursor-away" the cursor in an unfocused one.
+
+    Errors are bold and cursors use reverse video, so that both are visible on a terminal without colour.
     """
     return {
         "cursor": Style(color=theme.primary, bgcolor="#ffffff", bold=True, reverse=True),

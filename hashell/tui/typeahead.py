@@ -29,9 +29,11 @@ _TEXTS = (Input, TextArea)
 
 
 class ConfirmationMixin:
-    """A mixin for screens that confirm cluster changes. Keys typed before the screen appeared are discarded.
+    """A mixin for screens that ask the user to confirm a cluster change.
 
-    Esc is kept if a key opened the screen, because it can only mean that this key was a mistake.
+    Keys that were typed before the screen appeared are discarded, so that they cannot confirm the change by accident.
+    There is one exception. If the user opened the screen with a key and then pressed Esc, the Esc is delivered and
+    cancels the change.
     """
 
     is_asked_for = True  # whether the screen is opened by a key press

@@ -112,7 +112,11 @@ def guarded_server(command: str, host: str, port: int, token: str, public_url: s
             return web.Response(text=PAGE.read_text(encoding="utf-8"), content_type="text/html")
 
         async def handle_websocket(self, request: web.Request) -> web.WebSocketResponse:
-            """Start a monitor for a browser session. Without --theme, it follows the browser's light mode."""
+            """Start a monitor process for a browser's WebSocket connection.
+
+            If the browser prefers a light colour scheme and no --theme option was given, the monitor uses the light
+            theme.
+            """
             verify_authentication(request.app)
             own = copy.copy(self)
             if "light" in request.query and " --theme" not in self.command:

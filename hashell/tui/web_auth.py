@@ -27,9 +27,10 @@ _LOGIN = """<!DOCTYPE html>
 
 
 def require_token(token: str, public_url: str) -> Middleware:
-    """Return a middleware that refuses requests without the token, and requests from pages of other origins.
+    """Return a middleware that refuses requests without the access token, and cross-origin requests.
 
-    The token comes from the login form or the query once, and from a cookie afterwards.
+    A browser first supplies the token in the login form or in the URL's query string. Its later requests are
+    authenticated by a cookie.
     """
 
     @web.middleware

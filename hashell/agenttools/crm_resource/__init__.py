@@ -104,7 +104,7 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
 def _check_resource(cib: Cib, given: argparse.Namespace) -> None:
     """Raise ToolError if the resource named on the command line does not exist.
 
-    A deleted resource that still has operation history can be cleaned up.
+    Commands such as --cleanup also accept a deleted resource that still has operation history in the CIB.
     """
     tags = (*RESOURCES, "lrm_resource") if given.command in _RESOURCE_OPTIONAL else RESOURCES
     known = {base_name(element.get("id", "")) for element in cib.root.iter(*tags)}

@@ -58,7 +58,8 @@ async def _forget_history(cluster: Cluster, cib: Cib, given: argparse.Namespace)
 def _exec_restart(cluster: Cluster, cib: Cib, resource: str) -> None:
     """Restart a resource by replacing this process with `hashell resource restart`.
 
-    That command restores the target roles if it is interrupted.
+    A restart temporarily changes the resource's target-role. The hashell command is used because it restores that
+    setting even if it is interrupted.
     """
     if not locate(cib, resource):  # the shell would start it
         raise ToolError(f"cannot restart {resource}: it is not running", ExitCode.NOSUCH)

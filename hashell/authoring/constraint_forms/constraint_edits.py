@@ -68,9 +68,10 @@ def subject_of(values: Values) -> str:
 
 
 def _primary_resources(values: Values) -> str:
-    """Return the resources that a colocation or order constraint makes its dependent resources follow.
+    """Return the resource that the other one depends on in a colocation or order constraint.
 
-    For "A with B" or "A after B", that is B. Return '' unless the constraint is a two-sided colocation or order.
+    For "A with B" or "A after B", that is B. Return '' unless the constraint is a colocation or order between exactly
+    two resources.
     """
     if values["keyword"] not in ("colocation", "order") or not is_pair(values):
         return ""
@@ -89,7 +90,11 @@ def update_slot(values: Values, slot: str, value: str) -> dict[str, str]:
 
 
 def _preserve_then_action(old: Values, new: dict[str, str]) -> dict[str, str]:
-    """Set an order constraint's `then-action` explicitly if an edit would otherwise change its default."""
+    """Return an edited order constraint's field values, adjusted so that its `then-action` stays the same.
+
+    An unset `then-action` can default to `first-action`, so editing another field could change it by accident. In that
+    case it is set explicitly.
+    """
     if old["keyword"] != "order" or new["keyword"] != "order" or len(list_resource_prefixes(new)) < 2:
         return new
     then = (

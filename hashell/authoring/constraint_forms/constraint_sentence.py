@@ -37,9 +37,9 @@ _MAY_BE_PROMOTED = (".role", "role")
 class Sentence:
     """A constraint presented for editing as an English sentence with fillable fields (slots).
 
-    `subject` is the constraint's id, or '' for a new one. `values` and `before` are the current and initial field
-    values, and `comments` the comment lines above its statement. `opened` lists the hidden fields that the user added,
-    and `named` is whether the user chose the id.
+    `subject` is the constraint's id, or '' for a new constraint. `values` holds the current field values, and `before`
+    holds the initial ones. `comments` holds the comment lines above the constraint's crm statement. `opened` lists the
+    optional fields that the user has chosen to show. `named` is true if the user chose the id.
     """
 
     config: Configuration

@@ -43,7 +43,8 @@ def identify(statement: Statement) -> Key:
 def compute_signature(element: Element, referenced: Collection[str] = ()) -> str:
     """Return a canonical string for an XML element, so that equivalent configuration objects compare equal.
 
-    Ids are ignored unless they are references or are listed in `referenced`.
+    Most `id` attributes are left out. An id is included only if it points to another object, or if it is in
+    `referenced`, the ids that other elements point to.
     """
     has_id = element.tag in _REFERENCES or element.get("id") in referenced
     own = sorted(pair for pair in attributes(element) if has_id or pair[0] != "id")

@@ -75,9 +75,10 @@ def apply_edited(config: Configuration, original: str, statements: Sequence[Stat
 
 
 def _needs_applying(statement: Statement, original: Statement, deleted: Sequence[Key]) -> bool:
-    """Return whether a crm statement was edited or still lists a deleted member resource.
+    """Return whether a statement from the edited configuration text must be applied to the CIB.
 
-    In the latter case, applying the statement reports the dangling reference.
+    It must if the user changed it. An unchanged group, clone or bundle must also be applied if it lists a deleted
+    member, so that the dangling reference is reported.
     """
     element = statement.element
     if element.tag in CONTAINERS and any(Key(child.get("id") or "") in deleted for child in element):

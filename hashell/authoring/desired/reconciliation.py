@@ -117,10 +117,10 @@ def remove_object(config: Cib, element: Element) -> None:
 
 
 def _resolve_sets(config: Configuration, statements: Sequence[Statement]) -> None:
-    """Assign an attribute set id to each `property`, `rsc_defaults` or `op_defaults` statement without one.
+    """Choose the attribute set that each `property`, `rsc_defaults` or `op_defaults` statement updates.
 
-    Every run then updates the same set. The rule and score of that set are reset, because applying a statement only
-    adds to a set.
+    A statement without a set id is given one, so that applying the same file again updates the same set. The existing
+    set's old rule and score are removed here, because applying a statement never removes anything from a set.
     """
     named = {identify(each).name for each in statements}
     for statement in statements:
@@ -167,7 +167,8 @@ def _collect_options(config: Configuration, statements: Sequence[Statement]) -> 
 def _reconcile_omitted_options(block: Element, specified: dict[str, str], leftovers: Leftovers, *, prune: bool) -> None:
     """Keep or delete the cluster properties or defaults that are in the CIB but not in the applied files.
 
-    Options set at run time are kept. Others are deleted if `prune` is set, and otherwise reported as extra.
+    Options that operators, daemons or agents set at run time are always kept. Any other option is deleted if `prune` is
+    set. Without `prune`, it is kept and listed in `leftovers.extra`.
     """
     for pair in block.findall("nvpair"):
         name = pair.get("name", "")

@@ -33,8 +33,8 @@ def is_runtime_option(block: Element, name: str) -> bool:
 def list_runtime_constraints(cib: Element) -> list[Element]:
     """Return the location constraints that were created at run time rather than by configuration files.
 
-    They come from `move` and `ban`, from DRBD's fence-peer handler, or keep a resource off a node that lacks its
-    secret.
+    These are the constraints of the `move` and `ban` commands and of DRBD's fence-peer handler. They also include the
+    bans that hashell adds when a node lacks a resource's secret.
     """
     locations = cib.iterfind("configuration/constraints/rsc_location")
     return [each for each in locations if each.get("id", "").startswith(("cli-", "drbd-fence-by-"))] + list_bans(cib)
@@ -80,9 +80,10 @@ def find_matching_set(owner: Element, block: Element) -> Element | None:
 
 
 def carry_over(pair: Element, owner: Element, ids: IdStore) -> None:
-    """Copy an nvpair from the old CIB into an object of the new one, creating its attribute set if needed.
+    """Copy an nvpair from the old CIB into an object of the new CIB, creating an attribute set if needed.
 
-    Ids are preserved where they are free, because rolling upgrades recognize their own settings by them.
+    The copy keeps its XML id unless that id is taken. This matters because a rolling upgrade uses the id to recognize
+    the settings that it made.
     """
     block = next(pair.iterancestors())
     parent, added = find_matching_set(owner, block), deepcopy(pair)

@@ -49,8 +49,8 @@ def build_masked_copy(config: Configuration, omitted: Collection[str | None] = (
 def restore_secrets(new: Element, old: Element | None) -> None:
     """Replace the masked secrets in an edited object with the real values from its previous version.
 
-    Raises HashellError unless each mask matches exactly one value. Ids cannot identify a value, because the text omits
-    them and they are reassigned by position.
+    Secrets are matched by name, because XML ids do not survive editing the object as crm text. Raises HashellError if a
+    masked secret matches no previous value, or several different ones.
     """
     former = [] if old is None else list(_iter_own(old))
     for element in _iter_own(new):

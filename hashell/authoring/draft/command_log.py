@@ -29,8 +29,8 @@ class LoggedCommand:
 def format_script(done: Iterable[LoggedCommand], undone: Iterable[float] = ()) -> Iterator[str]:
     """Yield a session's logged commands as the lines of a shell script, in time order.
 
-    Commands that were rolled back, identified by the times in `undone`, are commented out. So are the rollbacks: on
-    replay, they could undo another user's change.
+    `undone` holds the times of the changes that were later rolled back. The commands that made those changes are
+    commented out. Rollback commands are commented out too, because running them again could undo another user's change.
     """
     ordered = sorted(done, key=lambda each: each.when)
     gone = {_command_running_at(ordered, moment) for moment in undone}
@@ -53,7 +53,10 @@ def join_commands(done: Iterable[LoggedCommand]) -> str:
 
 
 def group_by_commit(done: Iterable[LoggedCommand]) -> Iterator[LoggedCommand]:
-    """Yield one log entry per commit of a draft, and one for its uncommitted edits."""
+    """Combine the logged editing commands into one log entry per commit, and yield those entries.
+
+    Edits that have not been committed yet form a final entry.
+    """
     drawn: list[LoggedCommand] = []
     for one in done:
         if one.command == COMMIT:

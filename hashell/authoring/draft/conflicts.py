@@ -20,7 +20,8 @@ class DraftConflict:
 def describe_conflict(name: str, clashes: Sequence[str], theirs: Configuration, mine: Configuration) -> DraftConflict:
     """Describe a merge conflict as a diff between the cluster's and the draft's version of an object.
 
-    If both have the same crm text, the messages in `clashes` are used instead.
+    If both versions have the same crm text, the diff would be empty. The merge's own conflict messages, given in
+    `clashes`, are then shown instead.
     """
     return DraftConflict(
         name, tuple(changed_lines(statement_lines(theirs, name), statement_lines(mine, name)) or clashes)

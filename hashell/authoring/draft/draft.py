@@ -126,10 +126,11 @@ class Draft:
     def put(
         self, text: str, instead: str = "", written: Element | None = None, *, settled: bool = False
     ) -> DraftConflict | None:
-        """Apply crm statements to the draft, optionally replacing an existing object.
+        """Apply crm statements to the draft, optionally replacing the existing object whose id is `instead`.
 
-        instead: the id of that object. written: the CIB on which the text was based; later changes to the object are
-        merged. On a conflict, change nothing and return both versions, unless `settled` lets the statements win.
+        `written` is the CIB as it was when the user began editing the text. Changes made to the object since then are
+        merged with the statements. If they conflict, the draft stays unchanged and the conflict is returned. With
+        `settled`, the statements win any conflict. Return None on success.
         """
         statements = self._statements(text)
         trial, renamed, clashes = self._try_statements(statements, instead, written)
@@ -183,7 +184,8 @@ class Draft:
     def switch_fencing_on(self) -> None:
         """Enable fencing in the draft by changing the cluster property that currently disables it.
 
-        A property added in another set or under an alias could be overridden by the existing one.
+        Simply adding `stonith-enabled=true` might have no effect. The existing property could override it from another
+        attribute set, or under an alternative name.
         """
         pair = self.config.query.options().source("stonith-enabled")
         if pair is not None and (options := pair.getparent()) is not None:
@@ -284,7 +286,8 @@ class Draft:
     def follow(self, current: Element, settled: Mapping[str, bool] | None = None) -> None:
         """Rebase the draft's uncommitted changes onto a newer CIB, without modifying that CIB.
 
-        `settled` maps conflicting object ids to whether the draft wins. Raises HashellError on an unresolved conflict.
+        `settled` holds the user's decisions on conflicts, by object id: True keeps the draft's version, and False takes
+        the cluster's. Raises HashellError if any other conflict remains.
         """
         self._space.follow(current, settled)
 
@@ -319,9 +322,10 @@ class Draft:
         self._connection.end()
 
     def commit(self, *, force: bool = False, shown: Element | None = None) -> list[str]:
-        """Commit the draft and return the resulting messages.
+        """Commit the draft to the cluster, and return the resulting messages.
 
-        `force` overrides non-fatal errors. `shown` is the CIB that the user approved; any other result is refused.
+        `force` overrides non-fatal validation errors. `shown` is the CIB that the user approved in the preview. If it
+        is given, the commit is refused when it would produce a different configuration.
         """
         self._connection.end()  # everything done over one connection is rolled back as a single change
         self._connection.purpose = DRAFT_COMMIT_COMMAND

@@ -15,8 +15,9 @@ from hashell.grammar.syntax_tree import Statement, keyword_of
 def put_statements(config: Configuration, statements: Sequence[Statement], instead: str = "") -> bool:
     """Apply crm statements, optionally replacing an existing object. Return whether that object was renamed.
 
-    instead: the id of the object to replace. References follow a renamed object, and obsolete settings that it already
-    has are not converted. Raises HashellError, leaving the configuration unchanged.
+    `instead` is the id of the object to replace. If the statements give it a new id, references to it are updated.
+    Obsolete settings that the object already has are not converted to current syntax. Raises HashellError, leaving the
+    configuration unchanged.
     """
     if not instead:
         apply_statements(config, statements, Mode.CREATE)

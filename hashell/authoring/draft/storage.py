@@ -39,8 +39,9 @@ Element = etree._Element
 class ResumedDraft:
     """Uncommitted configuration changes restored from an earlier editor session.
 
-    `root` is the current CIB with the changes applied. `lost` lists the objects whose changes a later commit overrode.
-    `whose` lists the authors, who may share one account.
+    `root` is the current CIB with the changes applied. `lost` lists the objects whose changes were dropped because they
+    conflict with a later commit. `whose` lists the people who made the changes, as several people may share one login
+    account.
     """
 
     root: Element
@@ -101,9 +102,9 @@ class DraftStore:
         return len(differences(Cib(current), Cib(found.root))) if found is not None else 0
 
     def take(self, current: Element) -> ResumedDraft | None:
-        """Claim the saved draft for this process and return it.
+        """Load the draft that an earlier editor session saved, and claim it so that no other session resumes it.
 
-        Return None if there is none, or if it belongs to an earlier cluster at the same location.
+        Return None if there is no saved draft, or if the cluster has been recreated since the draft was saved.
         """
         self._adopt_orphaned_autosave()
         found = self._read(current)
@@ -119,7 +120,10 @@ class DraftStore:
         return self._path.with_name(f"{self._path.name}.{os.getpid()}.{_process_start_time(os.getpid())}")
 
     def _adopt_orphaned_autosave(self) -> None:
-        """If there is no saved draft, adopt the autosave of a process that has died."""
+        """Recover the edits of a crashed editor process by making its autosave file the saved draft.
+
+        Do nothing if a saved draft already exists.
+        """
         with suppress(OSError):
             for path in sorted(self._path.parent.iterdir()):
                 pid, _, birth = path.name.removeprefix(f"{self._path.name}.").partition(".")

@@ -42,7 +42,11 @@ def find_unstartable(findings: Iterable[Finding], cib: Cib) -> dict[str, str]:
 
 
 def with_unstartable_stopped(findings: Iterable[Finding], cib: Cib) -> _Element:
-    """Return a copy of the CIB with unstartable resources stopped, because the scheduler would assume they start."""
+    """Return a copy of the CIB with target-role=Stopped set on the resources that cannot start.
+
+    A simulation would otherwise show them as starting, because the scheduler does not know that an agent, file or
+    network is missing.
+    """
     known = Cib(deepcopy(cib.root))
     for name in find_unstartable(findings, cib):
         if any(element.get("id") == name for element in known.configuration.iterfind("resources//primitive")):

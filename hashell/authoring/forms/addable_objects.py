@@ -48,7 +48,7 @@ _OTHERS = (
 class CatalogueEntry:
     """A wizard, agent or object type that the user can pick when adding to the configuration.
 
-    `what` identifies it to `new_form`, and `words` holds extra search keywords.
+    `what` is the identifier to pass to `new_form` to open the entry's form. `words` holds extra search keywords.
     """
 
     what: str
@@ -62,7 +62,8 @@ class CatalogueEntry:
 def list_catalogue(config: Configuration, installed: Iterable[str] = (), *, only: bool = False) -> list[CatalogueEntry]:
     """List everything that a user can add: wizards, well-known and installed agents, and other object types.
 
-    Set `only` for a running cluster, to mark entries whose agents are not installed as absent.
+    Set `only` if the agents in `installed` are known to be the only ones available, as in a running cluster. Entries
+    that need any other agent are then marked as absent, and adding a node is not offered.
     """
     known, there = purposes(), set(installed)
     places = {name: place for place, name in enumerate(known)}
@@ -112,7 +113,10 @@ def _short_agent_name(name: str) -> str:
 
 
 def _is_old_plugin(name: str) -> bool:
-    """Return whether an agent is a cluster-glue plugin. Debian installs these with Pacemaker on any hardware."""
+    """Return whether a fence agent is a legacy cluster-glue plugin.
+
+    Debian installs these plugins along with Pacemaker, so their presence does not mean that the user has such a device.
+    """
     return name == "stonith:fence_legacy" or (is_fence_agent(name) and not name.startswith("stonith:fence_"))
 
 

@@ -146,8 +146,9 @@ class OtherPairs:
 class Operation:
     """Binds a form field to one attribute of a resource operation, such as the monitor timeout.
 
-    ident: the operation's id. A missing operation is created with the recommended attributes in `advised`. Clearing an
-    `essential` attribute, such as a monitor's interval, removes the operation.
+    `ident` is the operation's XML id. If the operation does not exist, filling in the field creates it with the
+    recommended attributes in `advised`. If `essential` is true, as for a monitor's interval, clearing the field removes
+    the whole operation.
     """
 
     name: str

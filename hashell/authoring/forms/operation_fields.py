@@ -25,9 +25,10 @@ _FENCE_EVERY = "60s"
 
 
 def advised_operations(info: AgentInfo, *, fence: bool = False) -> list[dict[str, str]]:
-    """Return the `op` attributes of a new resource's default operations, in lifecycle order.
+    """Return the default operations for a new resource, each as a dictionary of `op` attributes.
 
-    Monitors get distinct intervals, as the cluster requires. A `fence` device gets only an infrequent monitor.
+    They are based on the agent's metadata and are listed in lifecycle order. Monitors get distinct intervals, as the
+    cluster requires. Set `fence` for a fence device, which gets only an infrequent monitor.
     """
     actions = [a for name in (("monitor",) if fence else _NAMES) for a in info.actions if a.name == name]
     if not any(action.name == "monitor" for action in actions):

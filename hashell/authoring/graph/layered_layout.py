@@ -25,7 +25,8 @@ class End(NamedTuple):
 class Edge:
     """An edge of the constraint graph, representing all constraints between the same two endpoints.
 
-    flipped: the edge was reversed to break a cycle. way: its placeholder boxes in the layers that it crosses.
+    `flipped` is true if the layout reversed the edge to break a cycle. `way` holds one placeholder box for each layer
+    (column) that the edge passes through, to reserve space for it.
     """
 
     left: End
@@ -125,7 +126,8 @@ def _depths(boxes: Sequence[Box], wires: Sequence[Edge]) -> dict[int, int]:
 def _assign_rows(part: Component) -> None:
     """Compute the vertical position of each box in a connected component of the constraint graph.
 
-    A box is level with its topmost predecessor, but below the earlier boxes of its layer.
+    Each box is aligned with the highest edge that leads to it. It is moved down if it would overlap another box in the
+    same column.
     """
     arriving: dict[int, list[End]] = {}
     for wire in part.wires:

@@ -114,7 +114,8 @@ def _members(element: Element, depth: int = 0) -> Iterator[tuple[int, Element]]:
 def _add_constraint_lines(box: Box, name: str, said: dict[str, list[Note]], promoted: set[str], indent: str) -> None:
     """Add a text line for each of a resource's location and ticket constraints to its box in the graph.
 
-    If constraints refer to its promoted role, also add a line at which their edges attach.
+    If any constraint depends on the resource's promoted role, a line for that role is added too. The edges of such
+    constraints attach to that line.
     """
     if name in promoted:
         box.add(Line(f"{indent}▲ {PROMOTED}", name, style="mark"), port_of(name, True))

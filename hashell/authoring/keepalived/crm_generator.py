@@ -19,7 +19,7 @@ _DERIVED = re.compile(r"-(?=instance_attributes|meta_attributes|monitor-|bootstr
 class ScriptWriter:
     """Generates crm statements with unique ids for VRRP instances imported from keepalived.
 
-    `nodes` is empty if the node names are unknown.
+    `nodes` lists the names of the cluster nodes, and is empty if they are unknown.
     """
 
     def __init__(self, nodes: Sequence[str]) -> None:

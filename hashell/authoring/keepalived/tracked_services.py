@@ -1,4 +1,4 @@
-"""Recognition of tracking scripts that check a service which the cluster can take over."""
+"""Recognizes keepalived `track_script` commands that check a service which could become a resource."""
 
 from __future__ import annotations
 
@@ -17,7 +17,10 @@ _CLIENT_FACING = re.compile(
 
 
 def find_checked_service(command: str) -> str:
-    """Return the service whose presence `command` tests, or "" if it does anything else."""
+    """Return the name of the service that a keepalived check command, such as `pidof nginx`, looks for.
+
+    Return "" if the command does anything other than test whether a service is running.
+    """
     found = _PROCESS_CHECK.fullmatch(command.strip())
     return found[1] if found else ""
 

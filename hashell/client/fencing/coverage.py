@@ -54,9 +54,10 @@ class FencingGap(NamedTuple):
 
 
 def find_fencing_gaps(root: Element, users: Users | None = None) -> dict[str, FencingGap]:
-    """Map each unfenceable node to the reason. The result is empty if no devices are configured at all.
+    """Map each node that cannot be fenced to the reason. Return {} if no fence device is configured at all.
 
-    users: the result of `device_users` for a time other than now.
+    `users` maps each fence device to the nodes that may use it. By default, it is computed from the location
+    constraints for the current time.
     """
     waiting = {node: FencingGap(device) for node, device in find_unfenceable_nodes(root).items()}
     if bare := {node for node, lack in waiting.items() if not lack.device}:
@@ -138,9 +139,10 @@ def fencing_gap_warnings_for_edit(before: Cib, after: Cib) -> Iterator[Warned]:
 
 
 def device_users(root: Element, wall: float) -> Users:
-    """Map each fence device to the nodes that may use it, or return {} if no device is restricted.
+    """Map each fence device to the nodes on which location constraints allow it to be used.
 
-    wall: the time at which rules are evaluated, in epoch seconds.
+    Return {} if no device is restricted to certain nodes. `wall` is the time, in epoch seconds, for which date-based
+    rules are evaluated.
     """
     anywhere = all(map(is_true, CibQuery(root).options().possible("symmetric-cluster")))
     if anywhere and root.find(_RULES) is None:
@@ -160,9 +162,11 @@ def device_users(root: Element, wall: float) -> Users:
 
 
 def _with_transient(part: Element, root: Element) -> Element | None:
-    """Return a copy of a fencing-only CIB extract with the transient node attributes that its rules need.
+    """Return a copy of a reduced CIB with the transient node attributes that its location rules test added.
 
-    They are taken from the full CIB and stored as permanent attributes. Return None if there are none.
+    `part` is the reduced CIB, which holds only the configuration that affects fence devices. The attributes are read
+    from the full CIB, `root`, and are added as permanent attributes. Return None if the rules test no transient
+    attribute.
     """
     asked = {expression.get("attribute") for expression in part.iterfind(f"{_RULES}//expression")}
     pairs = [

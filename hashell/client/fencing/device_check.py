@@ -19,7 +19,10 @@ SECONDS = 60.0
 
 @dataclass(frozen=True)
 class FenceTest:
-    """The result of a fence device test. known: the device is registered on the node that ran the test."""
+    """The result of testing a fence device without fencing any node.
+
+    `known` is false if the test could not run because the device is not registered on the testing node.
+    """
 
     device: str
     node: str

@@ -28,10 +28,10 @@ Element = etree._Element
 
 @dataclass(frozen=True)
 class FenceDevice:
-    """A fence device as it applies to one node.
+    """A fence device that is configured to fence a particular node.
 
-    level: 0 without a topology. named: the device lists this node statically, as opposed to reporting its targets at
-    run time.
+    `level` is the device's level in that node's fencing topology, or 0 if there is no topology. `named` is true if the
+    device's configuration lists the node, and false if the device reports its targets only at run time.
     """
 
     id: str
@@ -79,7 +79,10 @@ class DeviceResult:
 
 
 def fencing_of_nodes(root: Element, *, switched_off: bool = False) -> list[NodeFencing]:
-    """Return the fencing methods of each node in a CIB. switched_off: include stopped devices."""
+    """Return the ways in which each node in a CIB can be fenced.
+
+    Fence devices that are configured as stopped are included only if `switched_off` is true.
+    """
     cib = Cib(root)
     devices = {device.id: device for device in _devices(cib, switched_off=switched_off)}
     topology = _topology(cib)
@@ -202,10 +205,10 @@ def _topology(cib: Cib) -> Topology:
 
 
 def latest_device_result(root: Element, device: str) -> DeviceResult | None:
-    """Return a device's latest start or monitor result, or None if it has none.
+    """Return a fence device's latest start or monitor result, or None if it has none.
 
-    A node where it is running well wins over newer failures elsewhere, because a repeated success is not recorded
-    again.
+    If the device is running without failure on some node, that result is preferred over newer failures on other nodes.
+    The CIB does not record repeated successful monitors, so a success may be more recent than its timestamp shows.
     """
     found: list[tuple[bool, DeviceResult]] = []
     for state in root.iterfind("status/node_state"):

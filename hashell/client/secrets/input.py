@@ -16,7 +16,11 @@ _MAX_BYTES = 64 * 1024
 
 
 def read_value(path: str, label: str) -> str:
-    """Return the text of a file or of STDIN without final line endings; a terminal prompts. Raises HashellError."""
+    """Read a secret value from a file or from standard input, and strip its trailing line breaks.
+
+    If standard input is a terminal, the user is prompted for the value. `label` names the secret in the prompt and in
+    errors. Raises HashellError.
+    """
     name = "standard input" if path == STDIN else path
     try:
         if path == STDIN and sys.stdin is not None and sys.stdin.isatty():

@@ -70,7 +70,11 @@ def _is_address(name: str) -> bool:
 
 
 def _find_aliases(node: RemoteNode) -> list[str]:
-    """Return the host names that resolve to a remote node's address. Its node name may belong to another host."""
+    """Return the host names that resolve to a remote node's address.
+
+    The node's name in the cluster is included only if it resolves to that address, because an unrelated host could have
+    the same name.
+    """
     names = [node.name]
     with suppress(OSError, UnicodeError):
         canonical, others, _ = socket.gethostbyaddr(node.address)

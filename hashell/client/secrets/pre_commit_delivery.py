@@ -26,7 +26,8 @@ Element = etree._Element
 class SecretDelivery:
     """Copies secret files to the nodes that will need them after a CIB change.
 
-    With `force`, an undeliverable secret is only a warning, and its resource is banned from any node that is down.
+    A secret that cannot be copied normally blocks the commit. With `force`, it only causes a warning. If the node that
+    missed the secret is down, the resource is then also banned from that node.
     """
 
     def __init__(
@@ -71,9 +72,11 @@ class SecretDelivery:
             raise
 
     def _check_reused_names(self) -> None:
-        """Refuse a change after which a resource would silently use secret files that belong to another definition.
+        """Refuse a CIB change after which a resource would silently read the wrong value for a secret.
 
-        This happens when a primitive is renamed to an id that the same commit frees, or falls back to its template.
+        Secret files are named after the primitive's id. A primitive that is renamed to another primitive's former id
+        would read that primitive's files. Likewise, a primitive that starts to inherit a secret from its template would
+        still read its own old files.
         """
         former = {pair: secret for secret, pair in self._before.items()}
         for secret, pair in self._after.items():

@@ -1,7 +1,8 @@
-"""A committed configuration change: its difference, description and reversal. Does no I/O.
+"""Represents, describes and reverts committed configuration changes. Does no I/O.
 
-Both sides are pruned so that unchanged elements keep only their tag and id. They can then be merged into any later
-configuration, and unchanged values, especially passwords, are not stored a second time.
+A change is stored as the configuration before and after the commit. In both copies, unchanged elements keep only their
+tag and id. That is enough to revert the change in a later configuration, and it avoids storing unchanged values,
+especially passwords.
 """
 
 from __future__ import annotations
@@ -36,10 +37,12 @@ _SECTIONS = ("resources", "constraints", "nodes")  # the order in which changes 
 
 @dataclass(frozen=True)
 class Change:
-    """A recorded change, with the pruned configuration before and after it.
+    """A committed configuration change, recorded so that it can be rolled back.
 
-    when: epoch seconds. command: a short form of the command. takes_back: the ids of the changes that it reverted. who:
-    its author. failed: the resources that had failed before it, with the reasons.
+    `before` and `after` hold the changed parts of the configuration. `when` is the commit time in epoch seconds, `who`
+    is the author, and `command` is a short form of the command used. If the change was itself a rollback, `takes_back`
+    holds the ids of the changes that it reverted. `failed` lists the resources that had already failed before the
+    change, with the reasons.
     """
 
     ident: str
@@ -64,8 +67,9 @@ class Change:
         return is_past(self.version, cib)
 
     def matters(self, cib: Element) -> bool:
-        """Return whether reverting this change would alter the CIB, which it does not if it was already undone
-        manually.
+        """Return whether rolling back this change would alter the given CIB.
+
+        The result is False if, for example, a user has already undone the change manually.
         """
         try:
             without = revert_changes([self], cib)
@@ -100,7 +104,7 @@ def is_past(version: CibVersion, cib: Element) -> bool:
 def change_between(
     old: Element, new: Element, ident: str, when: float, command: str, takes_back: tuple[str, ...] = ()
 ) -> Change:
-    """Build an rollback record entry from the CIBs before and after a commit, keeping only their differences."""
+    """Build a rollback record entry from the CIBs before and after a commit, keeping only their differences."""
     before, after = prune_unchanged(old, new)
     return Change(ident, when, command, CibVersion.of(old), before, after, takes_back)
 
@@ -239,8 +243,8 @@ def _describe_difference(
 ) -> Iterator[str]:
     """Yield short phrases, such as `web deleted`, that summarize the change to one CIB element.
 
-    `before` and `after` index all resources by id, so that a resource that only left a group is not reported as
-    deleted.
+    `old` and `new` are the element's two versions. `before` and `after` map ids to resources in the old and the new
+    configuration. They are used to distinguish a deleted resource from one that only left a group.
     """
     present = new if new is not None else old
     assert present is not None

@@ -39,7 +39,11 @@ FORGET = 'test -O "$HOME" || HOME=~root; rm -f -- "${XDG_STATE_HOME:-$HOME/.loca
 
 
 def record_directory(environ: Mapping[str, str]) -> Path:
-    """Return `$XDG_STATE_HOME/hashell/changes`. If HOME belongs to another user, as under sudo, use the real home."""
+    """Return the directory of the user's rollback records, `$XDG_STATE_HOME/hashell/changes`.
+
+    XDG_STATE_HOME defaults to ~/.local/state. If $HOME belongs to another user, as it can under sudo, the effective
+    user's home directory is used instead.
+    """
     if state := environ.get("XDG_STATE_HOME"):
         return Path(state) / "hashell" / "changes"
     home = Path(environ.get("HOME") or "/")
@@ -216,9 +220,10 @@ def change_to_xml(change: Change) -> Element:
 
 
 def _should_keep(text: str, ident: str, cib: Element) -> bool:
-    """Return whether a serialized change should stay in the rollback record, parsing only its start tag.
+    """Return whether an existing entry, given as XML text, stays in the rollback record when a change is added.
 
-    It is dropped if its id equals `ident`, or if it dates from before the CIB was recreated.
+    `ident` is the id of the new change, which replaces any entry with the same id. Entries from before the CIB was
+    recreated are dropped too. Only the entry's start tag is parsed.
     """
     try:
         head = parse(text[: text.index(">")].removesuffix("/") + "/>")

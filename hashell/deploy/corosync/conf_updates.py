@@ -96,10 +96,10 @@ def plan_change(
     *,
     everywhere: bool = False,
 ) -> Plan:
-    """Return the plan that applies an edit to corosync.conf. Raises HashellError if the result is invalid.
+    """Return the plan that edits corosync.conf with the `work` function.
 
-    Only the local file is written, unless `everywhere` is set or the cluster is embedded. endings: final steps that
-    activate the change.
+    Only the local file is written, unless `everywhere` is set or the cluster is embedded. `endings` are steps to run
+    afterwards to activate the change, such as a reload. Raises HashellError if the edited file is invalid.
     """
     for host in hosts if everywhere else []:
         host.run("true")
@@ -214,7 +214,11 @@ def write_step(
 
 
 def text_for(text: str, origin: Host, host: Host) -> str:
-    """Adapt one node's corosync.conf for use on another. Only the log directory of embedded nodes differs."""
+    """Return the text of one node's corosync.conf, adapted for use on another node.
+
+    Each embedded node has its own log directory, so that path is replaced. For regular nodes, the text is returned
+    unchanged.
+    """
     if host.settings.embedded:
         return text.replace(str(origin.settings.log_dir), str(host.settings.log_dir))
     return text
@@ -234,8 +238,8 @@ def check_encoding(host: Host, data: bytes) -> None:
 def check_files(tell: ProgressCallback, hosts: Sequence[Host], known: Collection[tuple[str, str]] = ()) -> None:
     """Raise HashellError if any host's current corosync.conf would make a start or reload fail.
 
-    A host that lacks a configured address causes only a warning if `known` lists that (node, address) pair as already
-    in use.
+    One such error is that a host does not have the IP address configured for it. `known` lists the (node, address)
+    pairs that the cluster already uses. For those pairs, a missing address causes only a warning.
     """
     for host in hosts:
         try:

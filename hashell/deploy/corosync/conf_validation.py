@@ -91,10 +91,11 @@ def conf_warnings(text: str, before: str = "") -> list[Diagnostic]:
 def check_machines(
     tell: ProgressCallback, text: str, hosts: Sequence[Host], known: Collection[tuple[str, str]] = ()
 ) -> None:
-    """Check that `hosts` have the addresses and key that a corosync.conf needs. Raises HashellError.
+    """Check that the hosts have the IP addresses and authkey that a corosync.conf needs. Raises HashellError.
 
-    Unreachable hosts are skipped with a warning. `known` has the (node, address) pairs already in use. A missing one is
-    only a warning, so that a downed interface does not block unrelated changes.
+    Unreachable hosts are skipped with a warning. `known` lists the (node, address) pairs that the cluster already uses.
+    If a host lacks one of those addresses, that is only a warning, so that an interface that is down does not block
+    unrelated changes.
     """
     conf = parse_conf(text, "the new corosync.conf")
     wanted = {node.label: node for node in read_nodes(conf)}

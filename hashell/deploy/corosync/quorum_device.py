@@ -129,7 +129,10 @@ def server_setup_step(hosts: Sequence[Host], net: Mapping[str, str], cluster: st
 
 
 def _ensure_server_running(tell: ProgressCallback, server: Host, port: int) -> None:
-    """Start corosync-qnetd if needed. Without it, the device raises the expected votes but casts none."""
+    """Start corosync-qnetd on the quorum server, unless it is already running. Raises HashellError.
+
+    Without that daemon, adding a quorum device would raise the cluster's expected votes without providing a vote.
+    """
     if is_port_open(server.name, port):
         return
     result = server.run(f"systemctl enable --now {_SERVICE}")

@@ -24,9 +24,10 @@ _ADDRESS = re.compile(r"\binet6? (\S+/\d+)")  # matches the output of `ip -o add
 
 
 def check_address_free(address: str, nodes: Mapping[str, str]) -> None:
-    """Raise HashellError if the administration IP (-A) is in use or not on a local network.
+    """Raise HashellError if the administration virtual IP (-A) is already in use or not on a local network.
 
-    Its current holder would lose it when the cluster stops. `nodes` maps the future nodes to their addresses.
+    If a node already had this address, it would lose the address whenever the cluster stops the virtual IP. `nodes`
+    maps the names of the new cluster's nodes to their own addresses.
     """
     other = "choose an unused address in the same network: -A ADDRESS"
     holder = next((name for name, own in nodes.items() if own == address), "")
@@ -44,10 +45,11 @@ def check_address_free(address: str, nodes: Mapping[str, str]) -> None:
 
 
 def find_local_address(word: str = "", towards: str = "", *, ipv6: bool = False) -> str:
-    """Return the local IP address that an interface name or address selects.
+    """Return the local IP address that the user selected with `word`, an interface name or an address.
 
-    If none is given, return the source address of the route to the host in `towards`, or of the default route. ipv6:
-    use the IPv6 address of the interface or of the default route.
+    If `word` is empty, return the source address that this host uses to reach the host `towards`. If both are empty,
+    return the source address of the default route. With `ipv6`, the IPv6 address of the interface or default route is
+    chosen.
     """
     anywhere = "" if towards else "2001:db8::1" if ipv6 else "192.0.2.1"
     if word and (word[0].isdigit() or ":" in word):

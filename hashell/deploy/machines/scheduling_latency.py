@@ -1,7 +1,8 @@
-"""Measurement of scheduling latency on future nodes, to choose a token timeout that tolerates it.
+"""Measures the hosts' scheduling latency during cluster setup, to choose a safe Corosync token timeout.
 
-Running nodes measure continuously. Here each host is sampled for only a few seconds, so the observed latency must be
-far below the timeout. A delay counts only if it recurs in another second.
+Unlike a running node, which measures its latency continuously, setup samples each host for only a few seconds. A short
+timeout is therefore chosen only if the observed latency is far below it. To ignore one-off spikes, a delay counts only
+if it occurs in at least two of the one-second samples.
 """
 
 from __future__ import annotations

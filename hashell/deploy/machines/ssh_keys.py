@@ -93,7 +93,8 @@ def _login_hint(name: str) -> str:
 def need_exchange(contact: Host, others: Sequence[Host]) -> bool:
     """Return whether ssh keys must be exchanged because passwordless login does not work yet.
 
-    Login is tested from this host to each other host, and from the contact host back to this one.
+    Login is tested from the local host to each host in `others`. The reverse direction is tested from only one host,
+    `contact`.
     """
     if _run_through(contact, local_hostname(), "true").returncode:
         return True
@@ -107,11 +108,10 @@ def _try_login(host: Host) -> subprocess.CompletedProcess[bytes]:
 
 
 def exchange(tell: ProgressCallback, names: Sequence[str], through: Host, logins: Sequence[Host] = ()) -> None:
-    """Exchange root's keys and the host keys between all hosts in `names`. Raises HashellError.
+    """Exchange root's public ssh keys and the host keys between all hosts in `names`. Raises HashellError.
 
-    through: a jump host for hosts that are not yet directly reachable.
-
-    logins: hosts given as USER@HOST; that user is needed until root can log in.
+    `through` is used as a jump host for hosts that are not yet directly reachable. `logins` lists the hosts that were
+    specified as USER@HOST. They are accessed as that user, because root may not be able to log in yet.
     """
     settings, users = through.settings, {host.name: host.user for host in (through, *logins)}
     hosts = [Host(name, settings, local=name == local_hostname(), user=users.get(name, "")) for name in names]

@@ -181,8 +181,8 @@ def open_firewall(host: Host) -> bool:
 def enable_at_boot(tell: ProgressCallback, host: Host) -> None:
     """Enable hashelld.service at boot, if it is installed. Raises HashellError.
 
-    Debian's packages enable Pacemaker and Corosync, which would conflict with hashelld. Each is disabled unless the
-    real daemon is running.
+    Debian's packages enable pacemaker.service and corosync.service, which would conflict with hashelld. These two units
+    are therefore disabled, except for a unit that is currently running the actual Pacemaker or Corosync daemon.
     """
     result = host.run(
         f"if {_UNIT_INSTALLED}; then systemctl enable --quiet {UNIT} || exit 1; "
@@ -199,7 +199,10 @@ def enable_at_boot(tell: ProgressCallback, host: Host) -> None:
 
 
 def enable_running(tell: ProgressCallback, host: Host) -> None:
-    """Make an already running node start at boot. A failure only warns, so that its setup is not rolled back."""
+    """Enable the cluster service at boot on a host whose node has just been set up and started.
+
+    A failure causes only a warning, because an error would roll back the setup of a working node.
+    """
     try:
         enable_at_boot(tell, replace(host, seconds=NODE_SECONDS))
     except HashellError as error:

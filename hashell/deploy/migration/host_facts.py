@@ -52,9 +52,10 @@ class Facts:
 
 
 def gather_facts(host: Host, files: Collection[Sequence[str]]) -> Facts:
-    """Inspect a host. Raises HashellError when it cannot be reached.
+    """Collect a host's software versions and state, and check that it has the required files.
 
-    `files` has the alternative paths of each required file. A missing file is reported under its first path.
+    Each item of `files` lists the possible paths of one required file. If none of them exists, the first path is
+    reported as missing. Raises HashellError if the host is unreachable.
     """
     command = _INSPECT_SCRIPT.format(
         state=shlex.quote(str(host.settings.state_dir)),

@@ -66,7 +66,10 @@ def runs_installed_release(host: Host) -> bool:
 
 
 class InstallWheel:
-    """A node operation that installs a wheel. The previous release is backed up until the next upgrade."""
+    """The per-node step of a rolling upgrade that installs hashell from a Python wheel.
+
+    A backup of the previous release stays on the host until the next upgrade.
+    """
 
     def __init__(self, wheel: Path) -> None:
         self.what = f"{wheel.name} is installed"
@@ -149,9 +152,10 @@ class InstallWheel:
 
 
 def _reexec_upgrade() -> None:
-    """Re-execute `cluster upgrade`, which resumes from the saved state.
+    """Replace this process with a new `hashell cluster upgrade`, which resumes from the saved state.
 
-    Modules imported from now on would come from the new release and not match those already loaded.
+    This is needed after hashell itself has been upgraded on the local host. The old process would otherwise mix its
+    loaded modules with modules imported from the new release.
     """
     signal.signal(signal.SIGTSTP, signal.SIG_DFL)
     sys.stdout.flush()

@@ -96,9 +96,10 @@ def _change(cluster: MonitoredCluster, host: Host, work: NodeOperation, tell: Pr
 
 
 def _roll_back(cluster: MonitoredCluster, host: Host, work: NodeOperation) -> None:
-    """Undo a node's failed upgrade or migration, and wait for it to rejoin the cluster.
+    """Undo a node's failed upgrade or migration, and wait for the node to rejoin the cluster.
 
-    Do nothing if a migration failed before it touched the original cluster stack.
+    Do nothing if a migration failed so early that the node still runs its previous cluster software (Pacemaker or
+    hashell).
     """
     if work.before(host) is not work.after(host) and stack_control.query_units(host).runs_exclusively(
         work.before(host)

@@ -124,7 +124,11 @@ def check_quorum(conf: str) -> Iterator[Diagnostic]:
 
 
 def check_configuration(cib: Cib) -> Iterator[Diagnostic]:
-    """Yield a warning if fencing is disabled, and an error for each node whose standby ends at a restart."""
+    """Yield the problems that the cluster's fencing and standby settings pose for a rolling operation.
+
+    Disabled fencing is a warning. A node in transient standby (lifetime `reboot`) is an error, because the operation
+    restarts the node and would thereby end its standby.
+    """
     if not is_fencing_enabled(CibQuery(cib.root)):
         yield Warned(
             message="fencing is disabled: if a node fails during the operation, its resources may never be released",

@@ -31,10 +31,11 @@ def finish_interrupted(
     *,
     alone: bool = False,
 ) -> None:
-    """Finish upgrading or migrating any node that an interrupted run, from any host, left half done.
+    """Finish upgrading or migrating any node that an interrupted run left half done. Raises HashellError.
 
-    This must run first: the cluster is unhealthy without that node, which may be the local one. Set `alone` if the
-    caller already holds the node list lock. Raises HashellError.
+    The interrupted run may have been started on another host. Call this before checking the cluster's health, because
+    the half-done node may be down and may even be the local node. Set `alone` if the caller already holds the
+    cluster-wide lock on the node list.
     """
     with _report_on_failure(tell, hosts, ordered), _lock(tell, hosts, alone):
         for host in hosts:

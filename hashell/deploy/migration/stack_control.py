@@ -109,8 +109,8 @@ def start(host: Host, stack: Stack) -> None:
 def exchange(host: Host, stack: Stack) -> None:
     """Switch a host between hashell and Pacemaker: stop the running stack, then enable and start the given one.
 
-    This is one remote command, so that it completes even if the caller dies while the cluster is one vote short. Raises
-    HashellError.
+    All steps run as one remote command, which completes even if the calling process dies. The node could otherwise stay
+    stopped, and the cluster would lack its quorum vote. Raises HashellError.
     """
     _run_parts(host, [*map(_stop_script, STACKS.values()), _enable_script(host, stack), _start_script(host, stack)])
 
@@ -129,10 +129,10 @@ def _stop_script(stack: Stack) -> _Part:
 
 
 def _enable_script(host: Host, stack: Stack) -> _Part:
-    """Return a shell script that enables either hashell or Pacemaker at boot, disabling the other first.
+    """Return a shell script that enables either hashell or Pacemaker at boot.
 
-    The two are thus never enabled together. sbd is re-enabled, because enabling links it only to the units that exist
-    at the time.
+    The other one is disabled first, so that both are never enabled together. If sbd.service is enabled, the script
+    enables it again. That attaches sbd to any cluster units that were installed after it was first enabled.
     """
     others = f"{QDEVICE} {' '.join(PACEMAKER.units)}" if stack is HASHELL else " ".join(HASHELL.units)
     return _Part(
@@ -182,9 +182,9 @@ def _run_parts(host: Host, parts: Sequence[_Part]) -> None:
 
 
 def run_serialized(host: Host, command: str, seconds: float = NODE_SECONDS) -> subprocess.CompletedProcess[bytes]:
-    """Run a shell command on a host under a lock, after earlier migration commands and their children exit.
+    """Run a shell command on a host, under a lock that allows only one migration command at a time.
 
-    Raises HashellError.
+    The command waits until any earlier command and its child processes have exited. Raises HashellError.
     """
     turn = f"flock -w {seconds:.0f} {_LOCK} sh -c {shlex.quote(command)}"
     return replace(host, seconds=2 * seconds + _SSH_MARGIN_SECONDS).run(turn)

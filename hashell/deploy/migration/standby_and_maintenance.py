@@ -32,10 +32,10 @@ def set_maintenance(cib: Cib, turn: RollingMarker) -> None:
 
 
 def _may_overwrite(pair: etree._Element | None) -> bool:
-    """Return whether a rolling upgrade or migration may overwrite a standby or maintenance setting.
+    """Return whether a rolling upgrade or migration may overwrite a standby or maintenance nvpair.
 
-    It may unless an administrator enabled the setting. One left by an earlier rolling run is overwritten, because any
-    node may resume that run.
+    The result is False only if an administrator turned the setting on. A setting left by an interrupted rolling
+    operation may be overwritten, because that operation can be resumed from any node.
     """
     return pair is None or is_marker_id(pair.get("id", "")) or not is_true(pair.get("value"))
 

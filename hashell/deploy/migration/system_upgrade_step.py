@@ -106,7 +106,11 @@ class RunCommand:
 
 
 def _reboot(host: Host, boot: str) -> None:
-    """Reboot `host` and wait for it. For the local host, this process ends without a rollback."""
+    """Reboot a host, and wait until its boot ID differs from `boot`, the ID before the reboot.
+
+    For the local host, this function does not return. The process is replaced with `systemctl reboot`, so that the
+    shutdown does not trigger a rollback of the upgrade.
+    """
     if host.local:
         sys.stdout.flush()
         os.execvp("systemctl", ["systemctl", "reboot"])

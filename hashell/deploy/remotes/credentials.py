@@ -31,7 +31,8 @@ class Credentials:
     def settings(self, machine: RemoteHost) -> Settings:
         """Return a remote node's PCMK_* settings, updated to use the cluster's key or certificates.
 
-        If the cluster uses certificates and the node has its own, it keeps them.
+        The settings are returned unchanged if the cluster uses certificates and the remote node already has
+        certificates of its own.
         """
         if self.certificates and machine.settings.certificates:
             return machine.settings

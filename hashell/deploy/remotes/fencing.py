@@ -1,4 +1,7 @@
-"""The check whether a remote node can be fenced. If not, recovering its resources needs manual confirmation."""
+"""Checks whether a remote node can be fenced.
+
+If a node that cannot be fenced fails, its resources are not recovered until an administrator confirms that it is off.
+"""
 
 from __future__ import annotations
 

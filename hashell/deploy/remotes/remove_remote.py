@@ -53,7 +53,7 @@ def host_of(node: RemoteNode) -> Host:
 def inspect_if_reachable(node: RemoteNode, host: Host, *, force: bool) -> RemoteHost | None:
     """Read the daemon state and settings on the host of a remote node that is being removed.
 
-    Raises HashellError if the host is unreachable, or returns None then if the removal is forced.
+    An unreachable host raises HashellError. With `force`, None is returned instead.
     """
     try:
         return remote_host.inspect_host(host)

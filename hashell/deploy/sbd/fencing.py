@@ -41,7 +41,10 @@ def devices_without_target_role(running: LocalCluster) -> list[str]:
 
 
 def hold(running: LocalCluster, names: Sequence[str]) -> None:
-    """Stop the named fence devices temporarily, so that they cannot report a node as fenced."""
+    """Stop the named fence_sbd devices while sbd is being reconfigured.
+
+    While sbd is down, these devices would report a node as fenced although it keeps running.
+    """
 
     def work(cib: Cib) -> None:
         for name in names:
@@ -62,10 +65,10 @@ def release(running: LocalCluster, held: Sequence[str]) -> None:
 
 
 def configure(running: LocalCluster, disks: Sequence[str], timeouts: Timeouts, ring: int, race: int) -> None:
-    """Create or update the fence_sbd resource for the given disks, and increase stonith-timeout if too short.
+    """Create or update the fence_sbd resource for the given disks, and raise stonith-timeout if necessary.
 
-    `ring` is the time that Corosync needs to exclude a lost node, and `race` the maximum random fencing delay, both in
-    seconds.
+    `ring` is the number of seconds that Corosync needs to drop a lost node from the membership. `race` is the device's
+    pcmk_delay_max in seconds, the random delay that keeps two nodes from fencing each other at once.
     """
     devices = ",".join(disks)
     existing = [e.get("id", "") for e in fencing_devices(running.ask(lambda cluster: cluster.cib()))]
@@ -91,7 +94,10 @@ def configure(running: LocalCluster, disks: Sequence[str], timeouts: Timeouts, r
 
 
 def _set_race(cib: Cib, name: str, race: int) -> None:
-    """Set pcmk_delay_max for a two-node cluster and remove it otherwise. A custom value is kept."""
+    """Set or remove a fence device's pcmk_delay_max, which keeps two nodes from fencing each other at once.
+
+    `race` is the delay in seconds, or 0 to remove it. A custom value that an administrator has set is left unchanged.
+    """
     pair = nvpairs.find_pair(cib.resource(name), "instance_attributes", _DELAY)
     if race and _DELAY not in cib.query.parameters(cib.resource(name)):
         nvpairs.set_parameter(cib, name, _DELAY, f"{race}s")

@@ -234,9 +234,10 @@ def read_config(host: Host) -> Files:
 
 
 def install(host: Host, settings: str, delay: int) -> None:
-    """Write sbd's settings on a host and make its cluster service depend on sbd.service.
+    """Write sbd's settings on a host, and make the host's cluster service depend on sbd.service.
 
-    delay: the SBD_DELAY_START in seconds that the unit's start timeout must allow for. Raises HashellError.
+    `delay` is sbd's start delay (SBD_DELAY_START) in seconds. The systemd start timeout of sbd.service is extended by
+    that time. Raises HashellError.
     """
     host.write(locate_settings(host), encode_text(settings))
     host.write(WITH_SBD, _NODE_TEXT.encode())
@@ -251,9 +252,10 @@ def install(host: Host, settings: str, delay: int) -> None:
 
 
 def disable_if_unconfigured(tell: ProgressCallback, host: Host) -> None:
-    """Disable an sbd that has neither a disk nor a watchdog, before a node starts for the first time.
+    """Disable sbd.service on a new node if sbd has neither a disk nor a watchdog to use.
 
-    Debian enables sbd when it is installed. The node then requires it, and would fail to start with it.
+    Debian enables sbd.service on installation, which makes the cluster service depend on it. An unconfigured sbd fails
+    to start, and would prevent the node from starting too.
     """
     if host.run("systemctl is-enabled --quiet sbd.service").returncode:
         return
@@ -289,7 +291,10 @@ def restore_config(host: Host, before: Files) -> None:
 
 
 def stop(host: Host) -> None:
-    """Stop sbd gracefully, which disarms the watchdog, while the node keeps running. Raises HashellError."""
+    """Stop sbd on a host without stopping its cluster node. Raises HashellError.
+
+    sbd is stopped gracefully, so that it disarms the watchdog.
+    """
     host.run("systemctl kill --kill-whom=main sbd.service")
     deadline = time.monotonic() + _STOP_SECONDS
     while host.run(_ENDED).returncode:
@@ -301,10 +306,10 @@ def stop(host: Host) -> None:
 
 
 def start(host: Host) -> None:
-    """Start sbd if a node is running on `host`. Raises HashellError.
+    """Start sbd on a host if the cluster is running there. Raises HashellError.
 
-    sbd.service refuses manual starts, so the unit that requires it is started. This is retried for some seconds,
-    because systemd may refuse right after a stop.
+    sbd.service cannot be started directly. Instead, `systemctl start` is run on the active cluster unit, which starts
+    sbd as a dependency. This is retried for some seconds, because systemd may refuse right after sbd was stopped.
     """
     began = host.run("date +%s").stdout.decode().strip()
     deadline = time.monotonic() + _AGAIN_SECONDS

@@ -131,7 +131,8 @@ def _check_written(writer: Host, host: Host, written: Mapping[str, str]) -> None
 def settings_with_delay(setup: Setup, seconds: int) -> str:
     """Return the text of sbd's settings file with SBD_DELAY_START and SBD_WATCHDOG_TIMEOUT filled in.
 
-    A delay of 0 disables it. The watchdog timeout is set because Pacemaker reads it from this file.
+    `seconds` is the start delay, and 0 turns the delay off. The watchdog timeout is included because Pacemaker reads it
+    from this file.
     """
     variables = Variables(setup.settings)
     variables.set("SBD_DELAY_START", str(seconds) if seconds else "no")
@@ -186,7 +187,10 @@ def _fence_race_delay(hosts: Sequence[Host]) -> int:
 
 
 def install_joining(here: Host, setup: Setup) -> None:
-    """Configure a joining host to start sbd with its node. Raises HashellError."""
+    """Set up sbd on a host that is joining the cluster, so that sbd starts together with the cluster service.
+
+    Raises HashellError.
+    """
     if here.name in setup.drivers:
         host_operations.load_driver(here, setup.drivers[here.name])
     delay = start_delay(setup.timeouts, ring_seconds(here), RACE_SECONDS)

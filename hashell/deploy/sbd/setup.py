@@ -95,9 +95,10 @@ def with_watchdog(hosts: Sequence[Host], setup: Setup, watchdog: str) -> Setup:
 
 
 def inspect_disks(tell: ProgressCallback, hosts: Sequence[Host], devices: Sequence[str], setup: Setup) -> Setup:
-    """Inspect the disks, and return the SBD configuration with their timeouts and the disks to initialize.
+    """Inspect the shared disks, and return a copy of the SBD configuration that lists those to initialize.
 
-    Raises HashellError for an unusable disk.
+    A disk that nodes outside this cluster already use for SBD is not initialized again. The configuration adopts that
+    disk's timeouts instead. Raises HashellError for an unusable disk.
     """
     names = {host.name.lower() for host in hosts}
     erased: dict[str, str] = {}
@@ -251,7 +252,8 @@ def with_timeouts(
 ) -> Setup:
     """Return a copy of the SBD configuration with new timeouts and all disks marked for reinitialization.
 
-    Raises HashellError. `force` accepts unsafe timeouts, and disks that other nodes use.
+    Raises HashellError if the timeouts are unsafe, or if nodes outside this cluster also use one of the disks. `force`
+    skips both checks.
     """
     timeouts = setup.timeouts.changed(seconds)
     if (fault := timeouts.fault()) and not force:

@@ -36,9 +36,10 @@ Element = etree._Element
 
 
 class ClusterSecrets:
-    """The secrets of a running cluster. Every method may raise HashellError.
+    """Sets, removes and synchronizes the secrets of a running cluster. Every method may raise HashellError.
 
-    skip_unreachable: proceed without nodes that are down. force: also without nodes that are online, or without quorum.
+    With `skip_unreachable`, a change proceeds without the nodes that are down. If `force` is set as well, nodes that
+    are online but cannot be accessed are skipped too. `force` also allows changes in a partition without quorum.
     """
 
     def __init__(
@@ -63,7 +64,8 @@ class ClusterSecrets:
     def store(self, parameter: Parameter, value: str, seen: Element) -> Inventory:
         """Write a secret to files on the nodes, and set the parameter to the `lrm://` placeholder in the CIB.
 
-        Returns the previous state of the files. seen: the CIB on which the caller based the request.
+        Return a snapshot of the nodes' secret files from before the change. `seen` is the CIB that the caller read
+        earlier. The change is refused if another client has modified the parameter since then.
         """
         with self.lock():
             cib = self._read_cib()
@@ -133,9 +135,11 @@ class ClusterSecrets:
                 self._delete_files(inventory)
 
     def sync(self, parameter: Parameter | None = None, source: str = "") -> None:
-        """Copy one or all secrets to the nodes that lack the current value, and lift the related resource bans.
+        """Copy one or all secrets to the nodes that lack the current value.
 
-        Everything that can be repaired is repaired before an error is raised for the rest.
+        The constraints that banned resources from those nodes for lack of the secret are removed. `source` optionally
+        names the node whose value is copied. If some secrets cannot be copied, the others are still copied before
+        HashellError is raised.
         """
         with self.lock():
             cib = self._read_cib()
@@ -196,9 +200,10 @@ class ClusterSecrets:
         return self._connection.run(self._connection.cluster().newest())
 
     def _change_cib(self, edit: Callable[[Cib], None]) -> None:
-        """Edit the CIB without saving an undo record, and warn about new bans of nodes that lack a secret.
+        """Commit a CIB edit for a secret, and warn if it bans a resource from a node that lacks the secret.
 
-        An undo record would expose the secret and could not restore its files.
+        The edit is not recorded for rollback. The record could expose the secret's value, and a rollback could not
+        restore the secret files on the nodes.
         """
         with self._connection.cluster().without_record():
             before, after = self._connection.change(edit)
@@ -237,8 +242,8 @@ class ClusterSecrets:
     def _require_quorum(self, cib: Element) -> None:
         """Raise HashellError if this partition has no quorum, unless the command is forced.
 
-        The CIB records which nodes lack a secret, and the majority may have superseded this copy or may yet overwrite
-        it.
+        Changes to secrets rely on the CIB to track which nodes lack the current value. Without quorum, the local CIB
+        may be out of date, and changes to it may be overwritten when the partitions rejoin.
         """
         if not is_true(cib.get("have-quorum")) and not self._force:
             raise failed(

@@ -31,9 +31,10 @@ class Parameter:
 
     @property
     def secret(self) -> Secret:
-        """The `Secret` key (resource id and parameter name) for this resource parameter.
+        """The `Secret` identifier (resource id and parameter name) for this resource parameter.
 
-        Agents read a secret only if its resource is a primitive.
+        Secret files are stored per primitive. If the parameter belongs to a group, clone or template, no agent reads a
+        file under this identifier.
         """
         return Secret(self.owner, self.name)
 
@@ -53,9 +54,10 @@ class Parameter:
         return {pair.get("value", "") for pair in self.find_pairs(cib)} - {PLACEHOLDER}
 
     def find_secrets(self, cib: Element) -> list[Secret]:
-        """Return the secret of each primitive that takes its value from this parameter.
+        """Return the identifiers of the secrets that this parameter supplies, one for each primitive that uses it.
 
-        If the named resource does not set the parameter itself, return its primitives' secrets of the same name.
+        The parameter may name a resource, such as a group, that does not set it. In that case, return the secrets with
+        the same parameter name from the primitives in that resource.
         """
         required = required_secrets(cib)
         if own := {pair.get("id") for pair in self.find_pairs(cib)}:

@@ -40,7 +40,10 @@ _INTERFACE_AGENT_PREFIX = "iface-"
 
 
 def get_listen_parameter(kind: str) -> str:
-    """Return the name of an agent's listen address parameter if that defaults to loopback, else ''."""
+    """Return the name of the parameter that sets the listen address of a server's resource agent.
+
+    Return '' unless the agent is known to listen only on the loopback address by default.
+    """
     return _ADDRESS_PARAMETERS[kind] if kind in _DEFAULT_ADDRESSES else ""
 
 
@@ -132,8 +135,8 @@ def _cloned_server_warning(server: Element, name: str, address: str, parameter: 
 def _wrong_address_warning(server: Element, name: str, near: str, pair: str) -> CheckWarning:
     """Return the warning for a server that listens on one virtual IP but is colocated with another.
 
-    `name` is the virtual IP it listens on, `near` the colocated one, and `pair` the name=value setting that corrects
-    it.
+    `name` is the id of the IP resource that the server listens on. `near` is the id of the IP resource that the server
+    is colocated with. `pair` is the NAME=VALUE parameter to suggest as the fix.
     """
     message = f"the resource listens on the address of {name}, but is colocated with {near}"
     return CheckWarning(owner=server.get("id", ""), message=message, hint=f"set {pair} to use the address of {near}")
@@ -282,9 +285,10 @@ def check_netmasks(config: Cib, elements: list[Element]) -> Iterator[CheckWarnin
 
 
 def check_node_address_conflicts(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
-    """Warn about virtual IPs that are a node's own address: stopping the resource would cut the node off.
+    """Warn about virtual IP resources that are configured with a node's own permanent address.
 
-    Resources with an operation history are skipped, because the cluster may have added the address itself.
+    Stopping such a resource would remove the address and cut the node off. Resources with an operation history are
+    skipped, because the node may have the address only as a result of running the resource.
     """
     histories = config.root.iterfind("status/node_state/lrm/lrm_resources/lrm_resource")
     started = {each.get("id", "").partition(":")[0] for each in histories if len(each)}
@@ -298,7 +302,11 @@ def check_node_address_conflicts(config: Configuration, elements: list[Element])
 
 
 def _network(config: Cib, element: Element) -> ipaddress.IPv4Network | ipaddress.IPv6Network | None:
-    """Return the subnet that a virtual IP with an explicit `nic` adds to its node, else None."""
+    """Return the subnet of a virtual IP resource that names its network interface with the `nic` parameter.
+
+    Starting such a resource makes that subnet available on its node. Return None for any other resource, or for an
+    invalid address.
+    """
     if _agent_type(config, element) not in _IP_AGENTS or not _value(config, element, "nic"):
         return None
     try:

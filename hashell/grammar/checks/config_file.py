@@ -103,7 +103,10 @@ def _drop_duplicates(statements: Sequence[Statement]) -> list[Statement]:
 
 
 def _apply(config: Configuration, statements: list[Statement], found: list[Diagnostic]) -> list[Statement]:
-    """Apply the valid statements to the configuration and return them; append errors to the `found` list."""
+    """Apply the valid crm statements to the configuration, and return the statements that were applied.
+
+    The errors of rejected statements are appended to the `found` list.
+    """
     known = {*config.by_name(), *(s.id for s in statements)}
     left = [s for s in statements if s.element.tag not in CONSTRAINTS or known.issuperset(_names(s.element))]
     while left:
@@ -189,9 +192,10 @@ def _report_unknown_name(
 
 
 def _word_of(statement: Statement, text: str) -> Word | None:
-    """Return the word of a crm statement that contains an offending text, or None, to locate an error.
+    """Find the word of a crm statement that an error refers to, so that the error can show its position.
 
-    The text may be the whole word, or its name, value or a list item.
+    `text` may match a whole word, either side of a NAME=VALUE word, or one item of a comma-separated list. Return None
+    if no word matches.
     """
     for test in (
         lambda w: w == text,

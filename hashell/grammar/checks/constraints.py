@@ -18,9 +18,9 @@ _NEVER = ("-INFINITY", "-1000000")
 
 
 def check_contradictions(cib: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
-    """Warn about colocations that contradict other colocations or a group.
+    """Warn about colocation constraints that contradict other colocations or a resource group.
 
-    Only conflicts that involve a checked object are reported.
+    A conflict is reported only if it involves one of `elements`, the objects being validated.
     """
     checked = {element.get("id") for element in elements}
     rules = [rule for rule in cib.section("constraints") if isinstance(rule.tag, str)]

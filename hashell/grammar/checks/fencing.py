@@ -33,7 +33,10 @@ _HOST_PARAMETERS = ("pcmk_host_list", "pcmk_host_map")
 
 
 def check_device_addresses(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
-    """Warn about fence devices that set neither `ip` nor `port_as_ip`; agents mark neither as required."""
+    """Warn about fence devices that have no network address, because they set neither `ip` nor `port_as_ip`.
+
+    The general check for required parameters misses this, because fence agents declare both parameters as optional.
+    """
     for device, info in _devices(config, elements):
         address = info.parameters.get(_WHERE)
         if address is None or address.required:
@@ -92,7 +95,11 @@ def _devices(config: Configuration, elements: list[Element]) -> Iterator[tuple[F
 
 
 def check_watchdog_fencing(config: Configuration, elements: list[Element]) -> Iterator[Diagnostic]:
-    """Report stonith-watchdog-timeout set without a watchdog, which shuts down Pacemaker on nodes without sbd."""
+    """Report a problem if stonith-watchdog-timeout is set although the cluster has no watchdog.
+
+    With this property set, Pacemaker shuts down on every node where sbd is not running. The problem is an error, or
+    only a warning if the DC runs hashell.
+    """
     sets = (each for each in elements if keyword_of(each) == "property")
     setting = next((each for each in sets if read_watchdog_option_ms(config.query.children(each, "nvpair"))), None)
     if setting is None or boolean(config.query.options().get("have-watchdog")) is not False:

@@ -1,7 +1,8 @@
-"""Warn about `id-ref` attributes that the scheduler ignores (docs/reference/scheduler-model.md 2.6).
+"""Warns about `id-ref` attributes that the scheduler ignores (docs/reference/scheduler-model.md 2.6).
 
-Like Pacemaker 3.0, the scheduler works on a separate copy of each resource that uses a template or is inside a clone or
-bundle. A set, pair or rule reference that points out of the copy has no effect.
+Like Pacemaker 3.0, the scheduler makes a separate copy of a resource's XML if the resource uses a template or is inside
+a clone or bundle. It resolves references only within that copy. An `id-ref` to an attribute set, nvpair or rule
+elsewhere in the CIB therefore has no effect.
 """
 
 from __future__ import annotations
@@ -36,9 +37,10 @@ def find_ignored_references(cib: Cib, elements: list[Element]) -> Iterator[Check
 
 
 def _find_id_ref_scope(cib: Cib, resource: Element) -> set[Element]:
-    """Return the XML elements that the scheduler copies when it reads a cloned or templated resource.
+    """Return the XML elements within which the scheduler can resolve a resource's `id-ref` attributes.
 
-    The resource's `id-ref` attributes resolve only within these elements. The set is empty for any other resource.
+    This limit applies to templates, to resources that use a template, and to members of clones and bundles. For any
+    other resource, return an empty set, which means that there is no limit.
     """
     if resource.tag == "template":
         return {resource}

@@ -80,7 +80,10 @@ def list_order_cycles(cib: Cib) -> list[OrderCycle]:
 
 
 def _find_repeated(stages: list[_Stage]) -> str:
-    """Return a resource that an order constraint orders after itself for the same action, or ""."""
+    """Return the id of a resource whose action an order constraint lists in two different steps, or "".
+
+    Such an action would have to wait for itself.
+    """
     first: dict[tuple[str, str], int] = {}
     for index, stage in enumerate(stages):
         for name in stage.resources:

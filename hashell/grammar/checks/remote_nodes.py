@@ -16,7 +16,10 @@ Element = etree._Element
 
 
 def check_remote_conflicts(config: Configuration, elements: list[Element]) -> Iterator[Diagnostic]:
-    """Yield an error for each duplicate remote node name or address that involves one of the elements."""
+    """Yield an error for each remote or guest node whose name or address is already in use.
+
+    A conflict is reported only if it involves one of `elements`, the objects being validated.
+    """
     checked = {element.get("id") for element in elements}
     nodes = list(remote_nodes(config.configuration))
     members = config.member_names()

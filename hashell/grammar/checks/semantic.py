@@ -430,8 +430,8 @@ def check_constraint_nodes(
 def _check_inner_reference(element: Element, name: str, outermost: Element) -> Iterator[Diagnostic]:
     """Yield an error if a constraint refers to a resource inside a clone or bundle.
 
-    The scheduler resolves such a name only after the resource has run somewhere. Its current state is ignored here,
-    because the constraint would stop working after a cluster restart.
+    The scheduler can resolve the inner resource's id only after that resource has run on some node. The error is
+    reported even if the resource is running now, because the constraint would stop working after a cluster restart.
     """
     if outermost.tag in ("clone", "master", "bundle") and outermost.get("id") != name:
         yield _error(
@@ -498,7 +498,10 @@ def _check_unique_parameters(config: Configuration) -> Iterator[Diagnostic]:
 
 
 def _unique_values(info: AgentInfo, given: Mapping[str, str]) -> Iterator[tuple[tuple[str, str], ...]]:
-    """Yield each group of (name, value) pairs that must be unique among resources of this agent."""
+    """Yield the parameter values of a resource that no other resource with the same agent may share.
+
+    Each item is a tuple of (name, value) pairs, because an agent can declare a combination of parameters as unique.
+    """
     for name in given:
         parameter = info.parameters.get(name)
         if parameter is not None and parameter.unique:

@@ -23,9 +23,9 @@ def starts_before(one: etree._Element, other: etree._Element, links: Iterable[Li
 
 
 def has_constraint_path(links: Iterable[Link], relation: str, first: set[str], then: set[str]) -> bool:
-    """Return whether constraints of one kind link two sets of resources, directly or transitively.
+    """Return whether a chain of constraints leads from any resource in `first` to any resource in `then`.
 
-    The path must lead from `first` to `then`.
+    Only constraints of the given `relation` are followed, such as "after" for orders or "with" for colocations.
     """
     following = [link for link in links if link.relation == relation]
     reached, new = set(first), set(first)

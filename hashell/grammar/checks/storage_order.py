@@ -30,7 +30,7 @@ _PROVIDED = {
 def check_storage_order(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
     """Warn about resources that are ordered to start before the storage that they use.
 
-    Either the resource or the storage must be among the checked objects.
+    A problem is reported only if it involves one of `elements`, the objects being validated.
     """
     primitives = list(config.section("resources").iter("primitive"))
     places = [(place, each) for each in primitives for place in _provided_paths(config, each)]
@@ -63,7 +63,7 @@ def _wrong_order_warning(element: Element, provider: str, needed: str) -> CheckW
 
 
 def _provided_paths(config: Configuration, element: Element) -> tuple[str, ...]:
-    """Return the paths or target names that a storage resource provides."""
+    """Return the mount point, device paths or iSCSI target name that a storage resource makes available."""
     parameter, places = _PROVIDED.get(config.query.agent(element).type, ("", ()))
     value = config.query.parameters(element).get(parameter, "").rstrip("/") if parameter else ""
     return tuple(place.format(value) for place in places) if value else ()
@@ -80,7 +80,11 @@ def _values(config: Configuration, element: Element) -> Iterator[str]:
 
 
 def _path_prefixes(value: str) -> set[str]:
-    """Return a path, its parent directories and, for a device-mapper path, its possible volume group prefixes."""
+    """Return the prefixes of a path that could identify the storage resource that provides it.
+
+    These are the path itself and its parent directories. For a path such as /dev/mapper/vg-lv, each prefix that ends in
+    a hyphen is included too, because it may name an LVM volume group.
+    """
     parts = value.split("/")
     found = {value, *("/".join(parts[:n]) for n in range(2, len(parts)))}
     if value.startswith(_MAPPED):

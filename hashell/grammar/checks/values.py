@@ -1,8 +1,11 @@
 """Type checks for operation attributes, meta attributes and agent parameters.
 
-The cluster replaces an unparsable value with a default, usually silently: a monitor with an invalid interval never
-runs. Some agents declare wrong types, so a parameter blocks a commit only if the agent's own default matches the type,
-and anything number-like counts as a number (`5s`, `512M`, `80,443`).
+The cluster replaces an unparsable value with a default, usually silently. For example, a monitor with an invalid
+interval never runs.
+
+Agent parameters are checked leniently, because some agents declare wrong types. An invalid value blocks a commit only
+if the agent's own default value has the declared type. Values such as `5s`, `512M` and `80,443` are accepted as
+numbers.
 """
 
 from __future__ import annotations
@@ -123,8 +126,9 @@ def _type_of(parameter: Parameter) -> ValueType:
 
 
 def kind_of(parameter: Parameter) -> str:
-    """Return the name of the value type that validates an agent parameter, or "" for none.
+    """Return the name of the value type against which an agent parameter is validated, or "" for none.
 
-    Agents parse numbers and flags more leniently than the cluster, so these get separate types.
+    Integer and boolean parameters get the lenient types `number` and `flag`, because agents accept more spellings than
+    the cluster does for its own options.
     """
     return parameter.means or {"integer": "number", "boolean": "flag"}.get(parameter.kind, "")

@@ -41,7 +41,7 @@ _PAIR = re.compile(r'(\w+)=("[^"]*"|\S*)')
 def build_condition_prefix(head: str, number: int) -> str:
     """Return the prefix of the form field names for one condition of a rule, such as `if2` for the second.
 
-    `head` is the rule's own prefix, which is prepended.
+    `head` identifies the rule if the constraint has several. For example, the head `rule2.` gives `rule2.if2`.
     """
     return f"{head}if{number}"
 
@@ -68,9 +68,9 @@ def read_conditions(rule: Element, head: str = "") -> dict[str, str]:
 
 
 def _condition(element: Element) -> tuple[str, str, str]:
-    """Convert a rule expression to (attribute, operator, value).
+    """Convert the XML of a rule expression to (attribute, operator, value).
 
-    If crm syntax cannot express it, the value is a description and the other two are empty.
+    For an element that is neither an attribute expression nor a date expression, return ('', '', description).
     """
     if element.tag == "date_expression":
         return DATE, *_date(element)
@@ -150,7 +150,10 @@ def describe_operator(test: str) -> str:
 
 
 def _period(value: str) -> str:
-    """Describe a date range in English, given as `start=… end=…` or as one of them with a duration."""
+    """Describe a rule's date range in English, such as `between START and END`.
+
+    The input consists of NAME=VALUE words. It has `start`, `end` or both, and may have a duration such as `days=3`.
+    """
     words = _parse_pairs(value)
     start, end = words.pop("start", ""), words.pop("end", "")
     length = ", ".join(f"{number} {unit}" for unit, number in words.items())

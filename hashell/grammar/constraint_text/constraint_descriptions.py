@@ -82,7 +82,10 @@ def sentence(element: etree._Element) -> str:
 
 
 def build_sentence_fragments(values: Values) -> list[Piece]:
-    """Describe a constraint in English, as sentence fragments that each name the form field they display."""
+    """Describe a constraint in English, as a list of sentence fragments.
+
+    A fragment that shows an editable value also carries the name of the form field for that value.
+    """
     pieces = list(_MAKERS[values["keyword"]](values))
     return [*pieces, Piece(f"({values['also']})")] if values.get("also") else pieces
 
@@ -143,7 +146,10 @@ def _describe_score(points: str) -> str:
 
 
 def list_resource_prefixes(values: Values) -> list[str]:
-    """Return the numbers ("1", "2", …) that prefix the form fields of a constraint's resources or sets."""
+    """Return one number, as a string, for each resource or resource set in a constraint: "1", "2" and so on.
+
+    These numbers are the prefixes of the constraint's form field names, as in `1.resources` and `2.role`.
+    """
     found: list[str] = []
     while key(str(len(found) + 1), "resources") in values:
         found.append(str(len(found) + 1))
@@ -157,7 +163,7 @@ def names_in(values: Values, part: str) -> list[str]:
 def _describe_set(values: Values, part: str, role: str, ways: dict[str, str]) -> Iterator[Piece]:
     """Yield the fragments of English text that describe one resource set of a constraint.
 
-    `role` is the word that introduces the set's role in the sentence: "when" or "where".
+    `role` selects how the set's role is worded. It is either "when" or "where", as in "where it is promoted".
     """
     names, how = names_in(values, part), values.get(key(part, "how"), "")
     yield Piece(join_with_and(names), key(part, "resources"))

@@ -95,7 +95,10 @@ def score_of(values: Values, head: str = "") -> str:
 
 
 def clause_prefixes(values: Values) -> list[str]:
-    """Return the prefix of the form field names for each node preference or rule of a location constraint."""
+    """Return one form field name prefix for each clause (a node preference or rule) of a location constraint.
+
+    The first clause has the empty prefix. The following ones have `rule2.`, `rule3.` and so on.
+    """
     found = [""]
     while f"rule{len(found) + 1}.relation" in values:
         found.append(f"rule{len(found) + 1}.")

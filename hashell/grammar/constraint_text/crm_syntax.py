@@ -55,9 +55,10 @@ def _member(name: str, qualifier: str) -> str:
 
 
 def _render_resources(values: Values, qualifier: str, least: int) -> list[str]:
-    """Return the words that list a constraint's resources, using resource set syntax where necessary.
+    """Return the words of crm syntax that list a constraint's resources, as resource sets where necessary.
 
-    least: the number of resources that this type of constraint takes without sets.
+    `least` is the number of resources in the constraint's plain form without sets, such as 2 for an order or
+    colocation.
     """
     parts = list_resource_prefixes(values)
     single = len(parts) == 1 and len(names_in(values, "1")) == 1 and not values.get("1.how")

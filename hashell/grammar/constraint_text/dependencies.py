@@ -30,10 +30,11 @@ _SEPARATE = ("any", "one")
 
 @dataclass(frozen=True)
 class Link:
-    """An order or colocation dependency of the resource `then` on the resource `first`.
+    """A dependency between two resources that results from an order or colocation constraint.
 
-    `relation` is "after", "with" or "apart". `promoted` is true if it refers to the promoted role of `first`, and
-    `firm` if it is mandatory.
+    The resource named in `then` depends on the resource named in `first`. `relation` is "after" for an order, "with"
+    for a colocation, or "apart" for an anti-colocation. `promoted` is true if the dependency is on the promoted role of
+    `first`. `firm` is true if the constraint is mandatory.
     """
 
     id: str

@@ -71,8 +71,8 @@ def apply_statements(
 ) -> None:
     """Apply parsed crm statements to a configuration atomically. Raises HashellError.
 
-    Side effects are reported in `config.notes`. `previous` is the CIB being replaced, used to resolve references to its
-    attribute sets.
+    Messages about side effects are added to `config.notes`. If the statements replace an earlier configuration, pass
+    that CIB as `previous`. It is used to resolve references to attribute set ids that the statements do not spell out.
     """
     with config.attempt():
         _Applier(config, mode, previous).apply(statements)
@@ -448,7 +448,8 @@ class _Applier:
     def _restore_set_id(self, tag: str, ref: str) -> bool:
         """Repair a dangling id-ref by giving an attribute set the id that it had in the previous CIB.
 
-        Returns whether that succeeded. This is needed because `show` omits the ids of parameter sets.
+        Return whether the repair succeeded. The id can get lost when a configuration is edited as text, because
+        `configure show` omits the ids of parameter sets.
         """
         found = (
             next((e for e in self.previous.iterfind(f"configuration//{tag}") if e.get("id") == ref), None)

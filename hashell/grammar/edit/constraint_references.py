@@ -36,10 +36,11 @@ def replace_references(constraint: Element, old: str, new: str) -> bool:
 
 
 def merge_references(constraint: Element, name: str) -> bool:
-    """Merge a constraint's duplicate references to a resource, and return whether it still has an effect.
+    """Merge a constraint's duplicate references to a resource; return whether the constraint is still needed.
 
-    Duplicates arise from `replace_references`. They stay if merging would lose a dependency, as in the order `web disk
-    web`, which the commit then refuses.
+    Duplicates arise when, for example, references to two group members are both replaced with the group. A duplicate is
+    kept if removing it would lose a dependency, as in an order constraint on `web disk web`. Validation then rejects
+    that constraint at commit time.
     """
     if any(constraint.get(one) == name == constraint.get(other) for one, other in _SIDES.values()):
         return False
@@ -51,7 +52,7 @@ def merge_references(constraint: Element, name: str) -> bool:
 
 
 def remove_references(constraint: Element, name: str) -> bool:
-    """Remove a resource from a constraint's sets; return whether the constraint has an effect without it."""
+    """Remove a resource from a constraint's resource sets, and return whether the constraint is still needed."""
     if any(constraint.get(attribute) == name for attribute in REFERENCES):
         return False
     refs = _find_references(constraint, name)

@@ -28,10 +28,11 @@ class LostRestriction(CheckWarning):
 
 @contextmanager
 def warn_of_lost_settings(cib: Cib, changed: Iterable[Element], ignored: Collection[str] = ()) -> Iterator[None]:
-    """Warn if edits in the `with` block make resources lose inherited constraints or meta attributes.
+    """Warn if edits in the `with` block make resources lose constraints or meta attributes of their parents.
 
-    Only meta attributes that keep a resource stopped or unmanaged count. Warnings go to `cib.notes`. `changed` lists
-    the objects that the block edits or deletes, and `ignored` the constraints that the user changes explicitly.
+    The only meta attributes considered are those that keep a resource stopped or unmanaged. The warnings are added to
+    `cib.notes`. `changed` lists the objects that the block edits or deletes. `ignored` lists constraints that need no
+    warning, because the user is changing them deliberately.
     """
     members = [one.get("id", "") for each in changed if each.tag in CONTAINERS for one in each.iter("primitive")]
     before = _map_constraints(cib, members)

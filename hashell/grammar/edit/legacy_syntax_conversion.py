@@ -43,9 +43,10 @@ _OLD_STACKS = ("heartbeat", "openais", "classic openais", "classic openais (with
 
 
 def convert_legacy(cib: Cib, statements: Iterable[Statement]) -> list[Statement]:
-    """Return copies of the statements with obsolete syntax converted, noting each change for the user.
+    """Return copies of the statements with obsolete syntax converted, and add a note for each conversion.
 
-    Call it inside `cib.attempt()`: a stored copy of a converted property is removed. Converting twice changes nothing.
+    This can also modify the CIB: when an obsolete property is converted, its old entry is removed from the CIB. Call it
+    inside `cib.attempt()`, so that a failure rolls that back. Statements that were already converted stay unchanged.
     Raises HashellError.
     """
     converted = [replace(statement, element=deepcopy(statement.element)) for statement in statements]
@@ -173,10 +174,11 @@ def _convert_requires(cib: Cib, statement: Statement) -> None:
 
 
 def _split_rules(cib: Cib, statement: Statement, given: set[str]) -> list[Statement]:
-    """Split a location constraint with several rules into one per rule, and return the added statements.
+    """Split a location constraint with several rules into one constraint per rule; return the added statements.
 
-    given: the ids used in the input. The new ids are fixed, so that loading a file again replaces the parts instead of
-    doubling their scores.
+    The added constraints always get the ids ID-part2, ID-part3 and so on. Loading the same file again therefore
+    replaces them, instead of adding duplicates that would double the scores. `given` holds the ids of all input
+    statements. Raises HashellError if a new id is already used for another object.
     """
     parts = []
     for number, rule in enumerate(statement.element.findall("rule")[1:], 2):
@@ -266,8 +268,9 @@ def _move_to_defaults(
 ) -> None:
     """Convert an obsolete cluster property to its equivalent in `rsc_defaults` or `op_defaults`.
 
-    A defaults statement is added if the input has none. A default in the same input takes precedence. So does a stored
-    one, unless `overwrite` is set.
+    A statement for that section is appended to `statements` if needed. The property is dropped instead if the
+    statements already set the equivalent default. It is also dropped if the CIB already has that default, unless
+    `overwrite` is set.
     """
     typed, value = pair.get("name", ""), pair.get("value", "")
     section, name = _MOVED_PROPERTIES[typed.replace("_", "-")]

@@ -68,7 +68,8 @@ def fenced_nodes(given: Mapping[str, str]) -> Iterator[str]:
 def _list_location_nodes(cib: Cib, constraint: Element) -> Iterator[str]:
     """Yield the node names in a location constraint and its rules.
 
-    An empty string is yielded for each condition that is more than a plain match on a node name.
+    An empty string is also yielded for each rule condition that does more than match one node name. It signals that the
+    constraint may apply to other nodes too.
     """
     if node := constraint.get("node"):
         yield node

@@ -32,8 +32,9 @@ def add_pair(cib: Cib, block: Element, name: str, value: str) -> None:
 def set_pair(cib: Cib, owner: Element, set_id: str, name: str, value: str, *, tag: str, own_set: bool = False) -> None:
     """Set a name/value pair on a configuration object, updating the existing nvpair if there is one.
 
-    A new pair goes into an attribute set without rules, which is created with the id `set_id` if needed. With
-    `own_set`, only the set with that id is used, as in Pacemaker's crm_resource.
+    A new nvpair goes into the object's first attribute set that has no rule. With `own_set`, that set must also have
+    the id `set_id`, which matches the behaviour of crm_resource. If there is no suitable set, one is created with the
+    id `set_id`.
     """
     sets = [block for block in owner.findall(tag) if block.get("id-ref") is None]
     pair = find_pair(owner, tag, name)
@@ -47,9 +48,10 @@ def set_pair(cib: Cib, owner: Element, set_id: str, name: str, value: str, *, ta
 
 
 def _enforce(cib: Cib, owner: Element, set_id: str, name: str, value: str, tag: str) -> None:
-    """Ensure that a newly set attribute takes effect when a higher-priority attribute set overrides it.
+    """Make a newly set attribute value take effect if a higher-priority attribute set would override it.
 
-    Templates and referenced sets are never edited; a set with a higher score is added instead.
+    If the overriding nvpair belongs to the same object, it is updated too. If it comes from a template or an id-ref,
+    other objects may share it. It is then left alone, and the object gets a new attribute set with a higher score.
     """
     winner = next(iter(cib.query.attributes(owner, tag).settings(name)), None)
     if winner is None or winner.conditional or winner.value == value:

@@ -22,7 +22,8 @@ _OPTIONAL_SECTIONS = ("rsc_defaults", "op_defaults", "acls", "alerts")
 def keep_order(cib: Cib, before: Element) -> None:
     """Restore the order that sections and objects had in an earlier CIB, with new ones last.
 
-    Used after loading sorted text. Resource order breaks ties in placement, so reordering could move resources.
+    This is needed after editing the configuration as text, because the text lists objects in sorted order. The
+    scheduler uses the order of resources in the CIB to break ties, so a different order could move resources.
     """
     old = before.find("configuration")
     if old is None:

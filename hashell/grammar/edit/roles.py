@@ -25,10 +25,10 @@ _COMMANDS = {
 
 
 def set_meta(cib: Cib, name: str, attribute: str, value: str, *, follow: bool = True) -> None:
-    """Set a meta attribute on a resource, or on its parent clone or bundle.
+    """Set a meta attribute on a resource or, if its direct parent is a clone or bundle, on that parent.
 
-    Conflicting values on its members would take precedence. They are removed if `follow` is true, and otherwise
-    reported to the user.
+    A member resource with its own value for the attribute would override the new value. If `follow` is true, such
+    members are changed to follow the new value. Otherwise they are only reported to the user.
     """
     owner = cib.command_target(name)
     against = find_overriding_members(cib, name, attribute, value)
@@ -57,10 +57,10 @@ def set_meta(cib: Cib, name: str, attribute: str, value: str, *, follow: bool = 
 
 
 def find_overriding_members(cib: Cib, name: str, attribute: str, value: str, *, itself: bool = False) -> list[Element]:
-    """Return the members of a group, clone or bundle that set a meta attribute to a conflicting value.
+    """Return the members of a group, clone or bundle that set a meta attribute to something other than `value`.
 
-    The search starts at the named resource, or at its parent clone or bundle. That resource is checked too if `itself`
-    is true.
+    If the named resource is directly inside a clone or bundle, that whole parent is searched. With `itself`, the
+    resource being searched is checked as well as its members.
     """
     owner = cib.command_target(name)
     return [

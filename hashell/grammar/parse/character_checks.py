@@ -23,8 +23,9 @@ _INTENDED_ESCAPE = re.compile(r"""\\[\s'"\\]|\A\\(?:[#$]|\W\Z)""")
 def check_characters(words: Iterable[Word], *, strict: bool = True) -> list[Diagnostic]:
     """Return a warning for each word with a curly quote, or an invisible or control character.
 
-    Raises HashellError for a character that XML cannot store. With `strict`, the other suspicious characters raise too,
-    except inside straight quotes, so that every stored value can be saved and loaded.
+    A character that XML cannot store always raises HashellError. With `strict`, the other suspicious characters also
+    raise it if they are unquoted. Inside ordinary quotes they only cause a warning, so that any value in the CIB can be
+    exported as text and loaded again.
     """
     warnings: list[Diagnostic] = []
     for word in words:

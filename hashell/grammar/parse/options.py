@@ -121,7 +121,8 @@ def _topology(text: str, loc: int, tokens: Any) -> Elem:
 def _number_by_value(levels: list[Elem]) -> None:
     """Number the fencing levels that target a node attribute, starting at 1 for each attribute value.
 
-    crmsh counts across values, which soon exhausts the allowed range.
+    crmsh instead uses one counter for all values of the attribute, which soon exceeds the highest level index that
+    Pacemaker allows.
     """
     counts: dict[tuple[str, str], int] = {}
     for level in levels:
@@ -134,7 +135,8 @@ def _number_by_value(levels: list[Elem]) -> None:
 def fencing_topology() -> Parser:
     """Build the parser for the `fencing_topology` statement.
 
-    Levels that name no target get an empty index, and are later copied for every node.
+    A level that names no target applies to all nodes. The parser leaves its `index` attribute empty, and the level is
+    copied for each node when the statement is applied.
     """
     target = word(rf"attr:[^{SEP}=]+=[^{SEP}]+|pattern:[^{SEP}]+|[^{SEP}:]+:", "NODE:, attr:NAME=VALUE or pattern:RE")
     target.set_parse_action(lambda t: Mark("target", t[0]))

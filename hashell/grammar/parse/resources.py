@@ -64,7 +64,10 @@ def _operations(tokens: Any) -> Elem:
 
 
 def _gather(text: str, loc: int, elements: list[Elem]) -> list[Elem]:
-    """Collect all <op> elements into one <operations> element, at the position of the first."""
+    """Return a resource's parsed child elements with all <op> elements collected in one <operations> element.
+
+    The <operations> element takes the position of the first operation.
+    """
     out: list[Elem] = []
     operations: Elem | None = None
     for element in elements:

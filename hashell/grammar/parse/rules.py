@@ -141,7 +141,8 @@ def _set(tag: str) -> Any:
 def set_body(tag: str, one_rule: Parser, first: bool = False) -> Parser:
     """Build the parser for the contents of an attribute set: id, score, rules and name=value pairs.
 
-    With `first`, it parses a statement's leading set, which has no keyword and cannot be empty.
+    Set `first` for a statement's first attribute set when it is written without a keyword such as `params`. Such a set
+    must not be empty.
     """
     pair = nvpair()
     prefix = pp.Opt(id_words()) + pp.Opt(mark("score", score_word()))

@@ -16,7 +16,11 @@ def quote(value: str) -> str:
 
 
 def always_quote(value: str) -> str:
-    """Return the value in double quotes. Backslashes stay single, as in crmsh, unless one would act as an escape."""
+    """Return the value in double quotes, with any double quotes inside it escaped.
+
+    As in crmsh, backslashes are normally left as they are. If any of them would be read back as an escape character,
+    all of them are doubled.
+    """
     if _ESCAPE.search(value):
         value = value.replace("\\", "\\\\")
     return '"' + value.replace('"', '\\"') + '"'

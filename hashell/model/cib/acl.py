@@ -62,7 +62,10 @@ def permissions(cib: etree._Element, user: str, groups: Sequence[str]) -> list[t
 
 
 def _entries(acls: etree._Element, holder: etree._Element, *, roles: bool = True) -> list[tuple[str, str]]:
-    """Return the permissions of a user or group and its roles. Nested roles are ignored, since they could loop."""
+    """Return (kind, XPath) for each ACL permission of a user or group, including those from its roles.
+
+    A reference from one role to another is ignored, because such references could form a cycle.
+    """
     result: list[tuple[str, str]] = []
     for child in holder.iterchildren(etree.Element):
         if child.tag == "role" and roles:
@@ -129,7 +132,8 @@ def may_read_all(cib: etree._Element, user: str, groups: Sequence[str]) -> bool:
 def may_be_filtered(visible: etree._Element, user: str, groups: Sequence[str]) -> bool:
     """Return whether ACLs may have hidden part of the CIB copy that a user has read.
 
-    Denied elements leave no trace, so any deny rule counts, and so do ACL settings that are hidden themselves.
+    The copy does not show where elements were removed, so the answer is conservative. It is True if the user has any
+    deny permission, or if the ACL settings themselves are not fully visible.
     """
     if visible.find("configuration/crm_config") is None:
         return True
@@ -202,10 +206,10 @@ def _may_create(element: etree._Element, flags: Flags) -> bool:
 
 
 def may_write(cib: etree._Element, user: str, groups: Sequence[str], place: Place) -> bool:
-    """Return whether the user may write the elements at a CIB path, whether or not they exist yet.
+    """Return whether ACLs let the user write the elements at a CIB path, whether or not they exist yet.
 
-    Used when a daemon acts for a user with its own privileges. If a step matches several elements, all must be
-    writable.
+    A daemon needs this check before it makes a change on a user's behalf, because the daemon itself is not subject to
+    ACLs. If the path matches several elements, all of them must be writable.
     """
     copy = copy_tree(cib)
     found = [copy]

@@ -40,7 +40,11 @@ def pinned_feature_set(cib: etree._Element) -> str:
 
 
 def feature_set_for_schema(schema: str) -> str:
-    """Return the CRM feature set for a new cluster, given the newest CIB schema that its tools support."""
+    """Return the CRM feature set for a new cluster, given the newest CIB schema that the installed tools know.
+
+    If that is also hashell's newest schema, return hashell's own feature set. Otherwise return the oldest supported
+    one.
+    """
     return _OLDEST if schema != HIGHEST_SCHEMA else FEATURE_SET
 
 

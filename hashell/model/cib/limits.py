@@ -43,9 +43,11 @@ def depth(element: etree._Element) -> int:
 
 
 def longest_tag(elements: Iterable[etree._Element]) -> int:
-    """Return the size of the largest XML start tag in these trees, counting attribute names and values.
+    """Return the size of the largest XML start tag in these trees, for comparison with the limit TAG_BYTES.
 
-    For speed, a result up to the limit TAG_BYTES is only an upper bound; a larger one is exact.
+    A tag's size is the total length of its attribute names and values. For speed, a tree that fits within the limit as
+    a whole is not examined, and its total size is used instead. The result is therefore exact only if it exceeds the
+    limit.
     """
     longest = 0
     for root in elements:

@@ -81,7 +81,10 @@ def remote_nodes(configuration: Element) -> Iterator[RemoteNode]:
 
 
 def names_in(found: Iterable[Element]) -> list[str]:
-    """Extract the node names from the results of the XPath query for remote nodes."""
+    """Return the names of the remote and guest nodes that the given CIB elements stand for.
+
+    Each element is a <node_state>, a remote connection <primitive> or a `remote-node` <nvpair>.
+    """
     names = (element.get(_NAMES.get(str(element.tag), "id")) for element in found)
     return [name for name in names if name]
 

@@ -96,9 +96,9 @@ def create(
 
 
 def refresh_root(old: etree._Element, new: etree._Element, found: list[etree._Element]) -> list[etree._Element]:
-    """Return a list of patchset changes with the entry for the <cib> root's attributes recomputed.
+    """Return a list of patchset changes in which the change to the <cib> element's attributes is up to date.
 
-    Call it after updating the version counters and timestamps.
+    Use this if the new CIB's version counters or timestamps were updated after the changes in `found` were computed.
     """
     deletes = [change for change in found if change.get("operation") == "delete"]
     rest = [
@@ -129,10 +129,11 @@ def _are_equal(old: etree._Element, new: etree._Element) -> bool:
 def _compare(
     old: etree._Element, new: etree._Element, path: str, deletes: list[etree._Element], unequal: int = 0
 ) -> list[etree._Element]:
-    """Recursively diff two elements, and return the create, modify and move changes.
+    """Recursively compare two XML elements, and return the patchset's create, modify and move changes.
 
-    Deletions are appended to `deletes` in old-tree order. Children with equal serializations are skipped, except on the
-    top `unequal` levels, where that test costs more than it saves.
+    Delete changes are appended to `deletes`, in the order of the old tree. As a shortcut, a child is skipped if its two
+    versions serialize to the same text. `unequal` is the number of top tree levels that are assumed to differ, where
+    the shortcut would only waste time and is not tried.
     """
     result = compare_attributes(old, new, path)
     old_children, new_children = list(old), list(new)
@@ -285,8 +286,9 @@ def _without_tail(element: etree._Element) -> etree._Element:
 def check_version(cib: etree._Element, patch: etree._Element) -> int:
     """Check that a patchset applies to the CIB's current version, and return 0 if it does.
 
-    Otherwise return DIFF_RESYNC if the CIB is too old, or OLD_DATA if the patchset is. A patchset without versions, as
-    created with --no-version, applies to any CIB.
+    Return DIFF_RESYNC if the CIB is older than the version that the patchset starts from. Return OLD_DATA if the CIB is
+    newer, or if the patchset does not raise the version. A patchset without versions, as from `crm_diff --no-version`,
+    applies to any CIB.
     """
     ours = CibVersion.of(cib)
     source = _side(patch, "source", ours)

@@ -96,7 +96,10 @@ def _find_placeholders(query: CibQuery, primitive: Element) -> Iterator[tuple[st
 
 
 def _instance_names(query: CibQuery, primitive: Element) -> list[str]:
-    """Return the names under which an executor may look for a primitive's secrets."""
+    """Return the resource ids under which the executor may look up a primitive's secret files.
+
+    These are the primitive's id and, in a globally unique clone, the id of each instance (`id:0`, `id:1` and so on).
+    """
     name, count = primitive.get("id", ""), 0
     for clone in primitive.iterancestors("clone", "master"):
         meta = query.meta(clone)
@@ -148,7 +151,10 @@ def find_ban(cib: Element, secret: Secret, node: str) -> Element | None:
 
 
 def add_ban(cib: Element, secret: Secret, node: str) -> None:
-    """Ban a resource from a node that lacks its current secret, including for probes and fencing."""
+    """Add a location constraint that bans a resource from a node that lacks the current value of its secret.
+
+    The ban also prevents probes on that node. If the resource is a fence device, the node cannot use it for fencing.
+    """
     constraints, primitive = cib.find("configuration/constraints"), find_owner(cib, secret.base.resource)
     if constraints is None or primitive is None or find_ban(cib, secret, node) is not None:
         return

@@ -76,9 +76,10 @@ def merge(base: Element, mine: Element, current: Element, settled: Mapping[str, 
 
 
 def _deduplicate_ids(configuration: Element, theirs: Element) -> None:
-    """Give unique ids to nested elements whose ids collide after a merge.
+    """Give unique ids to nested elements, such as nvpairs, whose ids collide after a merge.
 
-    A renamed object can keep its nested ids, and the merge may restore the original object next to it.
+    Renaming an object can leave the ids of its nested elements unchanged. If the merge keeps both the renamed object
+    and the original one, those ids appear twice.
     """
     parts = [part for part in configuration.iter(*_PARTS) if part.get("id")]
     taken = Counter(part.get("id", "") for part in parts)
@@ -99,7 +100,10 @@ class _Merge:
         self._settled = settled
 
     def _takes_mine(self, clash: MergeConflict) -> bool:
-        """Return whether a merge conflict was resolved in favour of the local edit; record it if unresolved."""
+        """Return whether the user has resolved a merge conflict in favour of the local edit.
+
+        If the user has not decided yet, the conflict is appended to `self.clashes` and the result is False.
+        """
         if clash.owner not in self._settled:
             self.clashes.append(clash)
         return self._settled.get(clash.owner, False)
@@ -171,9 +175,10 @@ class _Merge:
 
 
 def _prefer_mine(base: Element | None, mine: Element | None, theirs: Element | None) -> Element | None:
-    """Resolve a conflict in favour of the local version, keeping the other side's non-conflicting values.
+    """Resolve a merge conflict by returning a copy of the local version (`mine`) of an element.
 
-    Only changes to parameters and operation attributes are kept.
+    Parameters and operation attributes that were changed only in the other version (`theirs`) are carried over into the
+    copy. All other changes in that version are discarded.
     """
     result = copy.deepcopy(mine)
     if base is None or result is None or theirs is None:
@@ -230,7 +235,10 @@ def is_divisible(element: Element) -> bool:
 
 
 def _is_pure_container(element: Element) -> bool:
-    """Return whether an XML element only groups its children, so that a merge can treat missing as empty."""
+    """Return whether an XML element only groups its children, as a CIB section or <operations> does.
+
+    If one version of the CIB lacks such an element, the merge treats it as present but empty.
+    """
     parent = element.getparent()
     return is_set(element) or element.tag == "operations" or (parent is not None and parent.tag == "configuration")
 
@@ -263,9 +271,9 @@ def _is_moved(old: list[Key], ours: list[Key]) -> bool:
 
 
 def _order(order: list[Key], further: list[Key]) -> list[Key]:
-    """Merge two ordered lists: insert the second's extra keys into the first, next to their neighbours.
+    """Insert the keys that occur only in `further` into the list `order`, and return that list.
 
-    Returns the first list.
+    Each key is placed next to the key that is its neighbour in `further`.
     """
     known = set(order)
     first = next((key for key in further if key in known), None)

@@ -42,7 +42,10 @@ def compare_feature_sets(left: str, right: str) -> int:
 
 
 def feature_set_compatible(dc: str, joiner: str) -> bool:
-    """Return whether a node's feature set may join the DC's: same major version, and a minor that is not lower."""
+    """Return whether a joining node's CRM feature set is compatible with the DC's.
+
+    The major versions must be equal, and the node's minor version must be at least as high as the DC's.
+    """
     a, b = _parts(dc), _parts(joiner)
     return len(a) > 1 and len(b) > 1 and a[0] == b[0] and b[1] >= a[1]
 

@@ -53,9 +53,10 @@ _MOUNTS = (".mount", ".automount", ".swap")
 
 
 def _table() -> dict[tuple[str, str], Trait]:
-    """Map each known (provider, agent) to its category: stateless, virtual IP or stateful.
+    """Map each known (provider, agent) pair to its category: stateless, virtual IP or stateful.
 
-    Units use the provider `systemd`; stateful agents match any provider.
+    Stateless systemd units are listed under the provider `systemd`. Stateful agents are listed under an empty provider,
+    which stands for any provider.
     """
     harmless = {"heartbeat": _HARMLESS, "pacemaker": _HARMLESS, "hashell": _OWN, "systemd": _HARMLESS_UNITS}
     table = {(provider, name): Trait.HARMLESS for provider, names in harmless.items() for name in names.split()}

@@ -23,8 +23,8 @@ _Id = TypeVar("_Id")
 class Chains:
     """Partitions resources into chains: sets that are connected by groups and mandatory constraints.
 
-    A bundle represents the primitive inside it. With `loosely`, every order and colocation connects resources, whatever
-    its kind and score.
+    A bundle is treated as one resource, in place of the primitive inside it. If `loosely` is true, optional orders and
+    colocations of any score also connect resources.
     """
 
     def __init__(self, configuration: _Element, *, loosely: bool = False) -> None:

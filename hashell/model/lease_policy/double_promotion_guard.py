@@ -1,8 +1,9 @@
 """Prevention of a second promotion while a cloned group is promoted on a node in maintenance.
 
-Pacemaker's scheduler counts a promoted primitive there, but not a group, and so promotes another instance. hashell's
-scheduler matches Pacemaker's for the same input, so an option in the input enables the correction. See
-docs/reference/daemons.md 3.9.
+Pacemaker's scheduler overlooks a promoted group on such a node, although it does count a promoted primitive. It
+therefore promotes another instance of the group. By default hashell's scheduler does the same, because it must give
+Pacemaker's result for the same input. This module adds an option to the input that makes the scheduler count the group.
+See docs/reference/daemons.md 3.9.
 """
 
 from __future__ import annotations
@@ -23,7 +24,8 @@ _MAY_REST = etree.XPath("configuration/resources/*/group and .//nvpair[@name='ma
 def count_promoted_in_maintenance(cib: _Element) -> None:
     """Make the scheduler count groups promoted on nodes in maintenance, to prevent a second promotion.
 
-    This sets an option in the scheduler's input, if that may contain such a group.
+    This adds a cluster option to the scheduler's copy of the CIB. The option is added only if the CIB has both a cloned
+    group and a `maintenance` or `is-managed` setting.
     """
     for options in cib.iterfind("configuration/crm_config") if _MAY_REST(cib) else ():
         block = etree.SubElement(options, "cluster_property_set", id=COUNT_RESTING)

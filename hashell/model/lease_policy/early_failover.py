@@ -1,7 +1,7 @@
-"""Detection of resources that have failed over before their lost node was fenced.
+"""Detection of resources that have failed over from a lost node before that node was fenced.
 
-A resource that was allowed to start early may keep running until that node is fenced or returns. Options, `requires`
-and constraints are therefore ignored here: they may have changed since.
+Such a resource may keep running on its new node, even if the configuration no longer allows early failover. The
+detection therefore ignores cluster options, `requires` and constraints, which may have changed since the failover.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ def running_histories(state: _Element) -> list[_Element]:
 def active_histories(state: _Element) -> list[_Element]:
     """Return the operation histories of the resources that are running or starting on a node.
 
-    A start may still be pending when the next node is lost.
+    Starting resources count because a second node may be lost while a failover is still in progress.
     """
     return running_histories(state) + starting_histories(state)
 
@@ -77,7 +77,8 @@ def rewrite_as_succeeded(history: _Element, task: str) -> None:
 def find_failed_over(cib: _Element, node_id: int) -> list[str]:
     """Return the resources that may have failed over from a lost node before it was fenced.
 
-    These are all candidates for early failover that are active on another cluster member.
+    The result has every uncloned primitive that is active on another cluster member, except fence devices and resources
+    known to be stateful.
     """
     others = [state for state in cib.iterfind("status/node_state") if state.get("id") != str(node_id)]
     elsewhere = {each.get("id") for state in others if is_member(state) for each in active_histories(state)}

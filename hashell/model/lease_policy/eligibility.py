@@ -86,7 +86,11 @@ def find_covered(cib: _Element) -> dict[str, str]:
 
 
 def _assess_chain(chains: Chains, overrides: Overrides, ids: list[str]) -> tuple[Obstacle | None, list[str]]:
-    """Return the main reason why a set of resources must wait for fencing (or None), and its virtual IPs."""
+    """Check whether a set of linked resources may fail over before their lost node is fenced.
+
+    Returns a pair. The first item is the main reason why they must wait for fencing, or None. The second lists the ids
+    of the virtual IP resources among them.
+    """
     obstacles, addresses = [], []
     for id in ids:
         element = chains.primitives[id]

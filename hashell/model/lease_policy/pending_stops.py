@@ -34,8 +34,9 @@ class PendingStopPolicy:
     def find_movable_dependents(self, one: UnfinishedOperation) -> Iterator[str]:
         """Yield the resources to keep off a node because a clone instance that they need is stopping there.
 
-        To avoid moving a healthy service, a resource qualifies only if nothing in its dependency chain runs on that
-        node, and it either runs elsewhere already or affects the placement of no other chain.
+        Two conditions keep a healthy service from being moved. First, neither the resource nor any uncloned resource
+        tied to it by groups or mandatory constraints may be active on that node. Second, the resource must already run
+        elsewhere, or else its placement must not affect other services.
         """
         name = base_name(one.resource)
         if name not in self._chains.cloned or one.task != "stop":
@@ -60,9 +61,10 @@ class PendingStopPolicy:
 
     @cached_property
     def _resources_affecting_others(self) -> set[str]:
-        """The ids of the resources that cannot be moved without possibly moving another service or a promoted role.
+        """The ids of the resources whose move could also move another service or a clone's promoted role.
 
-        Their dependency chain is colocated with another chain or with a promotable clone.
+        A service here is a set of resources tied by groups and mandatory constraints. All its resources are included if
+        a colocation links it to another service or to a promotable clone.
         """
         found = set[str]()
         for colocation in self._configuration.iterfind("constraints/rsc_colocation"):
@@ -80,10 +82,11 @@ def _find_active(status: _Element) -> set[str]:
 
 
 def avoid_stopping_instances(cib: _Element) -> None:
-    """Ban promotion and dependent resources from nodes where a clone instance is still stopping.
+    """Add bans to the scheduler's input for the nodes on which a clone instance is still stopping.
 
-    The constraints are added to the scheduler's input. The instance itself still counts as running: if its stop were
-    scheduled, the clone's starts on all nodes would wait.
+    The bans keep the instance from being promoted, and keep resources that depend on it off its node. The instance
+    itself is not banned and still counts as running. Otherwise the scheduler would schedule its stop, and the clone's
+    starts on all nodes would wait for that stop.
     """
     found, constraints = add_pending_entries(cib), cib.find("configuration/constraints")
     if not found or constraints is None:
@@ -102,8 +105,8 @@ def add_location_constraint(
 ) -> None:
     """Add a location constraint to the copy of the CIB that the scheduler will read.
 
-    The resource is named as in the operation history: the name covers all instances of an anonymous clone, but only one
-    of a globally unique clone.
+    `resource` is the resource's id in the operation history. For an anonymous clone, that id selects all instances. For
+    a globally unique clone, it selects one instance. `promoted` limits the constraint to the promoted role.
     """
     location = etree.SubElement(constraints, "rsc_location", id=id, rsc=resource, node=node, score=score)
     if promoted:

@@ -34,7 +34,8 @@ def allows_leases(crm_config: _Element | None) -> bool:
 def find_forbidding_option(crm_config: _Element | None) -> str:
     """Return the first cluster option that disables fencing leases, as `name=value`, or "" if none does.
 
-    Without fencing there is no wait to shorten, and some options require services to survive a loss of quorum.
+    Leases shorten the wait for fencing, so they are useless if fencing is disabled. They also block a node's virtual
+    IPs when it loses quorum, so they conflict with options that keep services running without quorum.
     """
     if crm_config is None:
         return ""
@@ -52,9 +53,9 @@ def ignores_quorum(crm_config: _Element | None) -> bool:
 
 
 def has_unmanaged_setting(element: _Element) -> bool:
-    """Return whether the element contains an unmanaged resource, or a node or resource in maintenance.
+    """Return whether a CIB element contains an unmanaged resource, or a node or resource in maintenance.
 
-    A lease must not block a service that the cluster would not restart.
+    The cluster would not restart such a resource, so an expiring fencing lease must not block its traffic.
     """
     return find_unmanaged_setting(element) is not None
 

@@ -1,6 +1,6 @@
 """Resource settings that override whether a resource may fail over on lease expiry, before fencing.
 
-A value under a rule counts as set.
+If a setting depends on a date or node attribute rule, the rule is assumed to be possibly true.
 """
 
 from __future__ import annotations
@@ -17,7 +17,8 @@ if TYPE_CHECKING:
 class Overrides:
     """Reads the `requires`, `fencing-lease` and network namespace settings of resources.
 
-    Values are in lower case. Most configurations have none, and then no resource is inspected.
+    Values are returned in lower case. For speed, the lookup is skipped for a setting that appears nowhere in the
+    configuration, which is the usual case.
     """
 
     def __init__(self, configuration: _Element) -> None:

@@ -42,10 +42,13 @@ class SchedulerInputPreparer:
         self._strict = False  # any failure can cause fencing
 
     def prepare(self, cib: _Element, silent: Collection[int], returning: Collection[int] = ()) -> list[tuple[str, str]]:
-        """Adjust a CIB copy for the scheduler, so that eligible resources can fail over before fencing.
+        """Adjust the scheduler's copy of the CIB so that eligible resources can fail over before fencing.
 
-        silent: the ids of lost nodes whose leases have expired. Returns the node id and resource of each operation
-        history that was rewritten as stopped; see `taken_over`.
+        `silent` holds the ids of the lost nodes whose fencing leases have expired. `returning` holds the ids of lost
+        nodes that have rejoined but have not reported their resources yet.
+
+        A resource that has already failed over is recorded as stopped on its lost node. Returns (node id, resource id)
+        for each such resource.
         """
         self.ease(cib, silent)
         found = self.taken_over(cib, returning)
@@ -60,8 +63,8 @@ class SchedulerInputPreparer:
     def ease(self, cib: _Element, silent: Collection[int]) -> bool:
         """Let eligible resources fail over before fencing, by setting requires=quorum in the scheduler's input.
 
-        Returns whether that was allowed. Every possibly unclean node must be in `silent`, the ids of the nodes whose
-        fencing lease has expired, because any other may still be running resources.
+        `silent` holds the ids of the nodes whose fencing leases have expired. Nothing is changed if any other node may
+        be unclean, because that node could still be serving clients. Returns whether early failover was allowed.
         """
         if not silent or not is_true(cib.get("have-quorum")):
             return False
@@ -77,14 +80,16 @@ class SchedulerInputPreparer:
         return True
 
     def taken_over(self, cib: _Element, returning: Collection[int] = ()) -> list[_Element]:
-        """Return the stale operation histories that lost nodes have for resources which are now active elsewhere.
+        """Return the lost nodes' operation histories for resources that another node has taken over.
 
-        The scheduler would consider these resources multiply active: they would lose their stickiness, and be restarted
-        after fencing or stopped until then. This also applies if a new DC does not know which leases expired, or leases
-        have since been disabled. Rewritten as stopped, the histories cause no action.
+        These histories still show the resources as active, so the caller rewrites them as stopped. Otherwise the
+        scheduler would consider the resources multiply active. They would lose their stickiness, and be restarted after
+        fencing or stopped until then. The histories are returned even if a new DC does not know which fencing leases
+        expired, or if leases have since been disabled.
 
         `returning` holds the ids of lost nodes that are members again, but have no controller yet to report their
-        resources. It excludes a node where only the controller died, because its resources really are running.
+        resources. It must not include a node where only the controller died, because that node's resources really are
+        running.
         """
         states, back = cib.findall("status/node_state"), set(map(str, returning))
         if all(map(is_member, states)) and not back:

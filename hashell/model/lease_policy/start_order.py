@@ -19,7 +19,11 @@ _Pair = tuple[str | None, str | None]  # (first, then), with ids as written in c
 
 @dataclass
 class ResourceOrdering:
-    """Records for each primitive which resources stop after it, and which must start before it on its node."""
+    """The start and stop dependencies between primitives.
+
+    `below` maps each primitive to the primitives that must stop after it. `grounds` maps each primitive to those that
+    must start before it on the same node.
+    """
 
     # The primitives that stop directly after this one. Asymmetrical orders do not count.
     below: dict[str, set[str]] = field(default_factory=dict)

@@ -30,7 +30,8 @@ _STOP_FAILED = etree.XPath(f"{_RECORDS}[@operation='stop']{_FAILED}")
 def find_possibly_unclean(cib: _Element, *, strict: bool) -> set[str]:
     """Return the ids of the nodes that may be unclean, including those without a node_state.
 
-    strict: any failure can cause fencing (see `any_failure_fences`).
+    A node with a failed stop is always included. If `strict` is true, a node with any failed operation is included. Set
+    it when the configuration can fence for such failures (see `any_failure_fences`).
     """
     states = {state.get("id", ""): state for state in cib.iterfind("status/node_state")}
     unseen = {node.get("id", "") for node in cib.iterfind("configuration/nodes/node")} - set(states)
@@ -51,7 +52,8 @@ def is_member(state: _Element) -> bool:
 def is_joining(state: _Element) -> bool:
     """Return whether a node is a cluster member that has yet to finish joining the DC.
 
-    It counts only if its controller is online or its expected state is unknown.
+    A node whose controller is offline counts only if its node_state has no `expected` attribute yet and it is not a
+    remote node.
     """
     awaited = _is_flag_set(state, "crmd") or (state.get("expected") is None and not _is_flag_set(state, "remote_node"))
     return is_member(state) and awaited and state.get("join") != "member"

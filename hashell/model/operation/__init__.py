@@ -16,10 +16,10 @@ _DEGRADED: Final[dict[int, int]] = {OcfCode.DEGRADED: OcfCode.OK, OcfCode.DEGRAD
 
 @dataclass(frozen=True)
 class OperationResult:
-    """The result of an operation. The agent run supplies the first four fields, and the executor the times.
+    """The result of a resource operation: exit code, execution status, exit reason, output and timing.
 
-    `rc` is an OcfCode and `status` an ExecStatus, or any other number that a peer reported. `output` is stderr if there
-    is any, else stdout.
+    `rc` is normally an OcfCode and `status` an ExecStatus, but a peer may report other numbers. `output` is the agent's
+    stderr, or its stdout if stderr is empty. The executor fills in the times.
     """
 
     rc: int

@@ -95,7 +95,8 @@ def causes_fencing(op: Operation) -> bool:
 def build_record(op: Operation, previous: Operation | None, node: str, now: float) -> etree._Element:
     """Build the CIB status entry that keeps a failed operation on record after its node is fenced.
 
-    The preceding operation is included if it is a recent failure, which will have triggered this one.
+    `previous` is the resource's preceding operation. It is recorded too if it failed shortly before, as when a failed
+    monitor leads to a failed stop.
     """
     records = etree.Element("failure_records")
     kept = etree.SubElement(records, "failure_record", id=f"{node}-{op.key}-{int(now)}", node=node, time=str(int(now)))

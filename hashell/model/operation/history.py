@@ -68,11 +68,13 @@ class AgentTraits:
 def record(op: Operation, node: str, origin: str, traits: AgentTraits, *, with_id: str = "") -> list[etree._Element]:
     """Build the CIB history entries (`<lrm_rsc_op>`) that record an operation's result.
 
-    A failed non-recurring operation gets two entries, any other result one.
+    A failed non-recurring operation normally gets two entries: as the last failure and as the last operation. Any other
+    result gets one.
 
-    Empty and informational attributes are always written, although they make up an eighth of a large CIB. The CIB
-    merges the update into the entry with the same id, where a stale exit reason or origin would otherwise remain, and
-    Pacemaker does not count a failure whose origin is a join.
+    Empty and informational attributes are always written, although they make up an eighth of a large CIB. An update is
+    merged into the existing entry with the same id, so an omitted exit reason or `crm-debug-origin` would keep its old
+    value. An old origin is harmful: Pacemaker does not count a failure whose origin shows that it was reported during a
+    join.
     """
     action = _recorded_action(op)
     key, last = f"{op.resource}_{action}_{op.interval_ms}", f"{op.resource}_last_0"
@@ -180,9 +182,10 @@ def has_failed(resource: etree._Element) -> bool:
 
 
 def drop_resolved_failure(history: etree._Element) -> None:
-    """Remove an already resolved failure from the scheduler's copy of a starting resource's history.
+    """Remove the last failure from the scheduler's copy of the history of a resource that is starting again.
 
-    The resource was stopped after it failed, but the new start has overwritten the record of that stop.
+    The failure was already resolved by stopping the resource. The scheduler cannot see this, because the entry for the
+    new start has overwritten the entry for that stop.
     """
     for entry in [entry for entry in history if entry.get("id") == f"{history.get('id')}_last_failure_0"]:
         history.remove(entry)

@@ -57,8 +57,8 @@ class UnfinishedOperation(NamedTuple):
     def is_reported_stopped(self) -> bool:
         """Whether the operation history already shows the resource as stopped, although its stop is still running.
 
-        This is done when the fencing lease blocks the resource's traffic. It may already run elsewhere, and only its
-        own node waits for the stop.
+        A node reports a stop early when the fencing lease blocks the resource's traffic. The resource may then already
+        run on another node. Only the node that executes the stop waits for it to finish.
         """
         return (self.record.get("operation"), self.record.get("rc-code")) == ("stop", "0")
 
@@ -88,9 +88,10 @@ def find_unfinished_operations(cib: _Element) -> list[UnfinishedOperation]:
 
 
 def has_ended(marked: _Element, task: str) -> bool:
-    """Return whether a live migration that the history marks as in progress has since finished.
+    """Return whether a live migration that the operation history marks as in progress has since finished.
 
-    Its result is a separate history entry, so the mark remains.
+    `marked` is the history entry with the in-progress mark, and `task` is the marked action. A migration's result goes
+    into a separate entry, so it does not clear the mark. Returns False for any action other than `migrate_to`.
     """
     records = next(marked.iterancestors()).iterchildren("lrm_rsc_op")
     calls = (integer_of(record, "call-id", -1) for record in records if record.get("operation") == task)

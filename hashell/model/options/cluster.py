@@ -1,4 +1,4 @@
-"""Cluster options: type, default and allowed values of each, and the lookup the stack uses.
+"""The type, default and allowed values of each cluster option, and lookup of its effective value.
 
 See docs/reference/scheduler-model.md 4.
 """

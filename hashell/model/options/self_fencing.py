@@ -20,9 +20,10 @@ USUAL_WATCHDOG_MS = 5000
 
 
 def read_watchdog_option_ms(pairs: Iterable[etree._Element], watchdog_ms: int = 0) -> int:
-    """Return the stonith-watchdog-timeout among these nvpairs in milliseconds; 0 means no self-fencing.
+    """Read stonith-watchdog-timeout from the given nvpairs and return it in milliseconds.
 
-    A negative setting means twice the watchdog timeout.
+    A result of 0 means that watchdog self-fencing is disabled. If the option is negative, the result is twice
+    `watchdog_ms`, the timeout of the watchdog device.
     """
     found: dict[str, str] = {}
     for pair in pairs:

@@ -37,8 +37,9 @@ def is_fence_agent(spec: str) -> bool:
 
 
 def read_agent(element: _Element) -> Agent:
-    """Return the agent written on the element itself, as in resource history and transition graphs.
+    """Return the agent named by an XML element's own `class`, `provider` and `type` attributes.
 
-    A configured primitive may take its agent from a template: use `CibQuery.agent` for those.
+    Use this for elements of the resource history and of transition graphs. For a configured primitive use
+    `CibQuery.agent`, because the agent may come from a template.
     """
     return Agent(element.get("class", ""), element.get("provider", ""), element.get("type", ""))

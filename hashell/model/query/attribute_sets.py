@@ -39,10 +39,10 @@ class SetReader:
         self.has_removed = False  #: whether a `#default` value was applied
 
     def read(self, owners: Iterable[_Element], settings: Settings) -> Settings:
-        """Collect the name/value pairs of CIB elements into the `settings` dictionary, and return it.
+        """Add the name/value pairs of the given CIB elements to the `settings` dictionary, and return it.
 
-        Values already in it take precedence. The attribute sets of all elements are ranked together: by score, and the
-        later one first among equal scores.
+        Values that are already in the dictionary take precedence. Among the elements' attribute sets, a set with a
+        higher score takes precedence. If the scores are equal, the later set wins.
         """
         sets = [(block, owner) for owner in owners for block in self._references.children(owner, self._tag)]
         if len(sets) > 1:

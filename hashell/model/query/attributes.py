@@ -27,7 +27,8 @@ Settings = dict[str, list[Setting]]
 class Attributes(Mapping[str, str]):
     """A mapping from attribute name to its effective value: the configured one with the highest precedence.
 
-    A rule that could not be evaluated counts as satisfied. Safety decisions use `possible` instead.
+    A rule that could not be evaluated counts as satisfied. Code that must not rely on this assumption should call
+    `possible`, which returns every value that the attribute could have.
     """
 
     def __init__(self, settings: Settings) -> None:

@@ -158,7 +158,10 @@ class CibQuery:
         return [*own.iterchildren("op"), *inherited]
 
     def find_operation(self, resource: _Element, name: str, interval: int = 0) -> _Element | None:
-        """Return the first `op` with this name and interval in milliseconds; migrations fall back to `migrate`."""
+        """Return a resource's first `op` element with this name and interval (in milliseconds), or None.
+
+        If `migrate_to` or `migrate_from` is not configured, the operation named `migrate` is returned instead.
+        """
         for op in self.operations(resource):
             if op.get("name") == name and interval_ms(op.get("interval")) == interval:
                 return op

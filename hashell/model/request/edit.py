@@ -266,10 +266,10 @@ class ReplaceResult:
 def replace(
     cib: etree._Element, section: str | None, options: CallOption, data: etree._Element | None, digest: str | None
 ) -> ReplaceResult:
-    """Execute a CIB replace request: substitute its XML for the whole CIB or for the matching element.
+    """Execute a CIB replace request, which replaces either the whole CIB or one matching element.
 
-    The result code is OLD_DATA for a `<cib>` that is older than the current one, or whose version 2 digest differs from
-    the given one.
+    A whole `<cib>` is rejected with the code OLD_DATA in two cases: its version is older than the current CIB's, or its
+    content does not match `digest` (a digest in Pacemaker's version 2 format).
     """
     if options & CallOption.XPATH:
         return _replace_xpath(cib, section or "", options, data)

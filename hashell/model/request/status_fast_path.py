@@ -53,10 +53,11 @@ def perform_in_status(cib: etree._Element, request: CibRequest, around: RequestC
 
 
 def _modify_single_path(cib: etree._Element, status: etree._Element, request: CibRequest) -> CibOutcome | None:
-    """Apply a CIB status update in place if each of its XML elements has at most one child; else return None.
+    """Apply a CIB status update in place if no element of the update has more than one child.
 
-    Operation results have this form. Sibling elements are neither copied nor compared, so thousands of them cost
-    little.
+    Returns None if the update cannot be applied this way. Updates that record operation results have this form. Only
+    the CIB elements along that one path are examined for changes, so the update stays fast even if they have thousands
+    of siblings.
     """
     data = request.data
     if data is None or request.section != "status" or data.tag in ("cib", "status"):

@@ -33,9 +33,10 @@ def schema_rank(name: str | None) -> int:
 
 
 def upgrade_target(current: str | None, limit: str | None) -> str | None:
-    """Return the schema that `cib_upgrade` moves to, at most `limit`, or None if no upgrade is needed.
+    """Return the schema to which a `cib_upgrade` request upgrades the CIB, or None if no upgrade is needed.
 
-    Raises ValueError for an unknown schema, and for one before 3.0, which would require transforming the document.
+    The target is `limit` if given, and otherwise the newest schema. Raises ValueError if a schema is unknown. It also
+    does so if the current schema is older than 3.0, because the document would have to be transformed.
     """
     rank = schema_rank(current)
     top = schema_rank(limit or HIGHEST_SCHEMA)
@@ -330,7 +331,8 @@ def _check_ids(configuration: etree._Element) -> Iterator[CibProblem]:
 def _is_free_text(element: etree._Element, name: str) -> bool:
     """Return whether an XML attribute holds arbitrary text rather than an id or a reference to one.
 
-    Names such as `rsc` are references only in constraints.
+    `id`, `id-ref` and `template` are never free text. Neither are the attributes of `rsc_*` elements, such as
+    constraints.
     """
     return name not in ("id", "id-ref", "template") and not element.tag.startswith("rsc_")
 

@@ -12,7 +12,10 @@ _CONTROL = re.compile("\x1b\\[[\\d;]*m|[\x00-\x08\x0b-\x1f]")
 
 
 def sanitize_stream(stream: TextIO) -> None:
-    """Make a stream replace C1 and bidirectional controls with U+FFFD. ESC is kept, since hashell uses it too."""
+    """Make an output stream replace C1 and bidirectional control characters with U+FFFD.
+
+    The ESC character is left unchanged, because hashell writes terminal escape sequences itself.
+    """
     write = stream.write
     stream.write = lambda text: write(_FOREIGN.sub("\ufffd", text))  # type: ignore[method-assign]
 

@@ -49,8 +49,9 @@ def extract_excerpt(output: str, redact: Callable[[str], str] = str) -> str:
 def summarize(reason: str, excerpt: str) -> str:
     """Summarize a failure in one line: the agent's exit reason, plus up to two relevant lines of output.
 
-    The first error is usually the cause and later ones its effects. Tools that a script calls print no log level at
-    all.
+    The first line marked as an error is preferred, because later errors are usually its effects. The next choice is the
+    last line that is not marked as an error, because the tools that an agent calls print their errors without a log
+    level.
     """
     lines = [line for line in excerpt.splitlines() if not _is_routine(line) and not _repeats(line, reason)]
     errors = [line for line in lines if re.search(_ERROR, line)]
@@ -79,6 +80,9 @@ def _is_routine(line: str) -> bool:
 
 
 def _shorten(line: str) -> str:
-    """Cut the middle out of a long line: nested error messages end with the innermost cause."""
+    """Shorten a long line by cutting out its middle.
+
+    The end is kept because an error message often ends with the root cause.
+    """
     half = _LINE_LENGTH // 2
     return line if len(line) <= _LINE_LENGTH else f"{line[: half - 5]} ... {line[-half:]}"

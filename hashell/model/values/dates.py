@@ -159,9 +159,10 @@ UNITS = ("years", "months", "weeks", "days", "hours", "minutes", "seconds")
 
 
 def add_units(start: DateTime, get: Callable[[str], str | None]) -> DateTime | None:
-    """Add a duration to a date, one unit at a time. Return None if an amount is invalid.
+    """Add a duration to a date, one unit (years, months and so on) at a time.
 
-    The `get` callback returns the amount for each unit, in the order of UNITS.
+    `get` is called with the name of each unit in UNITS. It returns the amount to add as text, or None to skip that
+    unit. The result is None if an amount is invalid.
     """
     result = start
     for unit in UNITS:

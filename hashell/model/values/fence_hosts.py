@@ -15,10 +15,10 @@ _SKIPPED_ENTRIES = frozenset({"on", "off"})
 
 
 def parse_host_list(text: str) -> list[str]:
-    """Return the distinct names in pcmk_host_list or in the output of the `list` action, in order.
+    """Return the distinct node names in pcmk_host_list or in a fence agent's `list` output, in order.
 
-    Lines that contain "invalid" or "variable" are skipped. An entry ends at the first character that cannot be in a
-    name. Both columns of `name,alias` become targets.
+    Lines that contain the word "invalid" or "variable" are skipped. Each entry is cut at the first character that is
+    not valid in a name. For a line of the form `name,alias`, both the name and the alias are returned.
     """
     found: dict[str, None] = {}
     for line in text.replace("\\n", "\n").split("\n"):

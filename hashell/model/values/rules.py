@@ -20,7 +20,11 @@ if TYPE_CHECKING:
 
 
 class Context:
-    """The inputs for evaluating a rule. A condition on a missing input fails or sees an undefined value."""
+    """The inputs for evaluating a CIB rule, such as the current time, node attributes, agent and operation.
+
+    Only the time is required. An expression that needs an omitted input either evaluates to false or treats the value
+    as undefined.
+    """
 
     __slots__ = ("now", "node_attrs", "agent", "operation", "params", "meta", "match", "next_change")
 
@@ -50,7 +54,10 @@ class Context:
 
 
 def resolve(element: _Element) -> _Element | None:
-    """Return the target of the element's `id-ref`, the element if it has none, or None unless exactly one matches."""
+    """Return the element that an `id-ref` attribute refers to, or the given element if it has no `id-ref`.
+
+    Returns None if the reference matches no element or more than one.
+    """
     ref = element.get("id-ref")
     if ref is None:
         return element

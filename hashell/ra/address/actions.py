@@ -105,9 +105,9 @@ class AddressActions:
     async def _announce(self, view: _AddressState) -> bool:
         """Announce a new virtual IP to the network, and wait for IPv6 duplicate address detection.
 
-        Returns False on a duplicate or timeout. With optimistic detection, the address is announced before detection
-        ends. That is safe within the cluster, because its previous holder has stopped it or is blocked by the fencing
-        lease.
+        Returns False if the address is a duplicate or the detection times out. With optimistic detection (RFC 4429),
+        the address is announced before detection ends. This cannot conflict with another cluster node: the node that
+        had the address has either removed it or is blocked by its expired fencing lease.
         """
         placed, announced = view.wanted, False
         loop = asyncio.get_running_loop()

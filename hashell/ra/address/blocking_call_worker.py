@@ -1,7 +1,8 @@
 """A worker thread for blocking kernel calls, which keeps the event loop responsive.
 
-A call waiting for the RTNL lock cannot be interrupted, even by SIGKILL, and eventually takes effect. If its caller is
-cancelled, an undo is queued ahead of any later call.
+A call that waits for the kernel's network configuration lock (RTNL) cannot be interrupted, even by SIGKILL. It
+therefore takes effect even if the calling task is cancelled. The caller can supply a function that reverts the call in
+that case, before any later call runs.
 """
 
 from __future__ import annotations
@@ -27,8 +28,8 @@ class KernelCalls:
     async def do(self, work: Callable[[], _T], undo: Callable[[_T], object] | None = None) -> _T:
         """Run a blocking function on the worker thread and return its result.
 
-        If the caller is cancelled, the function is skipped or, if it has begun, its result is passed to the `undo`
-        callback.
+        If the caller is cancelled before the function starts, the function is skipped. If the function has already
+        started, it finishes, and `undo` is then called with its result to revert the effect.
         """
         call = self._thread.submit(work)
         try:

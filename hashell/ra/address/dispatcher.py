@@ -37,7 +37,8 @@ class AddressDispatcher:
     ) -> OperationResult:
         """Execute an OCF action: in-process for a supported virtual IP, otherwise through the `agent` callback.
 
-        `defaults` holds the agent's default parameter values. It is None for a custom agent, which is never bypassed.
+        `defaults` holds the agent's default parameter values for in-process execution. Pass None for a custom agent, so
+        that the agent itself always runs.
         """
         about = find_target(job)
         if about is None:
@@ -74,8 +75,9 @@ class AddressDispatcher:
     async def _notify_guard(self, job: AgentJob, about: Target) -> None:
         """Update the fencing lease's list of virtual IPs after a successful stop or monitor.
 
-        A probe may find an address that was added before tracking began, and a recurring monitor one that was dropped
-        from the list while no resource had it.
+        A stop removes the address from the list. A probe adds it, because the address may have been assigned before
+        tracking began. A recurring monitor adds it only if it is missing, which can happen if no resource was
+        configured with it for a while.
         """
         address = str(about.address)
         with suppress(TimeoutError):  # the call still completes, ahead of later ones

@@ -27,10 +27,10 @@ def best_routes(address: Address, prefix: int, card: int, routes: Iterable[Route
 def choose_assignment(
     wanted: AddressRequest, card: NetworkInterface | None, routes: Iterable[Route], present: Iterable[AssignedAddress]
 ) -> AssignedAddress | None:
-    """Choose a virtual IP's interface, prefix and broadcast address; None if the agent must decide.
+    """Choose the interface, prefix length and broadcast address for a virtual IP.
 
-    That is the case when the choice is ambiguous. `card` is the requested interface; `present` are the addresses of all
-    interfaces.
+    Returns None if there is no clear choice, so that the IPaddr2 agent decides instead. `card` is the interface that
+    the resource requests, if any. `present` holds the addresses currently assigned to all interfaces.
     """
     address = wanted.address
     networks = best_routes(address, wanted.prefix, card.index if card else 0, routes)

@@ -180,7 +180,11 @@ class Netlink:
         return found
 
     def ask(self, kind: int, flags: int, body: bytes) -> Iterator[tuple[int, bytes]]:
-        """Send a request and yield each reply's type and body. Raises BlockingIOError after an inconsistent dump."""
+        """Send a netlink request and yield the type and body of each reply.
+
+        Raises BlockingIOError if a kernel table changed while it was being listed, and OSError if the kernel reports an
+        error.
+        """
         self._socket.send(struct.pack("=IHHII", 16 + len(body), kind, flags | _REQUEST, 1, 0) + body)
         broken = False
         while True:

@@ -20,7 +20,8 @@ _INTERFACE_SETTINGS = Path("/proc/sys/net/ipv6/conf")
 def use_optimistic_dad(card: str, wanted: AssignedAddress) -> Iterator[AssignedAddress]:
     """Enable optimistic IPv6 duplicate address detection on an interface for the duration of a `with` block.
 
-    Yields the address to add, flagged as optimistic, or unchanged if that mode cannot be used.
+    Yields a copy of the address `wanted` with the optimistic flag set, for the caller to add to the interface. If
+    optimistic detection cannot be used, the address is yielded unchanged.
     """
     if wanted.address.version == 4 or wanted.flags & NO_DAD:
         yield wanted

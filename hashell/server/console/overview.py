@@ -1,6 +1,7 @@
-"""The console's overview document: a verdict, the problems, and each node and resource with its possible actions.
+"""The JSON data for the web console's overview page: overall health, problems, nodes and resources.
 
-A `tone` names a style of the pages: ok, busy, info, off, unknown, warn or bad.
+Each node and resource lists the actions that the user can take on it. The key `tone` selects the style in which an item
+is displayed: ok, busy, info, off, unknown, warn or bad.
 """
 
 from __future__ import annotations
@@ -138,7 +139,8 @@ def _describe_node(node: NodeView, board: Board) -> dict[str, Any]:
 def _describe_resources(board: Board) -> Iterator[dict[str, Any]]:
     """Yield a JSON object for each resource on the web console's overview page, in tree order.
 
-    The key `target` names the resource that user actions apply to: for an instance, its clone or bundle.
+    The key `target` names the resource that the user's actions, such as stop, apply to. For a resource inside a clone
+    or bundle, the target is that clone or bundle.
     """
     constrained = {constraint.resource for constraint in board.held}
     path: list[ResourceView] = []

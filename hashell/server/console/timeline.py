@@ -29,8 +29,9 @@ def build_timeline(events: Sequence[Event]) -> dict[str, Any]:
 def _begins_episode(event: Event, episode: Sequence[Event]) -> bool:
     """Return whether an event starts a new group of related events (an episode) in the timeline.
 
-    It does if it follows a pause, is the first sign of trouble, or is an unrelated node loss. The time offsets within
-    an episode then show the time to recovery.
+    A new episode starts after a quiet period, at the first failure after routine events, and at an unrelated node loss.
+    The timeline shows times relative to the start of the episode, so starting it at the failure shows how long recovery
+    took.
     """
     if event.when - episode[-1].when > QUIET_SECONDS:
         return True

@@ -60,7 +60,8 @@ async def apply_action(request: web.Request) -> web.Response:
 def _read_expected_plan(request: web.Request, expect: str) -> str:
     """Return the id of the change plan that the client reviewed, from If-Match or the request body.
 
-    An empty header, as from an unset shell variable, is an error.
+    `expect` is the id from the body. Raises HttpError if the two ids differ or the header is malformed. An empty header
+    is rejected too, because it may come from an unset variable in a script.
     """
     header = request.headers.get("If-Match", "*")
     if header == "*":
@@ -83,7 +84,8 @@ async def _plan(request: web.Request, call: Callable[[api.Cluster], api.Plan]) -
 async def _change(request: web.Request, operation: str, call: Callable[[api.Cluster], api.Result]) -> web.Response:
     """Apply a requested cluster change, write its audit log entry, and return the HTTP response.
 
-    The worker thread logs, so that a cancelled request cannot lose the entry.
+    The worker thread that makes the change also writes the entry. The change is therefore logged even if the HTTP
+    request is cancelled.
     """
     token = authenticate(request).token
     record: dict[str, object] = {

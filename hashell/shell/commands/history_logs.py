@@ -260,16 +260,20 @@ def _print_events(session: Session, words: list[str]) -> list[Event]:
 
 
 def _redact(event: Event) -> Event:
-    """Hide passwords, which Pacemaker and release 1.0 log as part of exit reasons."""
+    """Return a copy of a logged event with passwords redacted.
+
+    Pacemaker and hashell 1.0 log agents' exit reasons unchanged, and these may contain passwords.
+    """
     fields = {name: redact_assignments(value) for name, value in event.fields.items()}
     return replace(event, text=redact_assignments(event.text), fields=fields)
 
 
 def resolve_log_names(session: Session, found: Records) -> Names:
-    """Return the node and resource names needed to interpret the logs, from the latest scheduler input.
+    """Return the node and resource names needed to interpret the logs.
 
-    Only the DC saves inputs, and it may be the lost node. The names then come from the live CIB or, on a voter or a
-    stopped node, from corosync.conf.
+    The names come from the latest saved scheduler input. None may be available, because only the DC saves inputs and
+    the DC may be down. The live CIB is then used. If that cannot be read either, as on a voting-only or stopped node,
+    the node names come from corosync.conf.
     """
     inputs = found.inputs()
     names = Names.of(read_input(inputs[-1].path)) if inputs else Names()

@@ -107,7 +107,7 @@ class AttributeTable:
         return [found for found in self if found.name not in RESERVED and expression.search(found.name)]
 
     def stays(self, host: str) -> bool:
-        """Return whether the node's `shutdown` attribute is unset or zero."""
+        """Return whether a node is staying in the cluster, meaning that its `shutdown` attribute is unset or zero."""
         found = self._attributes.get(SHUTDOWN)
         return found is None or found.text(host) in (None, "", "0")
 
@@ -152,7 +152,11 @@ def expand(old: str | None, value: str | None) -> str | None:
 
 
 def failure_pattern(resource: str | None, operation: str | None, interval: str | None) -> str:
-    """Return a regular expression for the names of failure attributes. `interval` is any duration, by default 0."""
+    """Return a regular expression that matches the names of fail-count and last-failure attributes.
+
+    If given, `resource` limits the match to one resource, and `operation` to one of its operations. `interval` is that
+    operation's interval as a duration such as `10s`, and defaults to 0.
+    """
     if not resource:
         return _FAILURES
     prefix = f"{_FAILURES}{re.escape(resource)}#"

@@ -1,4 +1,7 @@
-"""Writing attributes to the CIB, with at most one pending transaction per attribute. Pure."""
+"""Builds the requests that write node attributes to the CIB, without performing any I/O itself.
+
+At most one transaction per attribute is pending at a time.
+"""
 
 from __future__ import annotations
 
@@ -67,10 +70,11 @@ class CibWrites:
         return [*asking, *build_change_alerts(attribute), write]
 
     def delete_stale_values(self, host: str, doubted: str = "") -> list[Effect]:
-        """Delete from the CIB this node's transient attributes that the attribute manager does not know.
+        """Delete from the CIB this node's transient attributes that the attribute manager has no record of.
 
-        Any node may do this, not only the elected writer. Known but unset values are left to the writer, except for the
-        attribute named by `doubted`, which the writer has forgotten.
+        Any node may do this, not only the one elected to write attributes. An attribute that is recorded as unset is
+        normally skipped, because the elected writer deletes it. `doubted` names an attribute that the writer has
+        reported as possibly stale and no longer tracks. If that attribute is unset, it is deleted here too.
         """
         if (attribute := self._table.get(doubted)) and attribute.text(host) is None:
             attribute.values.pop(host.lower(), None)
@@ -84,7 +88,11 @@ class CibWrites:
         return [AskCib(self._last, "cib_delete", path, None, options)]
 
     def may_have_deleted_new_value(self, number: int, rc: int) -> bool:
-        """Return whether a cleanup of stale node attributes in the CIB may have deleted one set in the meantime."""
+        """Return whether a request to delete stale node attributes from the CIB may also have deleted a new one.
+
+        That can happen if an attribute was first set while the request was pending. `number` is the request's call id,
+        and `rc` its result.
+        """
         host, spared = self._spared.pop(number, ("", []))
         if not host or rc == Rc.ENOTCONN:
             return False

@@ -123,8 +123,9 @@ class AttrdCore:
     def _refresh(self, now: float, *, wiped: bool) -> list[Effect]:
         """Have all node attributes rewritten to the CIB.
 
-        If this node's values were erased there (`wiped`), start a writer election. The protocol has no rewrite request,
-        but an election's winner rewrites everything, in Pacemaker too.
+        `wiped` means that this node's values were erased from the CIB. Only the elected writer can restore them, and
+        the protocol has no message to ask it to. This node therefore starts a writer election. The winner rewrites all
+        attributes, whether it runs hashell or Pacemaker.
         """
         busy = self.election.state in (ElectionState.WON, ElectionState.IN_PROGRESS)
         return self._start_election(now) if wiped and self.table.stays(self.node) and not busy else self._write_all()
@@ -385,7 +386,8 @@ class AttrdCore:
     def _should_concede(self) -> bool:
         """Return whether this node should let a peer win the election for writing attributes to the CIB.
 
-        It should if this daemon is exiting, or if its node is shutting down and another is not.
+        This node concedes if its attribute manager is exiting. It also concedes if it is shutting down while at least
+        one other node stays in the cluster.
         """
         others = [name for name in self.members if name.lower() != self.node.lower()]
         return self.stopping or (not self.table.stays(self.node) and any(map(self.table.stays, others)))
@@ -396,7 +398,8 @@ class AttrdCore:
     def _apply_election_effects(self, effects: Sequence[Effect], now: float) -> list[Effect]:
         """Update this node's role after an attribute writer election, and return the I/O to perform.
 
-        The winner sends all attributes to its peers and writes them to the CIB. A challenge starts a new election.
+        If this node won, it sends all attributes to its peers and writes them to the CIB. If it is a better candidate
+        than the peer that called the election, it starts a new one.
         """
         result: list[Effect] = []
         for effect in effects:

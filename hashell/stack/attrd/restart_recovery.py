@@ -1,14 +1,16 @@
-"""Recovering or deleting the attributes that a previous attribute manager left in the CIB. Pure.
+"""Recovers or deletes the node attributes that a previous attribute manager left in the CIB. No I/O.
 
-If only the daemon restarts, it recovers its node's values, which the peers dropped when it died. Otherwise a rule on a
-ping attribute would move a healthy resource, as it does in Pacemaker. Private attributes and dampening are still lost.
-The predecessor's last updates may reach the CIB late, especially during a membership change. So the CIB is read again
-shortly after joining, and if it is replaced soon afterwards, as it may have lacked a change until the primary compared
-digests. Values that appear later come from a stale copy.
+If only the daemon restarts, it recovers its node's values from the CIB, because the peers dropped them when it died.
+Without them, a rule on a ping attribute would move a healthy resource, as happens in Pacemaker. Private attributes and
+dampening settings cannot be recovered.
 
-If the whole node starts, the values are deleted, but possibly from a CIB that the cluster's will replace. The DC
-deletes a lost node's values unless it is lost at the same time. They are therefore deleted again at the join, because
-an old promotion score could promote an outdated replica.
+The previous daemon's last updates may reach the CIB late, especially during a membership change. The CIB is therefore
+read a second time shortly after joining. It is also read again if a peer's CIB replaces it soon afterwards, because the
+local copy may have missed an update. Values that appear any later are considered stale.
+
+If the whole node restarts, its old values are deleted instead, because an old promotion score could promote an outdated
+replica. They are deleted a second time when the node joins, since the cluster's CIB may replace the local one and bring
+them back. That can happen if the DC, which normally deletes a lost node's values, was lost at the same time.
 """
 
 from __future__ import annotations
@@ -62,7 +64,8 @@ def recover_values(table: AttributeTable, host: str, node_id: str, found: etree.
 def has_deleted(table: AttributeTable, host: str, found: etree._Element) -> bool:
     """Return whether the CIB still has a node attribute that is unset in the attribute manager.
 
-    Deleting a value that no attribute manager knew does not count as a change, so it was never written.
+    This happens if a client deletes an attribute before the restarted attribute manager has recovered its value. The
+    deletion then changes nothing in memory, so it is not written to the CIB.
     """
     attributes = (table.get(pair.get("name", "")) for pair in found.iter("nvpair"))
     return any(each is not None and each.dampening <= 0 and each.text(host) is None for each in attributes)

@@ -1,7 +1,7 @@
 """Increments the CIB's `admin_epoch` so that a quorate partition's CIB wins when partitions merge. No I/O.
 
-The value serves as a term number: every release of Pacemaker and hashell ranks CIBs by it first. See
-docs/internals/commits.md.
+Every release of Pacemaker and hashell compares `admin_epoch` first when it chooses the newest CIB. hashell therefore
+uses it like the term number of a consensus protocol such as Raft. See docs/internals/commits.md.
 """
 
 from __future__ import annotations
@@ -25,8 +25,8 @@ ALLOWED_BY = "cib_term_receipts"
 def build_increment(version: CibVersion, fingerprint: str) -> etree._Element:
     """Build a request that increments `admin_epoch` only on nodes whose CIB has the given version.
 
-    A non-empty fingerprint must match too. The request is conditional because a node with a stale copy may join before
-    it is delivered.
+    `fingerprint` is a digest of the CIB's content. If it is not empty, a node's CIB must match it too. These conditions
+    keep a node that has just joined with a stale CIB from incrementing its version as well.
     """
     request = messages.command(
         "cib_modify",
@@ -49,10 +49,11 @@ def is_for_other_copy(message: etree._Element, cib: etree._Element) -> bool:
 
 
 def update_saved_term(message: etree._Element, current: CibVersion, floor: int) -> None:
-    """Update `admin_epoch` in a client's uploaded CIB if it is behind only because of automatic increments.
+    """Raise `admin_epoch` in a CIB uploaded by a client if only automatic increments have made it outdated.
 
-    The upload is left unchanged, to be refused, if its `epoch` is outdated too or its `admin_epoch` is below `floor`,
-    the last value that a user set.
+    `floor` is the last `admin_epoch` that a user set explicitly. An upload is really outdated if its `admin_epoch` is
+    below `floor` or its `epoch` is below the current one. Such an upload is left unchanged, so that the usual version
+    check rejects it.
     """
     request = CibRequest.of(message)
     root = request.data

@@ -25,7 +25,10 @@ class Verdict(Enum):
 
 @dataclass(slots=True)
 class Partition:
-    """Membership and quorum. Node counts leave out voters, which hold no CIB."""
+    """The members and quorum state of this node's cluster partition.
+
+    The node counts exclude voting-only nodes, because those hold no CIB.
+    """
 
     members: tuple[str, ...] = ()  #: nodes whose CIB manager is in the group
     configured: int = 0  #: nodes in corosync.conf
@@ -55,9 +58,10 @@ class Partition:
 
 @dataclass(frozen=True, slots=True)
 class Tally:
-    """The members' reports of their stored CIBs, used to decide whether a change is committed.
+    """The cluster members' answers about a CIB change, used to decide whether the change is committed.
 
-    `own` is the report of the requesting node.
+    Each answer (a receipt) states which CIB the member has in memory and whether it has written that CIB to disk. `own`
+    is this node's receipt, with which the others are compared.
     """
 
     partition: Partition
@@ -111,8 +115,9 @@ class Tally:
     def judge_change(self, term: int, *, needs_disk: bool, waits_for_all: bool) -> Verdict:
         """Decide whether a CIB change is committed, has failed, must wait or needs a higher `admin_epoch`.
 
-        `term` is the `admin_epoch` at the time of the change. `waits_for_all` means that slow members still have time
-        to answer.
+        `term` is the `admin_epoch` at the time of the change. With `needs_disk`, a member counts only once it has
+        written the change to disk. `waits_for_all` is true until the time allowed for slow members to answer has run
+        out.
         """
         partition = self.partition
         if not partition.has_authority:

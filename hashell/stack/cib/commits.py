@@ -1,7 +1,8 @@
-"""Delays the reply to a CIB change until neither a partition merge nor a power loss can undo it.
+"""Delays the reply to a CIB change until neither a partition merge nor a power loss can undo it. No I/O.
 
-Where needed, it raises the term (`admin_epoch`) so that this CIB wins later merges. The change itself is applied and
-announced at once, so the cluster acts on it whatever the disks do. No I/O.
+Where needed, `admin_epoch` is raised so that this partition's CIB wins later merges. Only the reply to the client is
+delayed. The change itself is applied and announced at once, so slow or failing disks do not keep the cluster from
+acting on it.
 """
 
 from __future__ import annotations

@@ -94,11 +94,15 @@ def _no_groups(_user: str) -> tuple[str, ...]:
 
 
 class CibCore:
-    """The CIB manager's state machine. A nonzero `status` marks an unusable CIB, and is returned to requests.
+    """The CIB manager's state machine.
 
-    `clock_text(now)` formats `cib-last-written`, and `groups(user)` returns a user's UNIX groups. `unguarded()` returns
-    why watchdog fencing must not be enabled from this node, or ''. `is_provisional` is the flag of the last WriteDisk,
-    and `list_discarded()` returns the files saved by KeepDiscarded.
+    If the CIB is unusable, `status` is a nonzero error code with which requests are answered. `is_provisional` means
+    that the CIB loaded from disk has changes that a partition merge may still discard.
+
+    Callbacks supply information about the host. `clock_text(now)` formats the time for `cib-last-written`.
+    `groups(user)` returns a user's UNIX groups. `unguarded()` returns the reason why watchdog fencing must not be
+    enabled from this node, or ''. `list_discarded()` returns the backup files of configurations that a peer's CIB
+    replaced.
     """
 
     def __init__(
@@ -149,7 +153,8 @@ class CibCore:
     ) -> list[Effect]:
         """Register a new IPC client of the CIB manager.
 
-        A privileged client may act for other users. A read-only client connected to the `cib_ro` endpoint.
+        `privileged` allows the client to make requests on behalf of other users. `read_only` is true for clients of the
+        `cib_ro` endpoint.
         """
         self.clients[client_id] = LocalClient(user, privileged, read_only)
         return []
@@ -245,8 +250,9 @@ class CibCore:
     def peers(self, names: Sequence[str], now: float, fallen: Sequence[int] = ()) -> list[Effect]:
         """Handle CIB managers joining or leaving their process group.
 
-        `fallen` has the ids of the nodes that left the cluster. All remaining nodes have applied the same changes by
-        now, so decisions based on the current CIB version agree.
+        `names` lists the current members, and `fallen` has the ids of the nodes that left the cluster. Every remaining
+        node handles this event after the same sequence of CIB changes, so they all reach the same decisions from the
+        CIB version.
         """
         may_lead_alone = self._may_lead_alone()
         self._knows_terms &= {self.node, *names}
@@ -269,14 +275,19 @@ class CibCore:
     def _may_lead_alone(self) -> bool:
         """Return whether a partition without a majority may increment the CIB's `admin_epoch` after nodes leave.
 
-        This is needed only to preserve geo cluster tickets, which a restarted node's CIB lacks. It is ruled out with
-        Pacemaker or older hashell peers, which could never catch up with the new value.
+        This is allowed only if the CIB has geo cluster tickets. A restarted node's CIB has no ticket state, so it must
+        not win when that node returns. It is not allowed if the local CIB is outdated, or if a peer runs Pacemaker or
+        an older hashell release. Such a peer could never catch up with the new value.
         """
         has_tickets = self.document.find("status/tickets/*") is not None
         return has_tickets and not self.meetings.behind and self._knows_terms.issuperset(self.members)
 
     def quorum(self, reachable: int, configured: int, *, is_quorate: bool) -> list[Effect]:
-        """Update quorum and the node counts of the Totem membership and corosync.conf, both excluding voters."""
+        """Record whether this partition has quorum, and how many nodes it has.
+
+        `reachable` is the number of nodes in the current membership, and `configured` is the number in corosync.conf.
+        Both exclude voting-only nodes.
+        """
         return self._commits.set_quorum(reachable, configured, is_quorate=is_quorate)
 
     def peer_message(self, sender: str, element: etree._Element, now: float) -> list[Effect]:
@@ -555,9 +566,11 @@ class CibCore:
         return self._commits.outrank_departed(self.document) if self.primary and not self.stopping else []
 
     def _follow_term(self, element: etree._Element, before: CibVersion, after: CibVersion) -> list[Effect]:
-        """Update version tracking after a request has changed the CIB's `admin_epoch`.
+        """Update the CIB manager's version records if a request has changed the CIB's `admin_epoch`.
 
-        Automatic increments, CIBs adopted from a peer and values set by a user are recorded differently.
+        After an automatic increment, recompute which peers still have a newer CIB. After any other change, the new
+        value becomes the baseline from which automatic increments are counted. If a user set the value, it is also
+        remembered so that uploads with a lower one are rejected.
         """
         if after.admin_epoch == before.admin_epoch:
             return []
@@ -588,7 +601,11 @@ class CibCore:
         return effects
 
     def _confirm_adoption(self, sender: str, digest: str | None) -> list[Effect]:
-        """Record a member's digest, and clear the provisional mark once all members of a majority agree."""
+        """Record a member's CIB digest, to check whether the members have adopted the CIB that this node sent.
+
+        The local CIB is marked as provisional while it has changes that a partition merge could discard. That mark is
+        cleared once all members report the same digest, provided that they form a majority.
+        """
         digests = self._adoption_digests
         if digests is None:
             return []
@@ -709,7 +726,10 @@ class CibCore:
     # -- shutdown --------------------------------------------------------------------------------------------
 
     def shutdown(self, now: float) -> list[Effect]:
-        """Notify the peers, and exit on the first reply or after ten seconds. Without peers, exit at once."""
+        """Begin a graceful exit of the CIB manager by notifying its peers.
+
+        The daemon exits when the first peer replies, or after ten seconds. If it has no peers, it exits at once.
+        """
         if self.stopping:
             return []
         self.stopping = True

@@ -1,11 +1,11 @@
-"""Full CIB transfers between peers, and replay of the changes that overtake them. Pure.
+"""Transfers of the whole CIB between peers, without losing changes made during the transfer. No I/O.
 
-A copy is made at one point in the message order and delivered at a later one, so it lacks the changes in between. The
-sender therefore announces the copy and makes it when the announcement is delivered. The receiver records all changes
-from that point, and applies them to the copy before adopting it (docs/reference/daemons.md 2.6).
+A copy of the CIB lacks the changes that are delivered while it is in transit. The sender therefore first broadcasts an
+announcement, and copies its CIB when that announcement is delivered. The receiver records all changes from the same
+point. It replays them on the copy before adopting it (docs/reference/daemons.md 2.6).
 
-Nothing is replayed on a copy older than the receiver's CIB or another that either side knows of, because that could
-make it look newer (`peer_versions.py`).
+No changes are replayed if the sender or the receiver knows that some node has a newer CIB than the copy. Replaying
+raises the copy's version, which could make an outdated CIB look like the newest (`peer_versions.py`).
 """
 
 from __future__ import annotations
@@ -93,9 +93,11 @@ class Transfers:
         self._expected = {key: replace(place, least=max(place.least, least)) for key, place in self._expected.items()}
 
     def heard(self, element: etree._Element, around: RequestContext) -> CibRequest:
-        """Parse a peer's CIB change request, updating any full CIB in it with the changes made during transit.
+        """Parse a peer's request to change the CIB, and return it.
 
-        The request is also recorded for replay on other full CIBs that are still in transit.
+        If the request carries a whole CIB that the peer announced earlier, the changes delivered since the announcement
+        are applied to that CIB. If other announced CIBs have yet to arrive, this request is recorded so that it can be
+        applied to them in the same way.
         """
         request = CibRequest.of(element)
         place = self._expected.pop((request.source, element.get(messages.COPY_NUMBER)), None)

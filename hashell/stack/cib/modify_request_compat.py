@@ -1,7 +1,8 @@
-"""Rewriting `cib_modify` requests so that every release increments the CIB version alike. Pure.
+"""Rewrites `cib_modify` requests so that all nodes increment the CIB version in the same way. No I/O.
 
-When a `cib_modify` creates an element in a named section, Pacemaker 2.1.5 does not increment the epoch
-(docs/reference/daemons.md 2.5), so its version would diverge. It does if the element is wrapped in the section.
+Pacemaker 2.1.5 does not increment the epoch when a `cib_modify` creates an element in a named section
+(docs/reference/daemons.md 2.5). Its CIB version would then differ from the other nodes'. Wrapping the new element in
+its section's element makes that release increment the epoch too.
 """
 
 from __future__ import annotations

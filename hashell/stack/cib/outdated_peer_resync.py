@@ -1,7 +1,8 @@
-"""Pushing the local CIB to Pacemaker and older hashell peers whose copy is outdated. Pure.
+"""Sends the local CIB to Pacemaker and older hashell peers whose CIB is outdated. No I/O.
 
-Such peers keep incrementing their version, so their copy may come to look newer, and they then reject ours. In that
-case a patch that applies only to our copy raises its epoch above theirs, and it is sent again.
+Such a peer keeps incrementing the version of its outdated CIB. Its version may overtake the local one, and the peer
+then rejects the local CIB as too old. In that case the local epoch is raised above the peer's, with a patch that does
+not apply to the peer's CIB. The local CIB is then sent again.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""Tracking the peers whose configuration was newer than the local one when they joined the group. Pure.
+"""Tracks the peers whose configuration was newer than the local one when they joined. No I/O.
 
-From then on, all nodes apply the same changes to their own copies. A change can modify an old copy and be a no-op in a
-newer one, so the old copy's epoch could overtake. A copy known to be outdated therefore does not increment its epoch
-until it has been replaced.
+After a peer joins, every node applies the same requests to its own CIB. A request may change an outdated CIB but have
+no effect on a newer one, so the outdated CIB could end up with the higher epoch. To prevent this, a node that knows its
+CIB is outdated stops incrementing the epoch until that CIB is replaced.
 """
 
 from __future__ import annotations
@@ -37,10 +37,11 @@ class PeerVersions:
         self._ahead[peer] = version
 
     def taken(self, version: CibVersion, before: CibVersion) -> None:
-        """Recompute which peers have a newer CIB, after the local CIB was replaced.
+        """Recompute which peers have a newer CIB, after the local CIB's version went from `before` to `version`.
 
-        A replacement with the same epoch does not alter the versions recorded when each peer joined, because it has
-        counted the same changes since.
+        For each peer, this object remembers the local version at the time the peer joined. Those records are raised to
+        the new version only if `admin_epoch` or `epoch` increased. Otherwise the new CIB has counted the same changes
+        as the old one, and the records remain valid.
         """
         if version[:2] > before[:2]:
             self._met = {name: max(ours, version) for name, ours in self._met.items()}

@@ -1,7 +1,8 @@
-"""Receipts: messages in which each CIB manager reports the CIB it has in memory and on disk. No I/O.
+"""Receipts: messages in which a CIB manager reports which CIB it has, and whether it is on disk. No I/O.
 
-All receipts for a request refer to the same point in the message order. The request is a ping, so Pacemaker and older
-hashell releases answer it too, with their version only.
+A node asks for receipts with a broadcast. Every member receives it after the same sequence of CIB changes, so the
+answers are comparable. The broadcast is a CIB ping, so Pacemaker and older hashell releases answer it too, but they
+report only their CIB version.
 """
 
 from __future__ import annotations
@@ -100,7 +101,10 @@ class ReceiptIssuer:
         return self._started
 
     def finish_write(self, serial: int, error: str) -> list[Effect]:
-        """Record the end of a CIB disk write, and report it to the nodes awaiting it or an earlier write."""
+        """Record the end of a CIB disk write, and report its result to the nodes that are waiting for it.
+
+        Nodes that wait for a write with a lower serial number are answered too, because this write supersedes it.
+        """
         self._finished, self.error = serial, error
         due = [entry for entry in self._owed if entry[0] <= serial]
         del self._owed[: len(due)]

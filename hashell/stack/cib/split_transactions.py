@@ -22,7 +22,8 @@ def needs_splitting(cib: etree._Element, request: etree._Element) -> bool:
 def extract_commands(request: etree._Element) -> list[etree._Element]:
     """Split a CIB transaction into separate requests from the same client. Only the last gets a reply.
 
-    They must be exactly the commands that `perform` would run, because its dry run decides whether they are sent.
+    The caller first tests the whole transaction on a copy of the CIB. The requests returned here must be exactly the
+    ones which that test executes.
     """
     found = [copy_tree(element) for element in CibRequest.of(request).commands or ()]
     answered = counter(request, "cib_callopt") & (CallOption.SYNC_CALL | CallOption.DISCARD_REPLY)

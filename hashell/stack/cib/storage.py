@@ -1,8 +1,9 @@
 """The CIB on disk: cib.xml, its signature and the numbered backups (docs/reference/daemons.md 2.1).
 
-A power failure never loses a completed write. A save links the current pair as backup `cib-N.raw`, writes the next
-number, writes both new files under temporary names, and renames them. Between the two renames the new cib.xml has the
-old signature, but loading finds the right one under its temporary name. Unusable files are renamed, never deleted.
+A power failure never loses a completed write. A save first hard-links the current cib.xml and its signature as backup
+`cib-N.raw`, and records the next backup number. It then writes the new CIB and signature under temporary names, and
+renames them into place. If it is interrupted between the two renames, the next load finds the matching signature under
+its temporary name. Unusable files are renamed, never deleted.
 """
 
 from __future__ import annotations
@@ -221,9 +222,10 @@ class CibStorage:
     # -- loading ---------------------------------------------------------------------------------------------
 
     def load(self, schema: str = HIGHEST_SCHEMA) -> LoadedCib:
-        """Load the newest usable CIB, with an empty status, all version counters and no dc-uuid. Never raises.
+        """Load the newest usable CIB from cib.xml or its backups. Never raises.
 
-        If there is none, return an empty CIB with `schema`.
+        The status section is emptied, missing version counters are added, and dc-uuid is removed. If no file is usable,
+        the result is an empty CIB that uses the given schema.
         """
         notes: list[Diagnostic] = []
         document, source = self._load_live(notes)
@@ -373,10 +375,11 @@ class CibStorage:
     def store(
         self, document: etree._Element, now_text: str, discarded: Iterable[etree._Element], *, is_provisional: bool
     ) -> list[Diagnostic]:
-        """Save the CIB, back up configurations that a peer's CIB replaced, and update the provisional marker.
+        """Save the CIB to disk, after backing up the `discarded` configurations that a peer's CIB replaced.
 
-        The marker file flags changes that a partition merge may still discard. The order of the steps ensures that a
-        power loss never leaves such changes both unmarked and unsaved.
+        `is_provisional` means that the CIB has changes which a partition merge may still discard. A marker file records
+        this, so that those changes are backed up even if the merge follows a restart. To be safe against power loss,
+        the marker is created before the CIB is saved, and removed only after a successful save.
         """
         try:
             kept = [self._keep_discarded(each) for each in discarded]
@@ -404,7 +407,10 @@ class CibStorage:
         return [self._path(name) for name in self._names() if _DISCARDED_FILE.fullmatch(name)]
 
     def _check_live(self, notes: list[Diagnostic]) -> None:
-        """Rename cib.xml and its signature before overwriting them if they were modified externally."""
+        """Check whether cib.xml is damaged or was modified outside the cluster, before it is overwritten.
+
+        If so, the file and its signature are renamed to preserve them, and a diagnostic is appended to `notes`.
+        """
         try:
             data = self._files.read(_LIVE)
         except FileNotFoundError:

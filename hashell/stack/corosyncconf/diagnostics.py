@@ -82,7 +82,8 @@ class UnknownKey(Diagnostic):
 class ShortConsensus(Diagnostic):
     """A warning that `totem.consensus` is so short that a node could be excluded while it is still active.
 
-    This concerns members that run Corosync, which has no separate grace period.
+    The risk comes from members that run Corosync. Unlike hashell, they have no separate grace period, and rely on the
+    consensus timeout alone.
     """
 
     code = "H412"

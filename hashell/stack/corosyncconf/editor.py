@@ -113,9 +113,10 @@ class CorosyncEditor(CorosyncText):
         del self.lines[section.start : section.end + 1]
 
     def add_node(self, name: str, address: str, further: Sequence[str] = (), *, only_ring: bool = False) -> int:
-        """Add a node and return its new node id. Raises HashellError.
+        """Add a node to the nodelist and return its new node id. Raises HashellError.
 
-        `further` are its addresses on the other links. `only_ring` makes it a voter.
+        `address` is the node's address on the first link, and `further` holds its addresses on the other links. With
+        `only_ring`, the node votes for quorum but runs no resources.
         """
         known = self.nodes()
         if name in self.names():

@@ -56,7 +56,8 @@ def _replace_blanks(line: str) -> str:
 def is_portable(data: bytes) -> bool:
     """Return whether Corosync would parse the bytes of a corosync.conf the same way as hashell.
 
-    Corosync accepts CRLF line endings and Latin-1 no-break spaces.
+    hashell also reads encodings that Corosync does not, such as UTF-16. CRLF line endings and Latin-1 no-break spaces
+    are no obstacle, because both programs accept them.
     """
 
     def split_words(content: bytes) -> list[list[bytes]]:

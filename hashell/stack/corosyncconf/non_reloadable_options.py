@@ -35,7 +35,7 @@ def is_restart_only(key: str) -> bool:
 def find_restart_keys(before: str, text: str) -> RestartKeys:
     """Return the keys that differ between two versions of corosync.conf and need a restart.
 
-    Only knet can change its port at runtime.
+    A changed port is included unless the transport is knet, which can change its port at runtime.
     """
     old, new = CorosyncText(before), CorosyncText(text)
     paths = {f"{section.path}.{key}": None for one in (old, new) for section in one.sections() for key in section.keys}

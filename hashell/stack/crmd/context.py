@@ -1,7 +1,8 @@
-"""State shared by the controller's components: node identity, cluster state and pending effects.
+"""State shared by the controller's components: node identity, cluster state and pending I/O requests.
 
-Every input method of the core starts a turn (sets `now`, clears `out`) and returns `out`. Components signal each other
-through `raise_input` (state machine inputs) and request I/O through `emit`.
+The controller handles one event at a time, which is called a turn. A turn starts by setting `now` and clearing the list
+`out`. Components request I/O by calling `emit`, which appends an effect to `out`. That list is returned to the daemon
+at the end of the turn. Components signal each other with `raise_input`, which queues a state machine input.
 """
 
 from __future__ import annotations
@@ -142,7 +143,11 @@ class Context:
         return NodeIdentity(remote.name, remote.name) if remote is not None else None
 
     def run_when_confirmed(self, action: Callable[[], None]) -> None:
-        """Run a callback now or, if this process was paused, once the node is known to still be a cluster member."""
+        """Run a callback as soon as this node is known to be a cluster member, which normally means at once.
+
+        If this process was paused, the other nodes may have excluded this one. The callback is then deferred until
+        membership is confirmed.
+        """
         if self.held:
             self._put_off.append(action)
         else:
@@ -175,9 +180,10 @@ class Context:
         host: str | None = None,
         user: str = "hacluster",
     ) -> int:
-        """Send a CIB request as `user` and return its call id.
+        """Send a CIB request on behalf of `user`, and return its call id.
 
-        `done(rc, output)` is called in a later turn, except with DISCARD_REPLY.
+        The callback `done(rc, output)` runs later, when the reply arrives. It is never called if `options` includes
+        DISCARD_REPLY.
         """
         if element is not None:
             self.adapt_node_states(element)

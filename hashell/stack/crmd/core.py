@@ -86,7 +86,8 @@ class Controller(StateMachine):
     def start(self, now: float, registered: Mapping[str, AgentId] | None = None) -> list[Effect]:
         """Start the controller once the CIB manager, cluster layer and executor are connected.
 
-        `registered` maps the executor's resources to their agents, which may differ from those configured by now.
+        `registered` maps each resource that a previous controller left registered with the executor to its agent. The
+        CIB may name a different agent if the configuration has changed since.
         """
         self._turn(now)
         self.lrm.state.registered.update(registered or {})
@@ -227,7 +228,10 @@ class Controller(StateMachine):
         return self._finish()
 
     def _log_failures(self, diff: etree._Element) -> None:
-        """Log the failed operations of all nodes, so that their evidence outlives any one of them."""
+        """Log the operation failures in a CIB diff, whichever node they occurred on.
+
+        Every node logs them, so the details remain available if the affected node is lost.
+        """
         for node_id, entry in find_new_failures(diff):
             node = self.ctx.identity("", node_id)
             failure = read_failure(entry, node.name if node else node_id)
@@ -433,10 +437,11 @@ class Controller(StateMachine):
         return peer.expected == "down" or self.te.expects_down(peer)
 
     def _history_replaced(self, notification: etree._Element, diff: etree._Element) -> bool:
-        """Return whether the DC may have replaced this node's operation history.
+        """Return whether a CIB change may be the DC replacing this node's operation history.
 
-        The DC uses a transaction, or several updates if some nodes lack transactions. Attribute updates arrive the same
-        way and must not match: rewriting our failures after each fail count update would loop forever.
+        The DC does that in a transaction, or in separate updates if some nodes do not support transactions. Node
+        attributes are written in the same ways, so the diff must also touch the history. Otherwise each fail count
+        update would make this node write its failures again, in an endless loop.
         """
         by_dc = notification.get("src") == self.ctx.dc != self.ctx.name and not is_feature_set_at_least(
             self.ctx.kept, TRANSACTIONS
@@ -446,10 +451,10 @@ class Controller(StateMachine):
 
     @staticmethod
     def _status_replaced(notification: etree._Element, diff: etree._Element) -> bool:
-        """Return whether a CIB replacement not made by a controller changed the nodes or status section.
+        """Return whether a CIB replacement that no controller requested has changed the nodes or status section.
 
-        Clients can replace or erase them, and a CIB manager does so when copies diverge. The copy with the higher
-        version may have staler resource states.
+        A client can replace or erase these sections. A CIB manager also replaces them when the nodes' CIBs differ. The
+        resource states may then be outdated, even though the new CIB has the higher version.
         """
         own = notification.get("cib_clientname") in CONTROLLER_NAMES
         return not own and touches(diff, "status", "nodes")

@@ -193,8 +193,8 @@ class ControllerDaemon(Daemon[Controller]):
     def core(self) -> Controller:
         """The controller's state machine.
 
-        Each access first notifies it if this process was stalled, so that it learns of the stall before any other
-        event.
+        Reading this property first checks whether the process has been stalled. If so, the state machine is notified of
+        the stall before it receives any other event.
         """
         self._sure_at = time.clock_gettime_ns(time.CLOCK_BOOTTIME)
         core, now = super().core, self.now()
@@ -227,8 +227,8 @@ class ControllerDaemon(Daemon[Controller]):
     def _make_callback(self, method: Callable[[Controller], Callable[..., list[Effect]]]) -> Callable[..., None]:
         """Return a callback that passes an event from another local daemon to the controller's state machine.
 
-        Events are dropped until the node name is known and the state machine exists. It reads the current state at
-        start-up.
+        The state machine is created only once the node's name is known, and earlier events are dropped. Nothing is
+        lost, because the state machine reads the current state when it starts.
         """
 
         def bring(*told: object) -> None:

@@ -102,12 +102,19 @@ class DcRole:
             self._set(_WATCHDOG, wanted, known)
 
     def _compute_have_watchdog(self) -> str:
-        """Return the value for `have-watchdog`. With Pacemaker peers, "true" is kept even without a local watchdog."""
+        """Return the value that the DC should set for the cluster property `have-watchdog`.
+
+        The value is "true" if this node has a watchdog. Otherwise it is "false", except that an existing value is kept
+        while Pacemaker nodes are active, because they may have watchdogs.
+        """
         theirs = self._told if not self.ctx.peers.all_support_plans() else ""
         return "true" if self.guarded else theirs or "false"
 
     def _may_have_pacemaker_watchdogs(self, told: str) -> bool:
-        """Return whether Pacemaker nodes have joined while `have-watchdog` is not yet "true"."""
+        """Return whether Pacemaker nodes may have watchdogs that the `have-watchdog` property does not show yet.
+
+        `told` is the property's value. The result is true if that value is not "true" and a Pacemaker node has joined.
+        """
         joined = [peer for peer in self.ctx.peers.active() if peer.phase is JoinPhase.CONFIRMED]
         return told != "true" and not all(peer.takes_orders for peer in joined)
 

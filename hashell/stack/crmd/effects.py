@@ -104,7 +104,11 @@ class PokeRemote(Effect):
 
 @dataclass(frozen=True, slots=True)
 class AnswerRemoteStop(Effect):
-    """Answer a remote node's shutdown request: `wait` until its resources have moved, or exit at once."""
+    """Answer a remote node's shutdown request.
+
+    If `wait` is true, the remote node must wait until the cluster has moved its resources away. Otherwise it may exit
+    at once.
+    """
 
     node: str
     wait: bool
@@ -192,8 +196,9 @@ class AttrdPurge(Effect):
 class AttrdRefresh(Effect):
     """A request to have the attribute manager rewrite all node attributes to the CIB.
 
-    By default it takes effect only if this node is the elected writer. If `host` names this node, it reaches the writer
-    on any node, and also deletes this node's stale values from the CIB.
+    One elected node writes the attributes for the whole cluster. Without `host`, the request has an effect only if that
+    is the local node. If `host` is the local node's name, the attributes are rewritten whichever node is elected, and
+    the local node's stale values are deleted from the CIB.
     """
 
     host: str | None = None

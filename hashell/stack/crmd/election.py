@@ -111,10 +111,11 @@ class Membership:
             self.te.restart("Fencing leases of lost nodes expired")
 
     def vote(self, sender: str, message: etree._Element) -> None:
-        """Process a vote or no-vote, deferring it until the quorum service lists the sender as a member.
+        """Process a DC election message (vote or no-vote) from a peer.
 
-        After a process pause, the backlogs of the two services are read one after the other. Dropping early votes would
-        stall the election for minutes.
+        The message is deferred if the quorum service does not list its sender as a member yet. That can happen after
+        this process was paused, when queued peer messages are read before queued quorum updates. Dropping the message
+        would stall the election for minutes.
         """
         peer = self.ctx.peers.get(sender)
         if peer is not None and peer.online and not peer.member:
@@ -161,11 +162,13 @@ class Membership:
                     self.ctx.raise_input("PENDING")
 
     def _process_gone(self, peer: Peer, *, alone: bool = True) -> None:
-        """Purge a peer's transient attributes, if needed, after its controller or its node left.
+        """Purge a peer's transient attributes, if needed, after its controller or its whole node has left.
 
-        The node's attribute manager owns them, so they outlive a crashed controller: nothing would write them again,
-        and promoted instances would move without them. Only the shutdown request belongs to the controller. `alone` is
-        false if the node left the membership, however briefly.
+        `alone` is true if only the controller left, and false if the node left the membership, however briefly.
+
+        The attributes are kept if only the controller crashed. The node's attribute manager is still running and would
+        not write them again, and losing promotion scores would move promoted instances. The `shutdown` attribute is the
+        exception, because it is the crashed controller's own request.
         """
         if not (self.ctx.is_dc or self.ctx.dc in (None, peer.name) or self._dc_leaves_attributes()):
             return
@@ -177,9 +180,10 @@ class Membership:
             self.states.purge_attributes(peer, only=SHUTDOWN if may_have_crashed else "")
 
     def _dc_leaves_attributes(self) -> bool:
-        """Return whether the DC relies on the attribute manager to purge the attributes of lost nodes.
+        """Return whether the DC expects the attribute manager to purge the attributes of lost nodes.
 
-        Newer Pacemaker releases do, but hashell's attribute manager leaves that to the controllers.
+        A DC that runs a newer Pacemaker release expects this. hashell's attribute manager does not purge them from the
+        CIB, so this controller must then do it.
         """
         dc = self.ctx.peers.get(self.ctx.dc or "")
         return dc is not None and is_feature_set_at_least(dc.feature_set, PURGED_BY_ATTRD)

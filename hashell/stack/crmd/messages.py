@@ -137,10 +137,11 @@ class Router:
         self._dispatch(message)
 
     def refuse(self, message: etree._Element) -> None:
-        """Send a permission error to a client.
+        """Answer a client's request with a permission error.
 
-        Pacemaker's tools only understand the refusal of a cleanup, and wait a minute if they get no reply. They treat a
-        reply without `reference` as a failure. hashell's clients read the exit code in `status`.
+        Pacemaker's tools wait for a minute if they get no reply, and they understand an explicit refusal only for a
+        resource cleanup. Any other request therefore gets a reply without the `reference` attribute, which those tools
+        treat as a failure. hashell's clients read the exit code from the reply's `status` attribute.
         """
         if message.get("crm_task") == "lrm_delete":
             self.hosting.executor_for(message).refuse_deletion(message)

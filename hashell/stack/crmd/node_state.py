@@ -38,18 +38,20 @@ class NodeStates:
         self.write_quorum()
 
     def _update_existing(self, state: etree._Element) -> None:
-        """Update a `<node_state>` in the CIB only if it already records the node's membership (`in_ccm`).
+        """Update a node's `<node_state>` in the CIB, but only if that entry already has an `in_ccm` attribute.
 
-        An entry without that was created by an attribute manager, and marks a node that no DC has seen.
+        An entry without `in_ccm` was created by an attribute manager. The missing attribute shows that no DC has seen
+        the node yet.
         """
         self.ctx.cib("cib_modify", f"/cib/status/node_state[@id='{state.get('id')}'][@in_ccm]", state, CallOption.XPATH)
 
     def build_all_states(self, origin: str) -> tuple[etree._Element, list[etree._Element]]:
-        """Build the `<node_state>` entries of all known nodes; return (`<status>` element, update-only entries).
+        """Build the `<node_state>` entries of all known nodes.
 
-        Update-only entries are for absent nodes whose controller was never seen, and must not create a CIB entry. A
-        state without `expected` means that the node is safely down (docs/reference/scheduler-model.md 10.2), whereas
-        these nodes may be running resources.
+        Return a `<status>` element with the ordinary entries, and a separate list of entries for absent nodes whose
+        controller was never seen. The caller may use that list only to update existing CIB entries. A newly created
+        entry would lack the `expected` attribute, so the scheduler would consider the node safely down although it may
+        be running resources (docs/reference/scheduler-model.md 10.2).
         """
         status, glimpsed = etree.Element("status"), []
         for peer in self.ctx.peers.all():
@@ -81,10 +83,11 @@ class NodeStates:
             self.ctx.cib("cib_modify", "status", state, CallOption.CAN_CREATE)
 
     def purge_attributes(self, peer: Peer, *, only: str = "") -> None:
-        """Delete a departed node's transient attributes from the CIB: all, or just the one named by `only`.
+        """Delete the transient attributes of a node that has left the cluster from the CIB.
 
-        If the loss is noticed only after a process pause and the node is back, they are kept, because no daemon would
-        write them again. See docs/reference/daemons.md 3.5.
+        If `only` is given, just the attribute with that name is deleted. Nothing is deleted if this process was paused
+        and the node has returned in the meantime, because no daemon would write the attributes again. See
+        docs/reference/daemons.md 3.5.
         """
         path = f"//node_state[@uname={xpath_literal(peer.name)}]/transient_attributes"
         if only:
@@ -99,9 +102,11 @@ class NodeStates:
 
 
 def node_state(peer: Peer, origin: str, *fields: str) -> etree._Element:
-    """Build a `<node_state>` with the given fields: `cluster` (in_ccm), `peer` (crmd), `join`, `expected`.
+    """Build the `<node_state>` element for a cluster node.
 
-    `expected` is left unchanged for a node that this controller never saw, because it may need fencing.
+    `fields` selects the attributes to set: "cluster" sets `in_ccm`, "peer" sets `crmd`, and "join" and "expected" set
+    the attributes with those names. `expected` is omitted for a node that this controller has never seen. The value in
+    the CIB must stay, because that node may need fencing.
     """
     element = etree.Element("node_state", id=str(peer.node_id), uname=peer.name)
     if "cluster" in fields:

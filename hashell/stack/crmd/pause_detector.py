@@ -10,9 +10,9 @@ _SHORTEST, _LONGEST = 0.025, 0.5
 
 
 class PauseDetector:
-    """Detects that this process was paused, from a gap of over two intervals between periodic checks.
+    """Detects that this process was paused, by measuring the gaps between periodic calls.
 
-    Call `beat` every `period` seconds.
+    The caller must call `beat` every `period` seconds. A gap of more than two periods counts as a pause.
     """
 
     def __init__(self, now: float) -> None:

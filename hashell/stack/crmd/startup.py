@@ -49,9 +49,11 @@ class Startup:
             self._left_behind |= any(was_active(resource) for resource in lrm.iter("lrm_resource"))
 
     def read_options(self) -> None:
-        """Read the cluster options and check for unmanaged resources, at start-up and on configuration changes.
+        """Read the cluster options from the CIB, and check whether any resource is unmanaged.
 
-        Fencing leases are disabled if anything is unmanaged, because a blocked service would never be recovered.
+        This runs at start-up and after configuration changes. Fencing leases are disabled while anything is unmanaged.
+        An expired lease blocks a virtual IP's traffic, and the cluster would never recover an unmanaged resource from
+        that state.
         """
         self.ctx.cib("cib_query", _UNMANAGED_XPATH, None, CallOption.XPATH, self._managed_read)
         self.ctx.cib("cib_query", "crm_config", None, 0, self._options_read)

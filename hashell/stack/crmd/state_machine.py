@@ -212,9 +212,10 @@ class StateMachine:
             self.ctx.emit(SetTimer("dc-deadtime", self._dc_wait()))
 
     def _finish_join_round(self) -> None:
-        """Finish a round of nodes joining the DC, and start another if more nodes arrived meanwhile.
+        """Finish a round of nodes joining the DC, and start another round if more nodes arrived meanwhile.
 
-        Nodes that deferred their join are pending and will announce themselves.
+        A node that postponed its own join does not cause another round, because it will announce itself when it is
+        ready.
         """
         active = self.ctx.peers.active()
         waiting = [p.name for p in active if p.phase is JoinPhase.NONE and p.expected != "pending"]

@@ -96,6 +96,9 @@ def _interlock_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:
 
 
 def _delayed_resources(graph: Transition, held: Iterable[Action]) -> tuple[str, ...]:
-    """Return the resources of the held actions and of the actions ordered after them."""
+    """Return the sorted names of the resources that are delayed because the actions in `held` must wait.
+
+    This includes the resources of all actions that are ordered after those actions.
+    """
     delayed = (graph.actions[id] for id in find_reachable((action.id for action in held), graph.followers()))
     return tuple(sorted({base_name(action.resource_id) for action in delayed if action.resource_id}))

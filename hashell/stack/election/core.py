@@ -150,10 +150,11 @@ class Election:
         return [LogLine("warning", "election timed out: declaring this node the winner"), *self._win()]
 
     def peer_lost(self, name: str, *, was_owner: bool) -> None:
-        """Discard a departed peer's vote, and let this node stand again at once if it had lost to that peer.
+        """Discard the election vote of a peer that has left, and allow this node to be a candidate again.
 
-        This applies to the leader and to the last candidate that this node conceded to. That candidate may not have won
-        yet, and if all others conceded to it too, there would be no leader.
+        A node that has lost an election normally waits before it challenges another candidate. That wait ends if the
+        departed peer was the leader (`was_owner`), or was the last candidate that this node conceded to. If all nodes
+        had conceded to that candidate, there would otherwise be no leader.
         """
         self.voted.pop(name, None)
         if name == self._lost_to:

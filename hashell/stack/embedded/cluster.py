@@ -138,10 +138,12 @@ class NodeStatus:
 
 
 class EmbeddedCluster:
-    """The embedded cluster in `base_dir` (by default this user's; see settings.embedded_dir).
+    """Controls an embedded cluster, whose nodes all run as unprivileged processes on this host.
 
-    `nodes` and `remotes` default to those of the existing cluster. `command` replaces hashelld. Raises HashellError if
-    there is no cluster or a count is invalid.
+    `base_dir` holds the cluster's files, and defaults to the current user's `embedded_dir`. `nodes` and `remotes` are
+    the numbers of cluster nodes and remote nodes, and default to those of the existing cluster. `command` is a command
+    to run instead of hashelld. Raises HashellError if a number is invalid, or if `nodes` is omitted and no cluster
+    exists.
     """
 
     def __init__(
@@ -199,9 +201,10 @@ class EmbeddedCluster:
         return Plan(nodes, 0, layout.make_prefix(self.base, os.getuid()))
 
     def _write(self, claims: contextlib.ExitStack | None = None) -> None:
-        """Write cluster.json and each node's files, choosing a free port if no node is running.
+        """Write the embedded cluster's cluster.json and each node's configuration files.
 
-        The port stays reserved until `claims` is closed, because the nodes take a second to bind it.
+        If no node is running, a free port is chosen for the cluster first. The port stays reserved until the exit stack
+        `claims` is closed, because the nodes take a second to bind it.
         """
         if not any(self.node_running(name) for name in self.names):
             self.plan = replace(self.plan, port=self._free_port(claims))
@@ -341,7 +344,11 @@ class EmbeddedCluster:
         await self._launch(name)
 
     async def _launch(self, name: str) -> None:
-        """Start a node in up to three attempts, because its peers may fence, and so restart, it during startup."""
+        """Start an embedded node unless it is already running. Raises HashellError on failure.
+
+        The other nodes may fence the node while it is starting. If it is killed, the start is therefore repeated, for
+        up to three attempts in total.
+        """
         for tries_left in (2, 1, 0):
             async with _start_lock(self.base / name):
                 if self.node_running(name):

@@ -37,10 +37,12 @@ class LeaseGuard:
         self._covered = False  #: this node had a filter when the last address was started
 
     def cover(self, address: str, card: str, ordered_at: int, resource: str = "") -> None:
-        """Put a virtual IP and its interface under the fencing lease's packet filter. Raises NotCovered.
+        """Add a virtual IP to the fencing lease's packet filter, and attach the filter to the interface `card`.
 
-        If the start was requested before this node was excluded from the cluster, it proceeds, but the address stays
-        blocked. Another node may have it by now, and the controller will stop it here.
+        `ordered_at` is the time at which the address's start was requested. If this node has been excluded from the
+        cluster since then, the call succeeds but the address stays blocked. Another node may have the address by now,
+        and the controller will stop it on this node. Raises NotCovered if a lease is enforced and the filter cannot be
+        updated.
         """
         self._note(address, card, resource)
         end = time.monotonic() + _REPIN_TIMEOUT
@@ -82,8 +84,9 @@ class LeaseGuard:
     def uncover(self, address: str) -> None:
         """Block a stopped virtual IP in the lease filter, so that leftover packets from it are dropped.
 
-        If the agent left it on the loopback interface, it is removed from the filter instead: a load balancer's real
-        server replies from it.
+        If the address is still assigned on this host, it is removed from the filter instead. An agent may leave the
+        address on the loopback interface on purpose, because a server behind a load balancer must send its replies from
+        that address.
         """
         with suppress(OSError):
             (self._notes / address).unlink()

@@ -100,8 +100,8 @@ def _is_configured(address: str, cib: etree._Element) -> bool:
 def _has_stale_history(resource: str, cib: etree._Element, noted: float) -> bool:
     """Return whether the CIB still has operation history from before an IP resource was deleted or changed.
 
-    If that change were reverted, the cluster would not probe for the address. `noted` is the address's start time in
-    epoch seconds.
+    If the user reverted the deletion or change, the cluster would trust this history and would not probe for the
+    address. `noted` is the time at which the address was started, in epoch seconds.
     """
     histories = [each for each in cib.iterfind("status//lrm_resource") if each.get("id") == resource]
     configured = (each for each in cib.iterfind("configuration//primitive") if each.get("id") == base_name(resource))

@@ -15,10 +15,11 @@ from hashell.stack.lease.interfaces import list_addresses
 
 
 class AddressTracker:
-    """Updates the fencing lease filter as IP addresses are added to or removed from this host.
+    """Updates the fencing lease's packet filter as IP addresses are added to or removed from this host.
 
-    `present` are the addresses assigned after the netlink events in `news`, which the caller must still pass in for
-    processing. All methods except `has` may raise OSError.
+    `present` are the addresses that are assigned now. `news` are the (address, added) netlink events that `present`
+    already reflects. The tracker starts from the state before those events, so the caller must still pass them to
+    `heard`. All methods except `has` may raise OSError.
     """
 
     def __init__(self, found: Filter, present: Iterable[str], news: Sequence[tuple[str, bool]] = ()) -> None:

@@ -11,9 +11,10 @@ HEARD_WITHIN = 60.0
 class BlockedAddresses:
     """Decides which virtual IPs to report as blocked after this node was excluded from the cluster.
 
-    Only addresses started before the exclusion count. One that is still assigned is always reported. An unassigned one
-    is reported for a minute after rejoining, because its services still run here and may also run elsewhere. It then
-    expires, since its resource may be deleted and never be stopped.
+    Only addresses that were started before the exclusion are considered. An address that is still assigned to an
+    interface is always reported. An address that is no longer assigned is reported until a minute after the node
+    rejoins, because the services that use it still run here and may also run elsewhere. The time limit is needed
+    because the address's resource may have been deleted, and would then never be stopped.
     """
 
     def __init__(self) -> None:
@@ -23,9 +24,11 @@ class BlockedAddresses:
     def addresses(
         self, old: Sequence[str], on_card: Callable[[str], bool], *, epoch: int, leased: bool, now: float
     ) -> list[str]:
-        """Select which virtual IPs, started before this node's exclusion from the cluster, to report as blocked.
+        """Return the virtual IPs that this node should report as blocked.
 
-        `epoch` changes with each exclusion. `now` is in seconds.
+        The candidates, `old`, are the addresses that were started before this node was last excluded from the cluster.
+        `on_card` returns whether an address is still assigned to an interface. `epoch` identifies the exclusion, and
+        `leased` means that the node holds a fencing lease again. `now` is the current time in seconds.
         """
         over = self._back is not None and now - self._back >= HEARD_WITHIN
         if epoch != self._epoch or not (leased or over):

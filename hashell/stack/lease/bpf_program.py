@@ -35,9 +35,12 @@ _SOLICITATION, _ADVERTISEMENT = 135, 136
 def lease_program(words: int, addresses: int, *, ethernet: bool, bridged: bool = False) -> bytes:
     """Return the eBPF bytecode of the fencing lease's packet filter.
 
-    `words` is the descriptor of the map with the deadline and the epoch, and `addresses` of the map with each address's
-    start epoch. `ethernet`: packets have an Ethernet header. `bridged`: forwarded packets are other hosts' and always
-    pass.
+    `words` and `addresses` are file descriptors of eBPF maps. The `words` map holds the lease's deadline and the epoch,
+    which changes whenever this node is excluded from the cluster. The `addresses` map holds the epoch in which each
+    virtual IP was started.
+
+    Set `ethernet` if the interface's packets have an Ethernet header. Set `bridged` if the interface forwards packets
+    for other hosts. Those packets then always pass.
     """
     a = Assembler()
     a.copy(R6, R1)

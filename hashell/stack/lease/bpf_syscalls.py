@@ -123,7 +123,10 @@ def open_pinned(path: Path) -> int:
 
 
 def link_to_interface(program: int, card: int) -> int:
-    """Attach a program first on an interface's egress (tcx, Linux 6.6), and return the link descriptor."""
+    """Attach an eBPF program to an interface's outgoing traffic, ahead of any other programs.
+
+    `card` is the interface index. Return the file descriptor of the new tcx link. This requires Linux 6.6 or later.
+    """
     return _call(_LINK_CREATE, struct.pack("<IIII", program, card, _EGRESS, _FIRST))
 
 

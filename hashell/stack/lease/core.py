@@ -166,9 +166,10 @@ class Lease:
         return first is not None and (self._anchor - first) % _NUMBERS < _NUMBERS // 2
 
     def assume_excluded(self) -> bool:
-        """Assume that a majority excluded this node, because some members will never report whether it did.
+        """Assume that a majority of the nodes excluded this node from the cluster while it was cut off.
 
-        Return True if peers may have relied on its addresses being blocked.
+        This is the safe choice when some members will never report what really happened. Return True if the other nodes
+        may have relied on this node's virtual IPs being blocked.
         """
         if not self.doubt or not self.majority(self.members):
             return False
@@ -179,7 +180,8 @@ class Lease:
     def token(self, arrival: float, *, ready: bool) -> None:
         """Renew this node's fencing lease when the Totem token arrives.
 
-        The second token in a row activates the lease filter. `ready` means that the ring is synchronized and quorate.
+        The lease counts from the arrival of the previous token, so it takes two consecutive tokens to obtain one. The
+        lease is renewed only if `ready` is true, which means that the ring is synchronized and quorate.
         """
         before, self._before = self._before, arrival
         if not ready or self.doubt or not self.majority(self.members):
@@ -198,9 +200,11 @@ class Lease:
         return 0.0 if self._since is None else self._since + self.length()
 
     def overrules(self, *, quorate: bool) -> bool:
-        """Return whether this partition has quorum without a majority of nodes, and so must send without a lease.
+        """Return whether this partition has quorum although it does not contain a majority of the nodes.
 
-        This happens with weighted votes, or when the user has declared the other nodes dead or ignores quorum.
+        Such a partition cannot obtain a fencing lease, so quorum overrules the lease and the virtual IPs may send
+        without one. This happens with weighted votes, or when the user has declared the other nodes dead or ignores
+        quorum.
         """
         return quorate and 2 * len(set(self.nodes).intersection(self.members)) <= len(self.nodes)
 
@@ -281,10 +285,11 @@ class Lease:
         self._repeat = True
 
     def settled(self, number: int) -> None:
-        """Discard older lease announcements once all members have received the one with this number.
+        """Record that all members have received this node's lease announcement `number`, and drop older ones.
 
-        If no lease remains, traffic is no longer filtered. This requires a majority here; otherwise a majority
-        elsewhere could still rely on the older terms.
+        If this node neither wants a lease nor has one in a remaining announcement, its traffic is no longer filtered.
+        Nothing changes unless this node's partition has a majority, because a majority elsewhere could still rely on
+        the older announcements.
         """
         if self.doubt or not self.majority(self.members):
             return

@@ -165,9 +165,10 @@ class Filter:
 
     @property
     def epoch(self) -> int:
-        """When this node was last excluded, in nanoseconds of CLOCK_BOOTTIME (a counter in earlier releases).
+        """The time at which this node was last excluded from the cluster, in nanoseconds of CLOCK_BOOTTIME.
 
-        Addresses started before then stay blocked until they are restarted.
+        Virtual IPs that were started before this time stay blocked until they are restarted. Earlier releases stored a
+        counter here instead of a time.
         """
         return int(self._words[_EPOCH])
 
@@ -184,8 +185,9 @@ class Filter:
     def put_address(self, address: str, ordered_at: int = 0) -> None:
         """Record in the lease filter that a virtual IP was started, so that it may send while the lease is valid.
 
-        `ordered_at` is when the start was requested (0: now). If the node is excluded from the cluster after that, or
-        concurrently, the address is blocked.
+        `ordered_at` is the time at which the start was requested, in nanoseconds of CLOCK_BOOTTIME, or 0 for the
+        current time. The address is blocked if this node is excluded from the cluster after that time, even if that
+        happens during this call.
         """
         epoch = self.epoch
         bpf_syscalls.put_entry(
@@ -222,9 +224,10 @@ class Filter:
         self._words[_CHANGES] += 1
 
     def _started(self, address: str) -> int | None:
-        """Return an address's entry in the lease filter's eBPF map, or None if it has none.
+        """Return an address's value in the lease filter's eBPF map, or None if the address is not in the map.
 
-        The entry is STOPPED, HIDDEN, or the filter's epoch when the address was started.
+        For a started address, the value is the time of this node's last exclusion from the cluster before the start. It
+        is STOPPED for a stopped address, and HIDDEN for an address whose ARP replies are suppressed.
         """
         value = bpf_syscalls.get_entry(self._addresses, address_key(address), 8)
         return None if value is None else int.from_bytes(value, "little", signed=True)
@@ -331,9 +334,10 @@ class Filter:
             (self.folder / f"tc-{index}").unlink()
 
     def attach_interfaces(self, present: Iterable[EgressInterface]) -> None:
-        """Attach the filter to every interface that sends local traffic.
+        """Attach the lease filter to every network interface that sends this host's own traffic.
 
-        Existing attachments stay, because the executor may be about to start an address there.
+        Any other interface that already has the filter keeps it, because the executor may be about to start a virtual
+        IP on that interface.
         """
         there = {card.index: card for card in present}
         covered = self._attached_interfaces()

@@ -72,9 +72,10 @@ def list_addresses() -> set[str]:
 
 
 def list_answering() -> set[str]:
-    """Return the addresses on interfaces that answer ARP and neighbour solicitations.
+    """Return this host's IP addresses on interfaces that answer ARP and neighbour solicitations.
 
-    This excludes lo and dummy0, where the real servers of a load balancer hold its address.
+    Interfaces such as lo and dummy0 do not answer. Servers behind a load balancer use them to hold the shared service
+    address.
     """
     with Netlink() as kernel:
         answering = {card.index for card in kernel.list_interfaces() if card.answers}
@@ -147,7 +148,10 @@ def put_filter(card: int, program: int) -> None:
 
 
 def _is_clsact(kernel: Netlink, card: int) -> bool:
-    """Return whether an interface has a clsact qdisc. An ingress qdisc has the same handle and parent."""
+    """Return whether the network interface with the index `card` has a clsact qdisc.
+
+    The qdisc's kind is checked too, because its handle and parent do not distinguish it from an ingress qdisc.
+    """
     return any(
         _HEADER.unpack_from(body)[1:4] == (card, _CLSACT_HANDLE, _CLSACT)
         and attributes(body[_HEADER.size :]).get(_KIND) == b"clsact\0"
@@ -156,9 +160,10 @@ def _is_clsact(kernel: Netlink, card: int) -> bool:
 
 
 def has_filter(card: int) -> bool:
-    """Return whether the lease filter is attached to the egress of an interface.
+    """Return whether the lease filter is attached to the egress of the interface with the index `card`.
 
-    An ingress qdisc has one list of filters and returns it for both directions, so the filter must be in only one.
+    A filter that the kernel lists for both egress and ingress does not count. It belongs to an ingress qdisc, which
+    reports the same filters for either direction.
     """
     with Netlink() as kernel:
         return _is_attached(kernel, card, _EGRESS) and not _is_attached(kernel, card, _INGRESS)

@@ -170,9 +170,11 @@ class Executor:
         return effects
 
     def _notify_new_client(self, new: _Client, *, takes_over: bool) -> list[Effect]:
-        """Notify the other clients of a new client, and mark the hosts that it displaces.
+        """Notify the executor's other clients that a new client has connected.
 
-        Cluster nodes are notified only of a takeover, because they fence this node on an unexpected notification.
+        On a remote node, clients can be cluster nodes. If the new client is a cluster node, any other connected cluster
+        node is marked as displaced. Cluster nodes are notified only if the new client takes over the connection
+        (`takes_over`), because an unexpected notification makes them fence this node.
         """
         others = [c for c in self._clients.values() if c.name and c is not new and (takes_over or not c.host)]
         for other in others:

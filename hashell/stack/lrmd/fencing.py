@@ -24,10 +24,17 @@ _BUSY = 50.0
 
 
 class FenceResources:
-    """Runs stonith-class jobs. A device counts as running from a successful start until a stop or fencer loss."""
+    """Runs the executor's operations on fence device (stonith) resources by passing them to the fencer.
+
+    A device counts as running after a successful start. It stops counting as running when it is stopped, or when the
+    connection to the fencer is lost.
+    """
 
     def __init__(self, settings: NodeSettings, on_lost: Callable[[], None]) -> None:
-        """Start with no fence devices running. `on_lost()` is called if the fencer disconnects while some are."""
+        """Initialize the state with no fence devices running.
+
+        The callback `on_lost` is called if the connection to the fencer is lost while any device is running.
+        """
         self._settings = settings
         self._on_lost = on_lost
         self._client: FencerClient | None = None

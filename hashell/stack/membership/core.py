@@ -234,14 +234,18 @@ class RingNode:
 
     @property
     def members(self) -> tuple[int, ...]:
-        """The ring members' node ids in ascending order, as of the last service synchronisation; () before it."""
+        """The node ids of the cluster members, in ascending order.
+
+        The value is updated when the Corosync services synchronise after a membership change. It is empty before the
+        first synchronisation.
+        """
         return self.quorum.members
 
     @property
     def silence(self) -> float:
-        """The seconds to wait before reporting a node as lost, so that its fencing lease has expired.
+        """The delay in seconds before a node is reported as lost, which lets its fencing lease expire first.
 
-        They count from the previous ring's last token. Without leases, the value is 0.
+        The delay is measured from the last token of the previous ring. It is 0 if fencing leases are not in use.
         """
         return max(self.totem.config.silence, self.told_silence) if self._brisk else 0.0
 
@@ -324,8 +328,9 @@ class RingNode:
     def _is_merged_majority(self, members: tuple[int, ...]) -> bool:
         """Return whether a new ring has a majority of the nodes only because minority partitions merged.
 
-        In that case a restarted member may until just now have shared a ring with another node, whose loss no current
-        member would notice.
+        Such a ring must wait for fencing leases to expire, even if it has seen no node leave. A member that has just
+        restarted may have been in a majority with a node that is now absent. That node could still hold a lease, and no
+        current member would know.
         """
         configured = len(self.config.totem.members)
         rings = [ring for ring in self.totem.origins if ring != NO_RING]

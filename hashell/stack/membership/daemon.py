@@ -50,7 +50,10 @@ def read_conf(settings: NodeSettings) -> Conf:
 
 
 def resolve(conf: Conf, nodes: list[ConfNode], names: NameResolver) -> dict[int, tuple[str, ...]]:
-    """Return each node's numeric addresses in link order. Raises HashellError if a name does not resolve."""
+    """Resolve the configured nodes' host names, and return their IP addresses by node id.
+
+    Each node has one address per link, in link order. Raises HashellError if a name does not resolve.
+    """
     numbers = link_numbers(conf, nodes)
     return {
         node.nodeid: tuple(_resolve(conf, node, number, name, names) for number, name in zip(numbers, node.addresses))

@@ -1,10 +1,11 @@
-"""Agreement to hold an idle token after a few rotations instead of Corosync's 30 (no I/O).
+"""Agreement to pause an idle ring's token after a few rotations instead of Corosync's 30 (no I/O).
 
-A member asks for a held token only once its own count says that the ring is idle. If the representative held the token
-before that, the member's messages would wait for the hold timer. So the ring holds early only after every member has
-announced support, which each does once per membership.
+In an idle ring, the representative node holds the token, and a member that wants to send asks it to release the token.
+A member asks only if its own count of rotations shows that the ring is idle. If the token were held sooner than a
+member expects, that member's messages would have to wait for the hold timer. The token is therefore held early only
+after every member has announced that it supports this. Each member announces it once per membership.
 
-The announcement is a CPG message to a group without members. Corosync and older releases drop it silently.
+The announcement is a CPG message to a group without members. Corosync and older hashell releases drop it silently.
 """
 
 from __future__ import annotations
@@ -16,10 +17,10 @@ _GROUP = b"hashell-early-hold\0"
 
 
 def encode_announcement(node_id: int) -> bytes:
-    """Return the service message with which a node announces its support."""
+    """Encode the CPG message that announces this node's support for holding an idle ring's token early."""
     return Mcast(_GROUP, 0, node_id, b"", 0).encode()
 
 
 def is_announcement(message: Message) -> bool:
-    """Return whether a service message announces its sender's support."""
+    """Return whether a message announces that its sender supports holding an idle ring's token early."""
     return isinstance(message, Mcast) and message.group == _GROUP

@@ -34,7 +34,8 @@ class LatencyHistory:
     def compute_typical_peak(self, steady: float) -> float:
         """Return the typical peak latency of the last hour in seconds, ignoring outliers.
 
-        This is roughly the 95th percentile of each minute's maximum, always excluding the highest.
+        Each minute contributes its highest latency. The result is roughly the 95th percentile of those values, and the
+        worst minute is always left out.
         """
         found = self._recent_maxima(steady)
         return found[-2 - len(found) // _MINUTES_PER_OUTLIER] if len(found) > 1 else 0.0

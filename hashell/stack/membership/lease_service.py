@@ -122,11 +122,14 @@ class LeaseHolder:
                 await asyncio.to_thread(remove_if_unused, found)
 
     async def _release(self) -> None:
-        """Release the lease before leaving the ring, so that virtual IPs survive a cluster stop in maintenance mode.
+        """Give up this node's fencing lease before the membership daemon leaves the cluster.
 
-        The addresses stay usable only if all members learn of the release in time; otherwise they are blocked.
-        Addresses still active outside maintenance mode are blocked too: their resource manager exited early, as it does
-        on learning that this node was fenced, and the other nodes rely on that fencing.
+        This lets virtual IPs keep working when the cluster is stopped in maintenance mode. If not all members learn of
+        the release in time, the addresses are blocked instead.
+
+        Outside maintenance mode, any virtual IP that is still active is always blocked. In that case the resource
+        manager exited without stopping it, for example after learning that this node was fenced. The other nodes then
+        rely on the address being out of use.
         """
         if self._timer:
             self._timer.cancel()

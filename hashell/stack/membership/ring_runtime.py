@@ -59,10 +59,11 @@ def _dispatch_to_all(wanting: Sequence[Callable[[Effect], None]], effect: Effect
 
 
 class RingHost:
-    """Executes the effects of a RingNode. Sets `stopping` and `exit_code` when the daemon must exit.
+    """Runs the membership state machine (`RingNode`) with real sockets, timers and files.
 
-    `load` reads corosync.conf, at startup and on every reload, and raises HashellError if the file is invalid. It
-    resolves host names through `names`.
+    When the daemon must exit, it sets the `stopping` event and `exit_code`. The callback `load` reads corosync.conf at
+    startup and on every reload, and raises HashellError if the file is invalid. `names` is the cache through which
+    `load` resolves host names.
     """
 
     def __init__(self, settings: NodeSettings, load: Callable[[], EffectiveConfig], names: NameResolver) -> None:
@@ -270,10 +271,10 @@ class RingHost:
         self.node.cmap.put_number(f"runtime.votequorum.{key}", CmapType.U32 if wide else CmapType.U8, value)
 
     def reload(self) -> None:
-        """Reload corosync.conf. An invalid file changes nothing.
+        """Reload corosync.conf. If the file is invalid, the current configuration stays in effect.
 
-        All nodes reload at the same moment and activate a new key afterwards, so the reload is deferred only when a new
-        host name must be resolved.
+        The reload normally happens at once, because all nodes reload together and may switch to a new authkey right
+        afterwards. It is postponed only if a new host name must be resolved first.
         """
         self._read_conf()
         if self._names.has_pending_lookups():

@@ -24,7 +24,11 @@ BUSY = "an internal operation took too long"
 
 @dataclass(frozen=True, slots=True)
 class Clocks:
-    """Clock readings in seconds: monotonic time, the same including suspend, run-queue wait time and CPU time."""
+    """A set of clock readings in seconds, used to find out why this process stalled.
+
+    `steady` is the monotonic time, and `boot` is the monotonic time including system suspend. `waited` is the total
+    time spent waiting for a CPU, and `ran` is the CPU time used.
+    """
 
     steady: float
     boot: float
@@ -48,8 +52,9 @@ class Stalls:
     def beat(self, steady: float) -> tuple[float, bool]:
         """Measure scheduling latency from how late a high-frequency timer fired.
 
-        Return the timer's next deadline, and whether the less frequent stall check (`tick`) is due. That check alone
-        would miss most short pauses of the process or its virtual machine.
+        `steady` is the current monotonic time. Return the timer's next deadline, and whether it is time to call `tick`
+        to check for a stall. Latency is measured here because `tick` runs too rarely to notice most short pauses of the
+        process or its virtual machine.
         """
         late = steady - self._due if self._due else 0.0
         self.lateness.note(late, steady)

@@ -71,9 +71,11 @@ def new_working_set(
     show_utilization: bool = False,
     sanitized: bool = False,
 ) -> WorkingSet:
-    """Create an empty working set for a CIB in the newest schema series. The run modifies the CIB, so pass a copy.
+    """Create an empty working set, which will hold all data of one scheduler run on `cib`.
 
-    `now` is the effective date; `unpack.effective_now` reads it from the `execution-date` of a saved input.
+    The CIB must already be upgraded to the newest major schema version. The run modifies it, so pass a copy. `now` is
+    the time that the scheduler treats as current. For a saved scheduler input, `unpack.effective_now` returns the time
+    of the original run.
     """
     from hashell.stack.pengine.working_set import WorkingSet
 

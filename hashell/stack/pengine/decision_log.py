@@ -118,7 +118,8 @@ class Ledger:
     def location(self, rsc: Resource, location: Location, health: str) -> None:
         """Record the node scores that a location constraint gives a resource.
 
-        `health` is the id of the implicit node health constraints, which are recorded as a separate cause.
+        `health` is the id of the location constraints that the scheduler generates from node health attributes. If the
+        constraint has that id, its scores are attributed to node health rather than to a configured constraint.
         """
         kind = Kind.HEALTH if health and location.id == health else Kind.LOCATION
         for copy in location.nodes:
@@ -137,8 +138,10 @@ class Ledger:
                 self.entries.append(Entry(kind, rsc, entry.node, change, coloc.id, other, entry.score))
 
     def promotion(self, instance: Resource, node: Node, before: int, coloc: Colocation) -> None:
-        """Record how a colocation changed an instance's promotion score. An infinite result counts as an infinite
-        change.
+        """Record how much a colocation constraint changed a clone instance's promotion score.
+
+        `before` is the previous score. If the new score is INFINITY or -INFINITY, that value is recorded instead of the
+        difference.
         """
         change = instance.priority - before
         if abs(instance.priority) >= INF:

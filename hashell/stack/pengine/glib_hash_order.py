@@ -12,7 +12,11 @@ _MASK = 0xFFFFFFFF
 
 
 def string_hash(key: str) -> int:
-    """Return Pacemaker's hash of a string: signed bytes, base 31, 32 bits wide, never 0 or 1."""
+    """Return the 32-bit hash that Pacemaker's GLib hash tables use for a string key.
+
+    For each byte, the hash is multiplied by 31 and the byte is added as a signed number. A result of 0 or 1 becomes 2,
+    because GLib reserves those values.
+    """
     value = 0
     for byte in key.encode():
         value = (value * 31 + (byte - 256 if byte > 127 else byte)) & _MASK
@@ -24,7 +28,10 @@ def _bucket(hash_: int, shift: int) -> int:
 
 
 def _resize_slots(slots: list[str | None], hashes: dict[str, int], shift: int) -> list[str | None]:
-    """Return the slots as GLib arranges them after resizing the table in place to 2**shift."""
+    """Return a hash table's slots as GLib would rearrange them when resizing it to `2**shift` slots.
+
+    Each slot holds a key or None. `hashes` maps each key to its hash value.
+    """
     size = 1 << shift
     slots = slots + [None] * max(0, size - len(slots))
     settled = [False] * len(slots)

@@ -1,5 +1,7 @@
-"""A merge sort that matches Pacemaker's. Its comparisons are not always transitive, so the algorithm affects the
-result.
+"""A merge sort that makes the same comparisons as the one that Pacemaker uses.
+
+Some of the scheduler's comparison functions are not transitive, so another sorting algorithm could produce a different
+order.
 """
 
 from __future__ import annotations

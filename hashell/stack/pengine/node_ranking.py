@@ -57,7 +57,10 @@ def copy_table(table: dict[str, ScoredNode]) -> dict[str, ScoredNode]:
 
 
 def name_key(name: str) -> list[tuple[int, int, int]]:
-    """Return a natural, case-insensitive sort key: node2 before node10, and shorter digit runs first."""
+    """Return a sort key that orders names case-insensitively and compares embedded numbers by value.
+
+    For example, node2 sorts before node10. If two numbers are equal, the one with fewer leading zeros comes first.
+    """
     key: list[tuple[int, int, int]] = []
     for index, part in enumerate(_DIGITS.split(name)):
         if index % 2:

@@ -52,7 +52,10 @@ class Node:
         self.num_resources = 0  #: resources assigned here in this run
 
     def copy(self) -> ScoredNode:
-        """Return a per-resource view of this node (a ScoredNode), initialized with its score and probe mode."""
+        """Return a new `ScoredNode` for this node, in which one resource can keep its own score for the node.
+
+        It starts with the node's own score and `resource-discovery` mode.
+        """
         return ScoredNode(self, self.score, self.probe_mode)
 
     def is_guest(self) -> bool:
@@ -207,7 +210,10 @@ class Resource:
         self.failed = self.stop_if_failed = True
 
     def top(self, include_bundle: bool = False) -> Resource:
-        """Return the top-level ancestor ("uber parent"), stopping below a bundle unless `include_bundle`."""
+        """Return the resource's outermost ancestor (Pacemaker's "uber parent"), or itself if it has no parent.
+
+        A bundle counts as an ancestor only if `include_bundle` is true.
+        """
         rsc = self
         while rsc.parent is not None and (include_bundle or rsc.parent.variant != Variant.BUNDLE):
             rsc = rsc.parent

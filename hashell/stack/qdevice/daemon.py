@@ -214,9 +214,10 @@ class QdeviceDaemon(Daemon[Qdevice]):
             self.perform(core.quorum(bool(event.quorate), event.nodes))
 
     def _changed(self, change: cmap.Notify) -> None:
-        """Handle a cmap change: reload the node list, or exit if the quorum device's model setting changed.
+        """Handle a change to a cmap key that the quorum device daemon watches.
 
-        The restarted daemon then detects whether the device was removed.
+        If `quorum.device.model` changed, the daemon exits. The supervisor restarts it, and the new process checks
+        whether a device is still configured. Any other change makes the daemon read the node list again.
         """
         if change.name.rstrip(b"\0") == _MODEL.encode():
             self._lost()

@@ -20,9 +20,10 @@ _HANDLED_SIGNALS = (signal.SIGCHLD, *_PASSED_ON)
 
 
 def prepare(environment: MutableMapping[str, str], pid: int, path: str = SETTINGS) -> bool:
-    """Return whether this process should act as the container's init, according to PCMK_remote_pid1.
+    """Load a container's settings if needed, and return whether this process should act as its init process.
 
-    If so, or if that variable is `vars`, also load the container's settings file into the environment.
+    The process acts as init if the variable PCMK_remote_pid1 is `full`, or by default if `pid` is 1. The settings file
+    at `path` is loaded into `environment` in those cases, and also if the variable is `vars`.
     """
     wish = environment.get("PCMK_remote_pid1", "default")
     first = wish == "full" or (wish == "default" and pid == 1)

@@ -30,8 +30,9 @@ _NOT_HERE = "pacemakerd"
 class RelayGate(Gate):
     """Authorizes local IPC requests on a remote node before they are forwarded to the cluster.
 
-    Root may send anything, including requests that only a newer cluster knows. Other users have the rights of a
-    haclient member. The cluster applies ACLs, with this node's name as the user.
+    Root may send any request, including types that this release does not know but newer cluster nodes might. Other
+    users have the rights of a member of the haclient group. The cluster then applies its ACLs, and uses this remote
+    node's name as the user name.
     """
 
     def judge(self, element: etree._Element, *, privileged: bool) -> Verdict:

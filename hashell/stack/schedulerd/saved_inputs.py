@@ -38,7 +38,8 @@ class InputStore:
     def reserve(self, cib: etree._Element, series: str, limit: int) -> str:
         """Return the path at which to save a scheduler input (a CIB), or '' if it will not be saved.
 
-        A file series has at most `limit` files. An input that differs from the previous one only in its date gets the
+        `series` is the file name prefix, such as "pe-input". The file numbers wrap around after `limit` files, and a
+        limit of 0 disables saving. An input that differs from the previous one only in its `execution-date` gets the
         same path.
         """
         self._counted = ("", 0)

@@ -17,10 +17,11 @@ _OUTLET_NAMES = ("port", "plug")
 
 
 def agent_action(params: Mapping[str, str], action: str) -> str:
-    """Map a requested fencing action to the one passed to the fence agent, applying the device's overrides.
+    """Return the action to pass to a fence agent when the fencing action `action` is requested.
 
-    The device parameter `action=off` keeps a fenced node off, as in Pacemaker 2. Other values are ignored, as in
-    Pacemaker 3: with `status` or `on`, a running node would count as fenced.
+    The device parameter `pcmk_<action>_action` overrides the request. Otherwise the device parameter `action=off` turns
+    a reboot into `off`, as in Pacemaker 2. Other values of that parameter are ignored, as in Pacemaker 3. Honouring
+    `status` or `on` would make a node that is still running count as fenced.
     """
     default = "off" if action == "reboot" and params.get("action") == "off" else action
     return params.get(f"pcmk_{action}_action") or default
@@ -29,9 +30,11 @@ def agent_action(params: Mapping[str, str], action: str) -> str:
 def agent_arguments(
     params: Mapping[str, str], declared: Collection[str], action: str, target: str, nodeid: str
 ) -> list[tuple[str, str]]:
-    """Return the agent's input lines in order. A configured value wins over one derived from the target.
+    """Return the (name, value) pairs to write to a fence agent's standard input, in order.
 
-    `declared` are the parameter names in the agent's metadata. `target` and `nodeid` are "" when there is none.
+    They consist of the device's parameters, the action, and arguments such as `plug` that identify the node to fence.
+    If the device's configuration already sets such an argument, its value is kept. `declared` are the parameter names
+    in the agent's metadata. `target` and `nodeid` are the node's name and id, and each is "" if there is none.
     """
     arguments = {name: value for name, value in params.items() if not _is_for_fencer(name)}
     arguments["action"] = agent_action(params, action)
@@ -52,8 +55,9 @@ def agent_arguments(
 def _host_arguments(params: Mapping[str, str], declared: Collection[str]) -> list[str]:
     """Return the names of the fence agent parameters, such as `plug`, that identify the node to fence.
 
-    `pcmk_host_argument` takes precedence, then parameters that are already configured, then one that the agent
-    declares.
+    If the device sets `pcmk_host_argument`, that setting decides. Otherwise the candidates are `port` and `plug`, if
+    they are among the agent's `declared` parameters. Return the candidates that the device already has a value for, or
+    else just the first candidate.
     """
     if explicit := params.get("pcmk_host_argument"):
         return [] if explicit.lower() == "none" else [explicit]

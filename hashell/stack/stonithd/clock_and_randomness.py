@@ -9,7 +9,8 @@ from dataclasses import dataclass
 class InputContext:
     """The clock readings and random values that the fencer's state machine receives with each event.
 
-    They are monotonic seconds, epoch seconds, an unused id and a non-negative random number.
+    `now` is the monotonic time and `wall` is the Unix time, both in seconds. `fresh` is a new unique id, and `chance`
+    is a non-negative random number.
     """
 
     now: float

@@ -110,7 +110,10 @@ def handle_total_timeout(drive: OwnedOperation, timed_out: Outcome) -> list[Effe
 
 
 def resume_self_fencing(drive: OwnedOperation, *, has_watchdog: bool) -> list[Effect]:
-    """Resume watchdog fencing of a node after a pause in which it could report whether it has a watchdog."""
+    """Resume the watchdog fencing of a node after a short pause.
+
+    The pause gave the target node time to report whether it has a watchdog, and `has_watchdog` is the answer.
+    """
     if not drive.resetting or drive.op.outcome is not None:
         return []
     return watchdog_wait.repeat_request(drive, has_watchdog=has_watchdog) + _advance(drive)
@@ -137,8 +140,9 @@ def peer_lost(drive: OwnedOperation, host: str) -> list[Effect]:
 def covers_current_loss(drive: OwnedOperation, ring: MembershipView) -> bool:
     """Return whether a repeated request to fence a node can safely reuse the operation in progress.
 
-    It can if the operation has not started, or if it uses no fencing levels and the target has left and not rejoined
-    since the action was delegated. Otherwise the request may concern a later failure of the node.
+    Reuse is safe if the operation has not started executing yet. It is also safe if the operation uses no fencing
+    levels, and the target is out of the cluster and has not rejoined since the action was sent. In all other cases, the
+    new request may be about a later failure of the node, which the running operation would not cover.
     """
     if not drive.started:
         return True

@@ -76,10 +76,11 @@ class RunQueue:
         needless: RedundancyCheck = lambda: None,
         yields: float = 0.0,
     ) -> list[Effect]:
-        """Queue an action for a fence device.
+        """Queue an action for a fence device, to start after `delay` seconds at the earliest.
 
-        The callback `done(result, now)` is called once when it finishes, and returns further effects. `yields` is a
-        delay in seconds that lets the device's other actions go first.
+        When the action finishes, the callback `done(result, now)` is called once, and returns any further I/O requests
+        (effects). `yields` is a number of seconds for which the action waits so that the device's other actions can run
+        first.
         """
         contended = self._is_contended(device)
         self._next += 1

@@ -92,9 +92,10 @@ class DeviceTable:
         return effects
 
     def remove(self, ident: str, *, api: bool, now: float) -> list[Effect]:
-        """Remove a fence device's registration by a client or by the CIB.
+        """Remove one registration of the fence device with the id `ident`.
 
-        The device stays available for as long as the other source still registers it.
+        A device can be registered both by a client and from the CIB. If `api` is true, the client's registration is
+        removed, and otherwise the CIB's. The device itself is removed only when neither registration remains.
         """
         device = self.devices.get(ident)
         if device is None:
@@ -172,10 +173,11 @@ class DeviceTable:
     # --- searching
 
     def permission(self, action: str, target: str, allow_self: bool) -> Permission:
-        """Return a predicate that tests whether this node may use a device for a fencing action on the target.
+        """Return a function that tests whether this node may use a fence device on the node `target`.
 
-        It also tests the `off` and `on` steps into which a reboot may be split: a node that is off cannot power itself
-        on.
+        The function takes a device and a step. The step is either `action` itself, or the `off` or `on` into which a
+        reboot is split. `allow_self` permits this node to fence itself. It never covers the `on` step of a reboot,
+        because a node that is off cannot power itself on.
         """
 
         def permitted(device: Device, part: str) -> bool:
@@ -195,11 +197,12 @@ class DeviceTable:
         done: Found,
         parts: bool = False,
     ) -> list[Effect]:
-        """Find the devices that can perform a fencing action on a target node, highest priority first.
+        """Find the fence devices that can perform a fencing action on the node `target`.
 
-        An empty target matches all devices. If `parts` is true, a device that can do only a reboot's `off` or `on`
-        counts too. `done(devices, now)` is called once, perhaps before this returns. `timeout` is the default for any
-        `list` and `status` calls.
+        The callback `done(devices, now)` receives them, highest priority first. It is called exactly once, possibly
+        before this method returns. An empty target matches all devices. If `parts` is true, a device also matches a
+        reboot if it can perform only the `off` or the `on` step. The search may run agents' `list` or `status` actions,
+        and `timeout` is their default timeout.
         """
         search = _Search(action, target, nodeid, timeout, done)
         eligible = list(self.devices.values())

@@ -62,10 +62,11 @@ class History:
         return any(op.pending and op.action != "on" for op in self.ops.values())
 
     def recent_success(self, target: str, action: str, wall: float, tolerance: float) -> FenceOp | None:
-        """Return the last matching successful fencing within `tolerance` seconds of the current time, or None.
+        """Return the last operation that recently fenced `target` successfully with `action`, or None.
 
-        `wall` is the current time in epoch seconds. An entry dated further in the future predates a clock change, so
-        its age is unknown.
+        The operation must have completed within `tolerance` seconds of `wall`, the current Unix time. A completion time
+        further in the future means that the clock has been set back. Such an operation is ignored, because its real age
+        is unknown.
         """
         done = [
             op

@@ -36,10 +36,11 @@ _TURN = 0.2
 
 
 class HistoryBroadcaster:
-    """Decides when this fencer broadcasts its full history unsolicited.
+    """Decides when this fencer broadcasts its full fencing history without being asked.
 
-    Pacemaker's fencers never ask for it, and rely on a Pacemaker DC to trigger a sync. So hashell fencers take turns,
-    in name order, until one has sent the history to the new members.
+    A Pacemaker fencer that joins never asks for the history, because it expects a Pacemaker DC to trigger the exchange.
+    Each hashell fencer therefore schedules a broadcast, with delays staggered by node name. It cancels the broadcast if
+    another fencer sends the same entries first.
     """
 
     def __init__(self, local: str, history: History) -> None:
@@ -100,10 +101,11 @@ def cleanup_message(target: str) -> etree._Element:
 def merge(
     history: History, message: etree._Element, local: str, wall: float, goes_on: Callable[[FenceOp], bool]
 ) -> MergeResult:
-    """Merge a peer's fencing history into the local one, adding new entries and results of pending operations.
+    """Merge a peer's fencing history into the local one.
 
-    The callback `goes_on(op)` decides whether to keep an operation pending that a temporarily disconnected peer assumed
-    to have failed.
+    Unknown operations are added, and pending operations receive the results that the peer knows. A peer that was
+    disconnected for a while may have merely assumed that an operation failed. Such a result is ignored if the callback
+    `goes_on(op)` returns True.
     """
     merged = MergeResult()
     seen: dict[str, None] = {}

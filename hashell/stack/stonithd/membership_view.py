@@ -53,8 +53,9 @@ class MembershipView:
     def may_have_restarted(self, op: FenceOp) -> bool:
         """Return whether a fencing operation's target node may have restarted since fencing was requested.
 
-        This is assumed if the request was not received here. A rejoin of only the node's fencer counts too, because a
-        very fast restart causes no membership change.
+        The result is True if the node has rejoined the cluster since then. It is also True if only the node's fencer
+        has rejoined its process group, because a very fast restart causes no membership change. If this fencer never
+        saw the original request, it cannot know and returns True.
         """
         return bool(op.rejoins) or op.arrival != self.arrival(op.target)
 
@@ -66,9 +67,10 @@ class MembershipView:
         return self.arrival(op.target), op.rejoins
 
     def predates_this_fencer(self, op: FenceOp) -> bool:
-        """Return whether a fencing operation began before this fencer was in contact with its coordinating node.
+        """Return whether a fencing operation began before this fencer first had contact with the requesting node.
 
-        That holds if the request never arrived here although contact with that node has never been lost.
+        This is inferred from two facts: this fencer never received the request, and it has never lost contact with that
+        node.
         """
         return op.arrival is None and op.origin.lower() not in self._parted
 

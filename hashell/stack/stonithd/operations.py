@@ -74,10 +74,12 @@ class Operations:
         return self._start_coordinating(op, call.element, data, "")
 
     def _can_merge(self, twin: FenceOp, op: FenceOp) -> bool:
-        """Return whether a new fencing request may share the result of an identical pending operation.
+        """Return whether the new fencing request `op` may share the result of the identical pending one, `twin`.
 
-        That operation's device may have run long ago. Another controller's request is re-evaluated when the operation
-        ends, but a user's is not.
+        The risk is that `twin` ran its fence device long ago, and the target has restarted since. A request from a
+        different controller can always be merged, because it is evaluated again when `twin` ends. A request from any
+        other new client is merged only if the target cannot have restarted. A repeat from the same client is merged
+        only if `twin` still covers the target's current failure.
         """
         if twin.client_id != op.client_id:
             return op.by_controller or not self._ring.may_have_restarted(twin)
@@ -103,8 +105,9 @@ class Operations:
     def _stays_pending(self, op: FenceOp) -> bool:
         """Return whether to keep a fencing operation pending although a peer assumes that it has failed.
 
-        The peer may have been disconnected, and only the coordinating fencer decides the result. A fencer that saw the
-        request keeps waiting if the coordinator is known to report results.
+        The peer may just have been disconnected, and only the coordinating fencer decides the real result. If another
+        node coordinates the operation, this fencer keeps waiting on two conditions. It must have received the original
+        request, and the coordinator must be a hashell fencer, which is known to report its results.
         """
         if op.origin == self.local:
             return not op.outvoted
@@ -229,10 +232,11 @@ class Operations:
         return told
 
     def _end_duplicates(self, op: FenceOp) -> list[Effect]:
-        """Complete the requests that were merged into a finished fencing operation, or execute them separately.
+        """Resolve the duplicate requests that were waiting for the fencing operation `op` to finish.
 
-        Another controller's request may concern a later node failure not yet seen here, and is skipped if there was
-        none. A user's request is executed even if the cluster's own was skipped as unnecessary.
+        A duplicate normally receives the result of `op`, but in two cases it becomes an operation of its own. If `op`
+        succeeded, a request from a different controller is evaluated again, because it may concern a later failure of
+        the node. If `op` was skipped as unnecessary, a user's request is still executed.
         """
         effects: list[Effect] = []
         for ident in self._duplicates.pop(op.id, []):

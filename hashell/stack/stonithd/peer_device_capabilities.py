@@ -12,9 +12,10 @@ from hashell.stack.stonithd.device import Support
 
 @dataclass(frozen=True)
 class Offer:
-    """A fence device that a peer can use on the target, with its timeout and maximum delay per action.
+    """A fence device that a peer has offered to use on the node being fenced.
 
-    A timeout of None means that the request's applies. `barred` lists the actions that the peer may not or cannot run.
+    `timeouts` and `delays` hold the device's timeout and maximum delay for each action. If a timeout is None, the
+    timeout of the fencing request is used. `barred` lists the actions that the peer is not allowed or not able to run.
     If `unfences` is true, the device must run `on` before the target can start resources.
     """
 

@@ -33,9 +33,11 @@ class Process(NamedTuple):
         return greeting
 
     def has_rebooted_since(self, mark: str | None) -> bool:
-        """Return whether the node has rebooted since an earlier fencer process, given by its unique id, ran there.
+        """Return whether this fencer's node has rebooted since the fencer process with the id `mark` ran on it.
 
-        The id (`mark`) has the form `PROCESS@BOOT`. Those of release 1.0.0 and of embedded nodes have no boot part.
+        An id has the form `PROCESS@BOOT`, where BOOT changes each time the host boots. Ids from hashell 1.0.0 and from
+        embedded cluster nodes lack the BOOT part. For those, a different id counts as a reboot, unless only the fencer
+        was restarted.
         """
         if mark is None or mark == self.mark or self.respawned:
             return False

@@ -15,10 +15,11 @@ from hashell.stack.wire.stonithd.messages import TYPE
 def device_list(
     devices: Sequence[Device], action: str, target: str, permitted: Callable[[Device, str], bool]
 ) -> etree._Element:
-    """Build the list of fence devices for the reply to a device query.
+    """Build the XML list of fence devices for the reply to a device query.
 
-    Without a target it includes the devices' parameters. With one, it marks the actions, such as a reboot's `off` or
-    `on`, that the callback `permitted` disallows.
+    If the query names no target node, the list includes each device's parameters. If it names a target, each action for
+    which `permitted(device, action)` returns False is marked as disallowed. For a reboot, the `off` and `on` steps are
+    checked separately too.
     """
     element = etree.Element("stonith_query_capable_device_cb")
     if target:

@@ -1,16 +1,18 @@
-"""Detection of fencing requests that have become redundant before they are executed. Pure.
+"""Detection of fencing requests that have become redundant before they are executed. No I/O.
 
-A request can wait long if a device fails or has a delay. Meanwhile the target may be fenced for another client or
-rejoin, and a further reboot would hit a node that is starting or already in service.
+A request can wait for a long time if a device fails or has a delay. Meanwhile, the target may be fenced for another
+client, or may rejoin. A further reboot would then hit a node that is starting or already in service.
 
-If the target was fenced meanwhile, the requests pending at that time succeed. So does a controller's request shortly
-afterwards, which was decided without that knowledge. A user's new request is always executed.
+When the target is fenced, the other requests that were pending at that time succeed without being executed. The same
+applies to a controller's request that arrives shortly afterwards, because the controller did not yet know about the
+fencing. A new request from a user is always executed.
 
-If the target rejoined or restarted, a controller's request is cancelled. The controller decides again at the join, when
-it knows what runs there.
+If the target rejoined or restarted, a controller's request is cancelled. The controller decides again when the node
+joins the DC and reports its resources.
 
-The group's total order ensures that all messages before the request have been seen. In any doubt the node is fenced: if
-it was seen or unfenced since, quorum was lost, or its joins were not tracked.
+CPG delivers messages in the same order everywhere, so a fencer has seen all messages that precede a request. If there
+is any doubt, the node is fenced. That is the case if the node was seen or unfenced after the earlier fencing, if quorum
+was lost, or if the node's joins were not tracked.
 """
 
 from __future__ import annotations

@@ -31,9 +31,10 @@ _SYNC_SECONDS = 300.0
 
 
 async def keep_secrets_synced(settings: NodeSettings, node: str, read_cib: Callable[[], etree._Element | None]) -> None:
-    """Poll the CIB and run `resource secret sync`, with backoff, while an online node lacks resource secrets.
+    """Poll the CIB, and run `resource secret sync` while an online node lacks secret resource parameters.
 
-    That is a node banned for a missing secret, or this node if it lacks one that it needed when it joined.
+    A sync is needed if a resource is banned from a node because of a missing secret. It is also needed if the local
+    node has been missing a required secret since it joined the cluster. Attempts are repeated with increasing delays.
     """
     delay, due, is_incomplete = _POLL_SECONDS, 0.0, True
     tried: set[str] = set()

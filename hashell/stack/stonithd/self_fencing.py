@@ -1,13 +1,13 @@
-"""Watchdog self-fencing: which nodes support it, and how long to wait for their reset. Pure.
+"""Watchdog self-fencing: which nodes support it, and how long to wait for their reset. No I/O.
 
 A watchdog resets a node that hangs or loses quorum (docs/reference/sbd.md 5.2). If no device can fence such a node, the
-others wait (docs/internals/timing.md) and then consider it reset. Pacemaker assumes this of every node, because it
-refuses to run without sbd while the option is set. hashell's fencers announce their watchdog instead, and a node whose
-watchdog is absent or unknown is never considered reset.
+other nodes wait (docs/internals/timing.md) and then consider it reset. Pacemaker assumes that every node has a
+watchdog, because it refuses to run without sbd while `stonith-watchdog-timeout` is set. Each hashell fencer instead
+announces whether its node has one. A node whose watchdog is absent or unknown is never considered reset.
 
-Fencers pass lost nodes' announcements on to new peers and save them, because all may restart while a node is away. A
-saved "no watchdog" overrides other saved values, because their ages are unknown. If Pacemaker fencers are present, a
-node without a watchdog must leave.
+Fencers save the announcements of lost nodes and pass them on to new peers, because all fencers may restart while a node
+is away. If saved announcements disagree, "no watchdog" wins, because it is unknown which one is newer. If Pacemaker
+fencers are present, a node without a watchdog must leave the cluster.
 """
 
 from __future__ import annotations
@@ -75,8 +75,8 @@ class SelfFencing:
     def set_timing(self, ring: RingTiming, now: float) -> None:
         """Update the failure detection time used to compute how long a lost node takes to self-fence.
 
-        A node that was cut off before a configuration reload still uses the old timeouts, so those count until they
-        have expired.
+        The previous detection time is still taken into account until that much time has passed. A node that was cut off
+        just before a configuration reload is still using the old timeouts.
         """
         former = {seconds: min(end, now + seconds) for seconds, end in self._detections.items() if end > now}
         self._detections = {**former, ring.detection: inf}
@@ -121,10 +121,12 @@ class SelfFencing:
         return compute_self_fencing_wait(self.waiting_ms / 1000, told / 1000, detection) if self.waiting_ms else 0.0
 
     def check_watchdog(self, target: str, *, member: bool) -> tuple[bool, Outcome | None]:
-        """Return (usable, error): whether a node can be fenced by waiting for its watchdog to reset it.
+        """Check whether a node can be fenced by waiting for its watchdog to reset it.
 
-        The error is None unless watchdog fencing applies to the node but its watchdog is absent or unknown. Remote
-        nodes never qualify, because they announce no watchdog.
+        Return (True, None) if it can. Return (False, None) if watchdog fencing does not apply to the node. Return False
+        with a failure result if watchdog fencing applies, but the node is not known to have a watchdog. `member` means
+        that the target is a cluster node. Remote nodes never qualify, because they do not report whether they have a
+        watchdog.
         """
         if not self.waiting_ms or not member or (self.only is not None and target.lower() not in self.only):
             return False, None
@@ -138,8 +140,11 @@ class SelfFencing:
     def must_leave(self, members: Collection[str], now: float, *, guarded: bool) -> bool:
         """Return whether this node must stop because Pacemaker peers would wrongly assume that it self-fences.
 
-        `guarded` means that sbd or hashell feeds the watchdog. Older hashell fencers announce no watchdog either, but
-        their clusters have `have-watchdog=false`.
+        That is the case if the cluster uses watchdog fencing, and this node still has no watchdog that would reset it
+        in time after a grace period. `guarded` means that sbd or hashell feeds this node's watchdog.
+
+        A peer counts as Pacemaker if its fencer sends no watchdog information. Older hashell releases also send none.
+        They do not trigger this check, because their clusters have `have-watchdog=false`.
         """
         others = any(name.lower() in self._told and self._told[name.lower()] is None for name in members)
         in_time = guarded and self.resets_in <= self.waiting_ms

@@ -378,8 +378,8 @@ class Supervisor:
     def _should_restart_during_shutdown(self, child: _Child, now: float) -> bool:
         """Return whether to restart a daemon that died while the node is shutting down.
 
-        The controller would otherwise wait forever for the scheduler, or for the attribute manager that announces the
-        shutdown.
+        The controller needs other daemons to finish the shutdown: the attribute manager announces it, and the scheduler
+        moves the resources away. If they were not restarted, the controller would wait forever.
         """
         if not self._may_help(child):
             return False

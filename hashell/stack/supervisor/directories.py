@@ -1,6 +1,7 @@
-"""Creation of a node's directories with the correct owners and modes, at startup and after their removal.
+"""Creates a node's directories with the correct owners and modes.
 
-The cluster user could replace some of them with symlinks, so root follows only symlinks that it owns.
+This happens at startup, and again if the directories are deleted while the node runs. The unprivileged cluster user
+could replace some directories with symlinks. Root therefore follows a symlink only if root owns it.
 """
 
 from __future__ import annotations
@@ -91,5 +92,8 @@ def _make(path: Path, mode: int, owner: tuple[int, int]) -> None:
 
 
 def _is_trusted_link(path: Path) -> bool:
-    """Return whether the path itself, if a symlink, is owned by root or the current user."""
+    """Return whether a path is owned by root or the current user.
+
+    For a symlink, the owner of the link is checked, not the owner of its target.
+    """
     return os.lstat(path).st_uid in (0, os.geteuid())

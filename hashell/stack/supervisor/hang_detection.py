@@ -1,14 +1,17 @@
 """Rules for deciding that an unresponsive daemon is hung and must be killed. No I/O.
 
-A restart does not help a daemon that is merely slow on a busy or paused host. So only time in which it was idle and
-could have responded counts. That excludes the supervisor's own delays, time spent running or waiting for a CPU or disk,
-and time before the first response, when it waits for other daemons.
+A restart does not help a daemon that is merely slow on a busy or paused host. The timeout therefore counts only the
+time in which the daemon was idle and could have responded. It does not count the supervisor's own delays, or time that
+the daemon spent running or waiting for a CPU or disk.
 
-A daemon stopped by a signal or debugger counts even before its first response. One that computes or waits for a disk
-indefinitely is killed after `MAX_HANG_TIMEOUT`, which also applies if the kernel provides no statistics.
+A starting daemon may have to wait for other daemons, so counting begins with its first response. The exception is a
+daemon that a signal or debugger has stopped.
 
-Daemons that hang together are killed together, even if one answered one more check. A new controller that had to wait
-another period for the CIB manager would return too late, and its node would be fenced.
+A daemon that stays busy without responding is killed after `MAX_HANG_TIMEOUT`. The same limit applies if the kernel
+provides no process statistics.
+
+Daemons that hang at nearly the same time are killed together. Otherwise a restarted controller might have to wait one
+more check interval for a hung CIB manager. It would then rejoin too late, and its node would be fenced.
 """
 
 from __future__ import annotations
@@ -35,7 +38,11 @@ class ProcessActivity(NamedTuple):
 
 
 class HangDetector:
-    """Tracks how long one daemon has been unresponsive. The timeout doubles if it hangs again soon."""
+    """Tracks how long one daemon has been unresponsive, and decides when it counts as hung.
+
+    Each hang doubles the timeout, up to `MAX_HANG_TIMEOUT`. The timeout returns to normal once the restarted daemon has
+    worked for a while.
+    """
 
     def __init__(self) -> None:
         self._patience = HANG_TIMEOUT
@@ -80,7 +87,8 @@ class HangDetector:
     def is_nearly_hung(self) -> bool:
         """Return whether this daemon is within one check interval of being declared hung.
 
-        If so, it is killed together with another daemon that has hung.
+        The supervisor calls this when another daemon has hung, so that it can kill both together. A True result is
+        recorded as a hang of this daemon.
         """
         if self.idle + PERIOD < self._patience:
             return False

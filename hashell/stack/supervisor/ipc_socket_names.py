@@ -1,7 +1,7 @@
 """The node's IPC socket names, which the supervisor binds once and holds while the node runs.
 
-An abstract socket name is free as soon as its owner exits. Otherwise any local user could take the name of a restarting
-daemon and so stop the node.
+An abstract socket name becomes free as soon as its owner exits. If each daemon bound its own name, any local user could
+take that name while the daemon restarts. That would stop the node.
 """
 
 from __future__ import annotations

@@ -37,9 +37,10 @@ class _CheckedDaemon:
 
 
 class LivenessChecks:
-    """Checks the daemons' liveness. `silent` maps each unresponsive daemon to the epoch time when it became so.
+    """Checks periodically whether each of the node's daemons still responds.
 
-    `on_answer()` is called on the first response in each period.
+    `silent` maps the name of each unresponsive daemon to the Unix time at which it stopped responding. `on_answer()` is
+    called once per round of checks, when the first daemon responds.
     """
 
     def __init__(

@@ -44,7 +44,10 @@ _LONG_AGO = 1  #: as the time of the last good check; sbd ignores 0
 
 
 class PacemakerdService(Daemon[None]):
-    """The `pacemakerd` daemon. `tell(note)` sends the supervisor a ready, quit or waiting message."""
+    """The `pacemakerd` service, which reports the node's state to clients and accepts shutdown requests.
+
+    It runs as a child of the supervisor process, and sends messages to the supervisor with the `tell` method.
+    """
 
     def __init__(self, settings: NodeSettings, stop: asyncio.Event, control: socket.socket | None = None) -> None:
         super().__init__(settings, stop, "pacemakerd")
@@ -177,10 +180,10 @@ class PacemakerdService(Daemon[None]):
             self.end(ExitCode.OK)
 
     async def _leave(self) -> None:
-        """Exit the pacemakerd service as soon as that cannot trigger a watchdog reset.
+        """Exit the pacemakerd service as soon as exiting cannot cause a watchdog reset.
 
-        Wait until no other stopping node needs this node's quorum vote, then for a limited time until sbd has exited or
-        knows that the shutdown was clean.
+        First wait until no other stopping node needs this node's quorum vote. Then wait until sbd has exited or has
+        learned that the shutdown was clean. The second wait has a timeout.
         """
         if self._vote is not None:
             await self._vote.hold(lambda: self.tell({"waiting": True}))

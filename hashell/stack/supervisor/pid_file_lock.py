@@ -37,7 +37,11 @@ def pid_file(settings: NodeSettings) -> Path:
 
 
 class NodeLock:
-    """The supervisor's lock, held from `take` to `release`. `fd` is its descriptor or -1; children must close it."""
+    """The lock on the PID file that prevents a second supervisor from running the same node.
+
+    `take` acquires the lock and `release` frees it. `fd` is the file descriptor of the locked file, or -1 if the lock
+    is not held. Forked child processes must close that descriptor.
+    """
 
     def __init__(self, settings: NodeSettings) -> None:
         self._settings = settings
@@ -45,7 +49,10 @@ class NodeLock:
         self.fd = -1
 
     def take(self) -> None:
-        """Lock the file and write our process id into it. Raises HashellError."""
+        """Lock the node's PID file and write this process's PID into it.
+
+        Raises HashellError if another supervisor holds the lock or the file cannot be opened.
+        """
         for _ in range(_TRIES):
             fd = self._open()
             try:

@@ -31,9 +31,12 @@ def marked_processes(marker: str) -> list[int]:
 
 
 def kill_marked(marker: str, seconds: float = 1.0) -> bool:
-    """SIGKILL all of the node's processes, including newly forked ones. Return whether none is left.
+    """Kill all other processes whose HASHELL_NODE environment variable equals `marker`.
 
-    Each exit is awaited, because a process loses its marker before it releases its sockets and locks.
+    Processes that are forked in the meantime are killed too. Return whether all of them are gone within `seconds`.
+
+    The function waits for each process to exit. Searching /proc again would not be enough, because a dying process
+    loses its environment before it releases its sockets and locks.
     """
     deadline = time.monotonic() + seconds
     while pids := marked_processes(marker):

@@ -1,6 +1,7 @@
-"""The supervisor process: forks and reaps the daemons, and connects signals and timers to the core.
+"""The supervisor process, which forks a node's daemons and reaps them when they exit.
 
-It runs no asyncio loop, because forked daemons need a fresh one. Its exit would kill all daemons, so it retries failed
+It passes signals and timer events to the state machine in the `core` module. It runs no asyncio loop, because each
+forked daemon needs a fresh one. If the supervisor exited, all daemons would be killed. It therefore retries failed
 system calls and recovers from its own internal errors.
 """
 
@@ -62,9 +63,10 @@ log = logging.getLogger("hashelld")
 
 
 class NodeProcess:
-    """Runs one node until it is stopped.
+    """The supervisor process, which runs the daemons of one node until the node is stopped.
 
-    `on_ready()` is called once, when membership responds. `lock` is the node lock, which the daemons do not inherit.
+    `on_ready()` is called once, when the membership daemon first responds. `lock` is the supervisor's lock on the PID
+    file. The forked daemons do not keep that lock.
     """
 
     def __init__(
@@ -174,7 +176,11 @@ class NodeProcess:
             self._apply(self._core.unresponsive(name))
 
     def _probe_ring(self, now: float) -> None:
-        """Poll the membership daemon for readiness, on a node that has no pacemakerd service to do so."""
+        """Check whether the membership daemon accepts connections, and if so, mark the node as ready.
+
+        Otherwise schedule another check. This is needed only on a node without the pacemakerd service, which normally
+        reports readiness.
+        """
         try:
             with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM | socket.SOCK_NONBLOCK) as probe:
                 probe.connect(abstract_address(self._settings.ipc_name("cmap")))
@@ -227,9 +233,10 @@ class NodeProcess:
                 self._names.reject_clients(name, self._selector)
 
     def _read_exit_report(self, name: str) -> tuple[str, list[str]]:
-        """Read an exited daemon's fatal error message, and the keys identifying any message that crashed it.
+        """Read the report that a daemon wrote to its error pipe before it exited.
 
-        The keys are used to blocklist that message.
+        Return (error text, keys). The keys identify the incoming message that crashed the daemon, if there was one. The
+        supervisor uses them to put that message on a blocklist.
         """
         fd = self._words.pop(name)
         try:
@@ -340,7 +347,11 @@ class NodeProcess:
     def _channels(
         self, name: str, opened: contextlib.ExitStack
     ) -> tuple[tuple[int, int], tuple[socket.socket, socket.socket] | None]:
-        """Create a daemon's error pipe and, for the pacemakerd service, a control socket pair. Raises OSError."""
+        """Create the channels between the supervisor and a daemon that is about to be forked. Raises OSError.
+
+        Return a pipe for the daemon's fatal error message, and a socket pair for control messages. The socket pair is
+        None for every daemon except pacemakerd.
+        """
         words = os.pipe()
         for fd in words:
             opened.callback(os.close, fd)

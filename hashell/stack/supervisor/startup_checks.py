@@ -147,9 +147,10 @@ def foreign_server(settings: NodeSettings, service: str) -> int:
 
 
 def corosync_pid(settings: NodeSettings) -> int:
-    """Return the PID of the Corosync that serves cmap on this host, or 0.
+    """Return the PID of the Corosync process that serves cmap on this host, or 0 if there is none.
 
-    Raises HashellError if an untrusted user holds a membership service, which would give them control of the daemons.
+    Raises HashellError if an untrusted user has bound one of Corosync's IPC socket names. That user could impersonate
+    Corosync and so control the cluster daemons.
     """
     found = 0
     for service in services.RING:
@@ -172,7 +173,10 @@ def running_pid(settings: NodeSettings) -> int:
 
 
 def _supervisor_behind(settings: NodeSettings, service: str) -> int:
-    """Return the PID of the supervisor that holds an IPC service, itself or through a child, or 0."""
+    """Return the PID of the hashell supervisor that provides an IPC service, or 0 if there is none.
+
+    The service's socket may belong to the supervisor itself or to one of its child daemons.
+    """
     who = services.holder_of(settings.ipc_name(service))
     if who is None or who.uid not in services.trusted_servers(settings, service):
         return 0

@@ -1,4 +1,7 @@
-"""Startup checks in a child process, so that their data does not stay in the memory that daemons inherit."""
+"""Runs the node's startup checks in a temporary child process.
+
+This keeps the data that the checks load out of the supervisor's memory, which every forked daemon inherits.
+"""
 
 from __future__ import annotations
 

@@ -10,8 +10,10 @@ _VARIABLES = ("NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID")
 
 
 class ServiceManager:
-    """An sd_notify client, inactive without systemd. It removes its variables from `environ` to hide them from
-    children.
+    """Sends status notifications to systemd (sd_notify). It does nothing if the process is not run by systemd.
+
+    The constructor removes NOTIFY_SOCKET and the related variables from `environ`, so that child processes do not
+    inherit them.
     """
 
     def __init__(self, environ: MutableMapping[str, str], pid: int) -> None:

@@ -1,8 +1,11 @@
 """Rules for when to feed the watchdog. No I/O.
 
-Peers consider a lost node reset after twice the watchdog timeout. So the watchdog is fed only after a health check
-finds the node quorate, with its controller in the controllers' group. The first such check arms it. Once feeding stops,
-the host is reset unless it recovers in time.
+The other nodes assume that a lost node has reset itself after twice the watchdog timeout. The watchdog is therefore fed
+only after a successful health check. The check requires that the node has quorum and that its controller is in the
+controllers' CPG group.
+
+The first successful check arms the watchdog. Once feeding stops, the host is reset unless the node becomes healthy
+again in time.
 """
 
 from __future__ import annotations

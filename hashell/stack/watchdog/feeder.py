@@ -1,7 +1,7 @@
-"""A process that keeps feeding a watchdog which cannot be stopped (nowayout) while the cluster does not use it.
+"""A process that keeps feeding an unstoppable (nowayout) watchdog while the cluster is not using it.
 
-It must outlive hashelld and package upgrades, so it is a shell loop. A watchdog can be open only once, so the feeder
-can never keep a node alive that hashelld has promised to reset.
+The process must outlive hashelld and package upgrades, so it is a shell loop. Only one process can open a watchdog
+device at a time. The feeder therefore cannot prevent a reset while hashelld uses the watchdog for self-fencing.
 """
 
 from __future__ import annotations

@@ -43,7 +43,9 @@ def _ignore(*_: object) -> None:
 class WatchdogManager:
     """Feeds the watchdog while the node is healthy.
 
-    `follow` and `feed` run until the process exits. Unless `stand_down` was called, the watchdog then stays armed.
+    The caller runs two background tasks: `follow` tracks the configured timeout, and `feed` checks the node and feeds
+    the device. `stand_down` disarms the watchdog. If the process exits without that call, the watchdog stays armed and
+    resets the host.
     """
 
     def __init__(self, settings: NodeSettings) -> None:
@@ -75,9 +77,10 @@ class WatchdogManager:
             await asyncio.sleep(self._keeper.seconds / CHECKS_PER_TIMEOUT or _IDLE_SECONDS)
 
     def stand_down(self) -> None:
-        """Disarm the watchdog after a clean stop, when no resources remain.
+        """Disarm the watchdog after the node has stopped all its resources cleanly.
 
-        The published timeout stays, or peers would remember this node as having no watchdog.
+        The file that advertises this node's watchdog timeout is kept. Without it, the other nodes would remember this
+        node as having no watchdog.
         """
         self._over = True
         watchdog, self._watchdog = self._watchdog, None

@@ -27,9 +27,10 @@ _TITLE, _WATCHER = "sbd: ", "sbd: watcher: "
 
 @dataclass(frozen=True)
 class SbdState:
-    """The local sbd's self-fencing status: a diskless reset timeout, use of a shared disk, or a problem.
+    """Describes how the local sbd daemon protects this node. Exactly one field is set.
 
-    Exactly one field is set.
+    `resets_in` is the time in milliseconds after which a diskless sbd resets the node. `has_disk` is true if sbd uses a
+    shared disk. `problem` explains why sbd cannot be relied on.
     """
 
     resets_in: int = 0  #: milliseconds until diskless sbd resets a node that hangs or has lost quorum
@@ -38,7 +39,10 @@ class SbdState:
 
 
 def process(pid_file: Path | None = None, name: str = "sbd") -> int:
-    """Return the PID from a PID file (sbd's by default) if that process runs under the expected name, else 0."""
+    """Return the PID of the running sbd daemon according to its PID file, or 0 if it is not running.
+
+    To look up another daemon, pass its `pid_file` and its process `name`.
+    """
     try:
         pid = int((pid_file or PID_FILE).read_text().split()[0])
         return pid if (_PROC / f"{pid}/comm").read_text().startswith(name) else 0
@@ -47,7 +51,10 @@ def process(pid_file: Path | None = None, name: str = "sbd") -> int:
 
 
 def resets_in() -> int:
-    """Return the milliseconds after which sbd resets a node that hangs or has lost quorum; 0 unless that is certain."""
+    """Return the time in milliseconds after which sbd resets this node if it hangs or loses quorum.
+
+    Return 0 if such a reset is not guaranteed.
+    """
     return read_state().resets_in
 
 
@@ -132,7 +139,10 @@ def _read_age(pid: str) -> float:
 
 
 def _list_watchers(pid: int) -> dict[str, str]:
-    """Return the ids of sbd's child processes by what they watch: "Pacemaker", "Cluster" and each disk."""
+    """Return a mapping from each thing that sbd monitors to the PID of the child process that monitors it.
+
+    The keys come from the process titles: "Pacemaker", "Cluster", and one for each shared disk.
+    """
     try:
         children = (_PROC / f"{pid}/task/{pid}/children").read_text().split()
     except OSError:  # a kernel without CONFIG_PROC_CHILDREN

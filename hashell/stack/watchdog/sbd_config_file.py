@@ -1,4 +1,4 @@
-"""The variables of sbd's settings file, which sbd, Pacemaker and hashell read (pure)."""
+"""Parsing and editing of sbd's settings file, which Pacemaker and hashell also read. No I/O."""
 
 from __future__ import annotations
 
@@ -55,5 +55,8 @@ def _unquote(value: str) -> str:
 
 
 def split_devices(words: list[str]) -> tuple[str, ...]:
-    """Split device arguments at semicolons, commas and whitespace."""
+    """Return the individual SBD device paths in strings that may each list several devices.
+
+    The paths may be separated by semicolons, commas or whitespace.
+    """
     return tuple(device for word in words for device in re.split(r"[;,\s]+", word) if device)

@@ -28,7 +28,11 @@ class SbdOptions:
 
 
 def parse_options(variables: Mapping[str, str], machine: str) -> SbdOptions:
-    """Return the effective options; those in SBD_OPTS override the variables. `machine` is as in `uname -m`."""
+    """Return the options that sbd would run with, given its SBD_* environment variables.
+
+    Command-line flags in SBD_OPTS override the other variables. `machine` is the CPU architecture as printed by `uname
+    -m`. It determines the default watchdog timeout.
+    """
     values = {name: value.strip() for name, value in variables.items() if value.strip()}
     try:
         pairs, _ = getopt.gnu_getopt(shlex.split(values.get("SBD_OPTS", "")), _SYNTAX)

@@ -19,10 +19,11 @@ _DEVICE_VARIABLE, _USUAL_DEVICE = "HASHELL_WATCHDOG", "/dev/watchdog"
 
 @dataclass(frozen=True)
 class Guard:
-    """This host's self-fencing status.
+    """Describes whether this host can fence itself with a watchdog, and how quickly.
 
-    `there`: sbd is working, or hashelld feeds a watchdog. `resets_in`: milliseconds until a hung or inquorate host is
-    reset. It is 0 for never, as with an sbd that can still read its disk.
+    The field `there` is true if sbd is working or hashelld feeds a watchdog. `resets_in` is the time in milliseconds
+    after which the host is reset if it hangs or loses quorum. It is 0 if no reset is guaranteed. For example, a
+    disk-based sbd keeps the host running while it can read its disk.
     """
 
     there: bool = False

@@ -43,10 +43,11 @@ def status_report(facts: Facts, form: str) -> str:
 
 
 def full_report(facts: Facts, form: str, directed: Callable[[str], str] = str) -> str:
-    """Render the crm_mon-style status report, extended with hashell's problems and notices.
+    """Render the crm_mon-style status report, extended with the problems and notices that hashell detects.
 
-    Only text and JSON output include them; Pacemaker's XML schema has no place for them. The `directed` callback adapts
-    suggested commands to the front end.
+    Only text and JSON output have these additions, because Pacemaker's XML schema has no place for them. Each added
+    message is passed through the callback `directed`, so that the caller can adapt the commands that the message
+    suggests.
     """
     if form in ("xml", "html"):
         return status_report(facts, form).rstrip("\n")

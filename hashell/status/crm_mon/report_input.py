@@ -45,9 +45,10 @@ class Facts:
     pace: FailureRateTracker | None = None  # failure rates, for live clusters
 
     def board(self) -> Board:
-        """Build the cluster status from which the report's problems and notices are derived.
+        """Build the cluster status (a Board) from which the report's problems and notices are derived.
 
-        It accounts for lost tickets even where the rest of the report, like crm_mon, ignores them.
+        This status always takes ticket constraints into account. The rest of the report follows crm_mon, which may
+        ignore them.
         """
         with_all = _with_constraints(self.display) or self.cib.find("configuration/constraints/rsc_ticket") is None
         if with_all and not (self.beside.lease and self.beside.lease.silent):

@@ -29,9 +29,10 @@ def has_history(cib: etree._Element) -> bool:
 
 
 def mark_hidden(view: ResourceView) -> ResourceView:
-    """Return a resource's status marked as hidden by ACLs if it would otherwise appear as an orphan.
+    """Return a resource's status with its orphan flag replaced by a "hidden by ACLs" flag.
 
-    The user cannot read its configuration, so its role and parent are unknown.
+    A resource looks like an orphan if ACLs let the user read its history but not its configuration. Its role is then
+    shown as Unknown. The status of any other resource is returned unchanged.
     """
     if not view.orphan:
         return view

@@ -66,11 +66,15 @@ if TYPE_CHECKING:
 def read_status(
     cib: etree._Element, now: float, silent: Collection[int] = (), recalled: Collection[str] = ()
 ) -> WorkingSet:
-    """Unpack the configuration and status of `cib` into a working set, without modifying it.
+    """Parse a CIB into the scheduler's model of the cluster (a WorkingSet), without modifying the CIB.
 
-    `now` is the effective time of rules and failure timeouts, in epoch seconds. `silent` holds the ids of lost nodes
-    whose leases are known to have expired; resources recovered elsewhere are not listed on them. `recalled` is passed
-    to `restore_start_records`.
+    Rules and failure timeouts are evaluated at `now`, in epoch seconds.
+
+    `silent` holds the ids of lost nodes whose fencing leases have expired. A resource that has been recovered elsewhere
+    is not shown as active on those nodes.
+
+    `recalled` lists operation names, such as "stop". A resource with such an operation pending still counts as started,
+    even if the operation has overwritten the record of its start.
     """
     upgraded = copy.deepcopy(cib)
     for history in SchedulerInputPreparer().taken_over(upgraded) if silent else ():
@@ -220,9 +224,11 @@ def _has_failed_device(working_set: WorkingSet) -> bool:
 
 
 def with_daemon_state(board: Board, cib: etree._Element, beside: DaemonState, now: float) -> Board:
-    """Return the cluster status extended with state that the daemons report outside the CIB.
+    """Return the cluster status extended with data that is not in the CIB, such as the fencing history.
 
-    If that includes a fencing lease, the queried node is known to run hashell.
+    `beside` holds that data as the daemons reported it. Warnings about a mixed hashell and Pacemaker cluster are
+    enabled only if the queried node runs hashell. Such a node is recognized by the fact that it reports a fencing lease
+    state.
     """
     version = CibQuery(cib).options().get("dc-version")
     foreign = version is not None and HASHELL_MARKER not in version
@@ -244,9 +250,10 @@ def with_daemon_state(board: Board, cib: etree._Element, beside: DaemonState, no
 
 
 def _find_missing_lease(cib: etree._Element, lease: LeaseView | None) -> LeaseView | None:
-    """Return the state of the node's fencing lease if it should be reported as a problem, otherwise None.
+    """Return the node's fencing lease state if the lack of a lease is a problem, otherwise None.
 
-    It should if the node's virtual IPs are blocked, or if `fencing-lease=auto` is set explicitly and no lease is held.
+    A missing lease is a problem if the node's virtual IPs are blocked as a result. It is also a problem if the user has
+    explicitly set `fencing-lease=auto`.
     """
     wanted = CibQuery(cib).options().get("fencing-lease", "").lower() == "auto"
     if lease is None or lease.held or not (wanted or lease.state == "muted"):
@@ -307,10 +314,13 @@ def _resource(rsc: Resource, depth: int, idle: Collection[str]) -> Iterator[Reso
 
 
 def _find_stop_times(ws: WorkingSet, rests: Collection[str], unled: Collection[str]) -> dict[str, int]:
-    """Map the ids of deliberately stopped or demoted resources, and their parents, to the time that happened.
+    """Return the time at which each deliberately stopped or demoted resource went down, by resource id.
 
-    `rests` holds the stopped resources and `unled` the demoted clones. The time is unknown (0) after a later probe,
-    which means that a node has restarted or lost its history.
+    `rests` holds the ids of the stopped resources, and `unled` holds the ids of the demoted clones. The result also
+    includes their parent resources.
+
+    The time is 0 (unknown) if the resource was probed afterwards. Such a probe means that a node has restarted or lost
+    its operation history.
     """
     found: dict[str, int] = {}
     leaves = [leaf for top in ws.resources for leaf in top.leaves() if leaf.id in rests or top.id in unled]

@@ -1,4 +1,4 @@
-"""Problems from the CIB managers' storage reports: failing disks and discarded configurations."""
+"""Status messages about nodes that cannot save the CIB to disk or have discarded their configuration."""
 
 from __future__ import annotations
 
@@ -10,7 +10,10 @@ from hashell.status.dashboard.status_model import Board
 
 
 def list_storage_problems(board: Board) -> Iterator[Problem]:
-    """Yield a problem for each node that cannot save its CIB and each configuration discarded for a peer's."""
+    """Yield a status problem for each node that cannot save the CIB to disk.
+
+    Also yield a problem if a node has discarded its own configuration in favour of another node's.
+    """
     for report in board.storage:
         for found in describe_storage_problems([report]):
             advice = f": {found.remedy()}; check with {{}}"

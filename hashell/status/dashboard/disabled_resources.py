@@ -72,9 +72,10 @@ def _group_dependencies(ws: WorkingSet) -> Iterator[tuple[Resource, Resource]]:
 
 
 def _constraint_dependencies(ws: WorkingSet, *, of_primary: bool = False) -> Iterator[tuple[Resource, Resource]]:
-    """Yield (dependent, dependency) for mandatory colocations and orderings, except those that only restrict promotion.
+    """Yield a (dependent, dependency) pair of resources for each mandatory colocation or ordering constraint.
 
-    With `of_primary`, yield only dependencies on a promoted role.
+    Constraints that only restrict the promotion of the dependent resource are skipped, as are those with resource sets.
+    If `of_primary` is true, yield only the pairs in which the dependency must be promoted.
     """
     named: dict[str, Resource] = {}
     for top in ws.resources:

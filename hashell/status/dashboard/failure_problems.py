@@ -64,10 +64,10 @@ def advise_on_failure(failure: FailureView | None) -> str:
 
 
 def failure_times(failures: list[FailureView]) -> tuple[int, int]:
-    """Return the (first, last) timestamps to display for a group of failures, with 0 for the one not shown.
+    """Return the timestamps to display for a group of failures, as (first failure, last failure).
 
-    If any failure has recurred, only the last time is given, because the first is not recorded. Otherwise only the
-    first is.
+    Only one of the two is set, and the other is 0. Normally the time of the first failure is set. If an operation has
+    failed repeatedly, the CIB no longer has that time, so the time of the last failure is set instead.
     """
     if any(f.count > 1 for f in failures):
         return 0, max(f.when for f in failures)

@@ -80,7 +80,10 @@ def _is_banned(ws: WorkingSet, rsc: Resource | None, name: str) -> bool:
 
 
 def _find_blamed_parameter(params: Mapping[str, str], reason: str) -> str:
-    """Return the parameter whose name or value (preferably both) appears in an exit reason, or ""."""
+    """Return the name of the resource parameter that an agent's exit reason mentions, or "" if there is none.
+
+    A parameter matches if its name or its value appears in the text. A parameter for which both appear is preferred.
+    """
     words = set(re.findall(r"[\w./:-]+", reason))
     named = {name: (name in words) + (len(value) > 1 and value in words) for name, value in params.items()}
     best = max(named, key=named.__getitem__, default="")

@@ -1,4 +1,8 @@
-"""Reporting of a hung controller, whose node stays DC while the CIB still shows a healthy cluster."""
+"""Reports a hung controller daemon in the cluster status.
+
+The CIB does not reveal such a hang. If the DC's controller hangs, that node remains the DC and the CIB still shows a
+healthy cluster.
+"""
 
 from __future__ import annotations
 
@@ -18,8 +22,9 @@ AGAIN_SECONDS = 1.0
 def with_hung_controller(board: Board, node: str | None, since: int = 0) -> Board:
     """Return the cluster status with a node's controller marked as unresponsive.
 
-    `node` is its name, "" for the DC, or None if no controller hangs. `since` is in epoch seconds, or 0 if unknown. If
-    the DC hangs, no resource is shown as about to start.
+    `node` is the name of the affected node. Pass "" to mean the DC, or None if no controller is hung. `since` is the
+    time at which the hang began, in epoch seconds, or 0 if unknown. If the DC's controller is hung, no resource is
+    shown as about to start.
     """
     node = board.dc if node == "" else node
     told = any(name == node and daemon == CONTROLLER for name, daemon, _ in board.silent)

@@ -43,7 +43,11 @@ def _is_active(leaf: Resource) -> bool:
 
 
 def _should_run(leaf: Resource) -> bool:
-    """Return whether a primitive should run. Guest node connections are represented by their container resource."""
+    """Return whether a primitive is expected to be running, so that it is a problem if it is stopped.
+
+    This is false if it is orphaned, disabled or lacks a required ticket. It is also false for the connection resource
+    of a guest node, because the guest's container resource is reported instead.
+    """
     if leaf.removed or (leaf.is_remote_connection and leaf.launcher is not None):
         return False
     return parse_role(leaf.meta.get("target-role")) != Role.STOPPED and not missing_ticket(leaf)

@@ -17,10 +17,10 @@ if TYPE_CHECKING:
 
 
 def explain_absences(membership: Membership, problems: Sequence[Problem], no_quorum: str) -> list[Problem]:
-    """Return the problem list with the known reasons why nodes cannot join the cluster placed first.
+    """Return the list of cluster problems, with explanations of why absent nodes cannot join added at the top.
 
-    Advice to start those nodes is removed. `no_quorum` is the `Problem.state` value that identifies the lost-quorum
-    problem.
+    Problems that only advise starting those nodes are removed, because that would not help. The problem about lost
+    quorum is updated with the same information. It is recognized by a `state` field that equals `no_quorum`.
     """
     known = [each for each in membership.absent if each.cause]
     futile = {f"cluster start {each.node}" for each in known}

@@ -144,7 +144,8 @@ def _maintenance(board: Board) -> Iterator[Problem]:
 def _move_notices(board: Board) -> Iterator[Problem]:
     """Yield a status notice for each user-requested resource move that is still in progress.
 
-    The requesting client may still remove the move's location constraint.
+    The notice names the move's location constraint and the command that cancels the move. The constraint may be
+    temporary, because the client that requested the move can remove it afterwards.
     """
     for held in filter(board.is_moving, board.held):
         what = f"{held.resource} is moving to {held.node} ({held.id})"

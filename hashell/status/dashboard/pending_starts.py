@@ -1,9 +1,10 @@
-"""Resources that are about to start after a change, failover or move, and so are not yet a problem.
+"""Finds stopped resources that are about to start, so that the status does not report them as problems.
 
-Three conditions must hold: the scheduler would now start the resource or its dependency, the resource has not failed,
-and the CIB's timestamps show recent activity. A start that misses the grace period becomes a problem.
+This is normal just after a configuration change, failover or move. Three conditions must hold. The scheduler would now
+start the resource or a resource that it depends on. The resource has not failed. The CIB's timestamps show recent
+activity. If the resource does not start within a grace period, it is reported as a problem.
 
-A resource awaiting its probe, for example after a cleanup, may already be running and is not reported as down.
+A resource that awaits its probe, for example after a cleanup, may already be running. It is not reported as down.
 """
 
 from __future__ import annotations
@@ -44,8 +45,8 @@ _PROBE = f"status//{_UNDER_WAY}[@operation='monitor']"
 def with_pending_starts(board: Board, cib: etree._Element, now: float, forgotten: float = 0.0) -> Board:
     """Return the cluster status with a mark on inactive resources that are about to be started or probed.
 
-    `forgotten` is when an operation history was last seen to be erased, which the CIB does not record. Times are in
-    epoch seconds.
+    `forgotten` is the time at which the caller last saw a resource's operation history being erased, for example by a
+    cleanup. Probes follow such an event, but the CIB does not record when it happened. Times are in epoch seconds.
     """
     judged = list(_pending_actions(board.resources, _plan(board, cib, now, forgotten), _find_failing(board)))
     if all(view.coming == coming for view, coming in judged):
@@ -161,9 +162,10 @@ def _is_fully_disabled(rsc: Resource) -> bool:
 
 
 def _find_dependent_starts(needs: list[tuple[Resource, Resource]], comes: set[str], able: set[str]) -> set[str]:
-    """Return the ids of resources that will start once a dependency that is about to start is running.
+    """Return the ids of the resources that are only waiting for a dependency that is about to start.
 
-    `comes` holds the ids about to start, and `able` those that could start if dependencies were ignored.
+    `needs` lists (dependent, dependency) pairs. `comes` holds the ids of the resources that are about to start. `able`
+    holds the ids of the resources that could start if their dependencies were ignored.
     """
     found: set[str] = set()
     before = -1

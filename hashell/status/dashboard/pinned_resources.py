@@ -39,9 +39,10 @@ def find_confined_resources(ws: WorkingSet, rests: Collection[str]) -> Iterator[
 
 
 def find_unplaced_devices(ws: WorkingSet, users: Users) -> Iterator[str]:
-    """Yield the keys of fence devices that are stopped because none of their allowed nodes can run resources.
+    """Yield the ids of fence devices that are stopped because none of their allowed nodes can run resources.
 
-    Any resulting problem is reported for the device's target nodes instead.
+    The status does not report such a device as a problem. If a node cannot be fenced as a result, the problem is
+    reported for that node.
     """
     members = (node for node in ws.nodes if not node.is_pacemaker_remote())
     serving = {node.name for node in members if _can_run_resources(node) and not is_banned_by_health(ws, node)}
@@ -78,9 +79,10 @@ def _can_run_resources(node: Node) -> bool:
 
 
 def _is_service(top: Resource) -> bool:
-    """Return whether the resource is an ordinary primitive or group.
+    """Return whether a resource is a primitive or group other than a fence device or remote node connection.
 
-    Placement matters less for fence devices, which work from any node, and clones, which run on each.
+    Restricted placement matters most for these resources. A fence device can be used from any node, and a clone already
+    runs on several nodes.
     """
     single = top.variant in (Variant.PRIMITIVE, Variant.GROUP)
     return single and not top.is_remote_connection and not _is_device(top)

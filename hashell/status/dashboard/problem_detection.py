@@ -132,7 +132,10 @@ def _root_causes(board: Board) -> Iterator[Problem]:
 
 
 def report_no_fence_device(board: Board, meaning: str) -> Iterator[Problem]:
-    """Yield a problem if fencing is enabled without any fence device. `meaning` describes the consequence."""
+    """Yield a problem if fencing is enabled and resources exist, but no fence device is configured.
+
+    `meaning` is text that is appended to the message to explain the consequence for the user.
+    """
     if board.no_device and board.resources:
         what = f"fencing is enabled but no fence device is configured: {meaning}"
         yield Problem(what, "help Fencing", "; {} explains how to set it up")
@@ -163,7 +166,11 @@ def _without_quorum(board: Board) -> Problem:
 
 
 def _not_running_problems(board: Board) -> Iterator[Problem]:
-    """Yield problems for resources that should run but do not, grouping those that are only waiting."""
+    """Yield status problems for resources that should be running but are not.
+
+    A resource that is down because of a failure or a location constraint gets its own problem. All the others are
+    combined into one problem.
+    """
     if board.stop_all:
         remedy = "configure property stop-all-resources=false"
         yield Problem("stop-all-resources keeps all resources stopped", remedy, "; {} lets them run", down=True)
@@ -209,7 +216,11 @@ def _unresponsive_daemon_problems(board: Board) -> Iterator[Problem]:
 
 
 def _find_inactive(board: Board) -> list[str]:
-    """Return the outermost resources that should run but are inactive, unless reported elsewhere or about to start."""
+    """Return the ids of the resources to report as "not running".
+
+    If a whole group or clone is inactive, only its id is returned and not those of its members. Resources are skipped
+    if they are about to start or another problem already covers them.
+    """
     told = {name for name, _ in board.unusable} | _find_unreachable_remotes(board) | devices_reported_with_nodes(board)
     down = board.find_outermost(lambda each: each.idle and not (each.nodes or each.coming or each.unseen))
     return list(dict.fromkeys(r.id for r in down if r.id not in told and not (r.failed or r.blocked)))

@@ -58,10 +58,11 @@ def _is_completed(event: FencingEvent) -> bool:
 def find_relevant_fencing(
     fencing: Iterable[FencingEvent], nodes: Iterable[NodeView], cib: etree._Element, now: float
 ) -> tuple[FencingEvent, ...]:
-    """Return the last fencing of each node that was fenced recently or has been offline since. `now` is in epoch
-    seconds.
+    """Return the fencing events to show in the cluster status: at most the latest one for each node.
 
-    A node that shut down cleanly keeps its resource history, whereas a fenced node loses it.
+    An event is shown if it is recent as of `now` (epoch seconds), or if its target has been offline ever since. Fencing
+    erases a node's resource history. An offline node that has a history must therefore have rejoined and then shut down
+    cleanly.
     """
     last: dict[str, FencingEvent] = {}
     for event in sorted(fencing, key=lambda each: each.moment):

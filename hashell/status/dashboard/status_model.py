@@ -69,7 +69,10 @@ class NodeView:
 
     @property
     def can_start(self) -> bool:
-        """Whether a cluster command can bring the node online. A lost remote node needs its host to return first."""
+        """Whether a hashell command can bring this node back online.
+
+        This is false for a remote node that was lost unexpectedly, because its host must become reachable first.
+        """
         return self.kind != "remote" or self.left
 
     def start_command(self) -> str:

@@ -10,10 +10,11 @@ from hashell.status.dashboard.status_model import Board
 
 
 def describe_rolling_step(board: Board, turn: RollingMarker) -> Problem:
-    """Return a problem explaining the standby node or unmanaged resources of a rolling migration or upgrade.
+    """Return a status problem that reports an unfinished rolling migration or upgrade.
 
-    It is severe only if the node driving the operation was lost. That node is expected to be offline during its own
-    step.
+    It explains why a node is in standby or why resources are unmanaged. The problem is marked as severe only if the
+    node that coordinates the procedure has been lost. That node does not count as lost while it is itself being
+    migrated or upgraded.
     """
     work = "an upgrade" if turn.is_upgrade else "a migration"
     there = f" on {turn.by}" if turn.is_upgrade and turn.by else ""  # only that host knows what to install or run
@@ -27,7 +28,11 @@ def describe_rolling_step(board: Board, turn: RollingMarker) -> Problem:
 
 
 def find_mixed_cluster_problems(board: Board) -> Iterator[Problem]:
-    """Yield problems for a feature set that is held at an older version and for a DC that runs Pacemaker."""
+    """Yield minor status problems about a cluster whose migration or upgrade is not complete.
+
+    One reports that the CRM feature set is pinned so that nodes with an older release can rejoin. The other reports
+    that the DC runs Pacemaker rather than hashell.
+    """
     if board.kept:
         what = f"the feature set is held at {board.kept} so that nodes with an older release can rejoin"
         yield Problem(what, "cluster migrate --finish", "; {} raises the feature set", grave=False)

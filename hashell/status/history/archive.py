@@ -7,9 +7,10 @@ from pathlib import Path, PurePosixPath
 
 
 def unpack(tar: tarfile.TarFile, folder: Path) -> None:
-    """Extract an archive without writing outside `folder`. Raises tarfile.TarError and OSError.
+    """Extract a tar archive without writing outside `folder`. Raises tarfile.TarError and OSError.
 
-    Links and devices are skipped. Python's extraction filter needs 3.11.4, but Debian 12 has 3.11.2.
+    Links and device files are skipped. The extraction filters of `tarfile` cannot be relied on, because they need
+    Python 3.11.4 and Debian 12 has 3.11.2.
     """
     tar.extraction_filter = getattr(tarfile, "data_filter", None)
     for member in tar:

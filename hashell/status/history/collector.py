@@ -83,7 +83,10 @@ class Collector:
         self.add("collected.json", json.dumps(about).encode(), time.time())
 
     def hidden(self, pattern: str) -> list[str]:
-        """Handle a glob pattern that matched no files: report its directory if unreadable, and return []."""
+        """Check whether a glob pattern matched no files only because its directory cannot be read.
+
+        If so, the directory is recorded as unreadable. The result is always an empty list.
+        """
         self.names_in(os.path.dirname(pattern))
         return []
 

@@ -1,6 +1,7 @@
-"""Reconstruction of failovers from logs, from a lost node's last token until the cluster is idle. Does no I/O.
+"""Reconstructs failovers from the cluster's logs. Does no I/O.
 
-A node that is lost before the cluster is idle again belongs to the same outage.
+A failover begins when the lost node last passed on the Totem token, and ends when the cluster is idle again. If another
+node is lost before then, both losses count as one outage.
 """
 
 from __future__ import annotations
@@ -71,10 +72,10 @@ class Step:
 
 @dataclass(frozen=True, slots=True)
 class Loss:
-    """An outage in which one or more nodes left uncleanly in quick succession.
+    """An outage in which one or more nodes left the cluster uncleanly in quick succession.
 
-    `when` is the time the first was last seen, in epoch seconds. `unheard` lists surviving or rejoined nodes whose logs
-    are missing.
+    `when` is the time at which the first lost node was last seen, in epoch seconds. `unheard` lists the surviving or
+    rejoined nodes whose logs were not available for the analysis.
     """
 
     nodes: tuple[str, ...]
@@ -253,7 +254,8 @@ def _is_over(lines: list[LogLine], ring: _Ring, following: _Ring, names: Names) 
 def _find_rejoin_time(moments: list[tuple[float, LogLine]], ring: _Ring) -> float:
     """Return the time at which the last lost node rejoined the cluster, or infinity if one never did.
 
-    This marks the end of a failover if a rejoined node became DC, because the survivors then do not log the idle state.
+    A failover normally ends when the DC logs that it is idle. If a rejoined node became the DC, that line is not in the
+    surviving nodes' logs. The rejoin time is then used as the end instead.
     """
     away = set(ring.ids.split())
     for when, line in moments:
@@ -265,9 +267,10 @@ def _find_rejoin_time(moments: list[tuple[float, LogLine]], ring: _Ring) -> floa
 
 
 def _find_unrelated_activity(moments: list[tuple[float, LogLine]], rings: Sequence[_Ring]) -> float:
-    """Return the time from which log lines no longer belong to a failover, or infinity.
+    """Return the time of the first logged activity that is no longer part of a failover, or infinity.
 
-    That is the first scheduler run or resource stop well after all lost nodes have rejoined.
+    After all lost nodes have rejoined, the cluster is given some time to settle. Any scheduler run or resource stop
+    after that time counts as unrelated to the failover.
     """
     whole = max(_find_rejoin_time(moments, ring) for ring in rings) + _SETTLED
     late = ((when, line) for when, line in moments if when > whole)
@@ -280,10 +283,13 @@ def _find_unrelated_activity(moments: list[tuple[float, LogLine]], rings: Sequen
 def _find_recovery_end(
     moments: list[tuple[float, LogLine]], ring: _Ring, names: Names, before: Sequence[_Ring] = ()
 ) -> float:
-    """Return the time at which the cluster finished recovering from a node loss, or infinity.
+    """Return the time at which the cluster finished recovering from a node loss, or infinity if it never did.
 
-    That is when it became idle without waiting for quorum or fencing or, if the DC's log is missing, when a node
-    rejoined. A lost voter needs no recovery. `before` lists earlier losses of the same outage.
+    Recovery ends when the DC becomes idle, provided that the cluster has quorum and fencing has finished. If the DC's
+    log is missing, the time at which a node rejoined is used instead. The loss of a quorum-only node (voter) needs no
+    recovery unless it costs quorum.
+
+    `before` lists the earlier node losses of the same outage.
     """
     if names.are_voters(ring.ids) and not before:
         soon = (line for when, line in moments if ring.when <= when < ring.when + _NOTIFY_SECONDS)
@@ -329,9 +335,10 @@ def _find_fencing_end(moments: list[tuple[float, LogLine]], ring: _Ring, names: 
 
 
 def _is_isolated_side(ring: _Ring, other: _Ring, lines: list[LogLine], names: Names) -> bool:
-    """Return whether two partitions come from the same network split and the first is the isolated side.
+    """Return whether the partition `ring` was cut off from the partition `other` by a network split.
 
-    Each side logs the other as lost. The isolated side is the smaller one or, in a tie, the one that was fenced.
+    After a split, each side logs the other as lost. The smaller side counts as the one that was cut off. If both have
+    the same size, it is the side that was fenced.
     """
     if abs(ring.when - other.when) >= _FORMING or not set(ring.formed) <= set(names.of_ids(other.ids)):
         return False
@@ -371,9 +378,10 @@ def _is_total_split(ring: _Ring, rings: list[_Ring], names: Names) -> bool:
 
 
 def _was_isolated(ring: _Ring, lines: list[LogLine]) -> bool:
-    """Infer from a node's own log that it was isolated: several peers left together, quorum was lost, and all rejoined.
+    """Return whether a node's log shows that the node itself was cut off, rather than that its peers failed.
 
-    A node that was paused sees them leave and rejoin in a single membership change and never loses quorum.
+    The pattern is that several peers leave at once, quorum is lost, and then all those peers rejoin. A node that was
+    paused also counts. It sees its peers leave and rejoin in a single membership change, without losing quorum.
     """
     lost, quorate = set(ring.ids.split()), True
     for line in lines if len(lost) > 1 else ():
@@ -450,10 +458,10 @@ def _find_cause(lines: list[LogLine], ring: _Ring, names: Names) -> Event | None
 
 
 def _drop_unrelated_steps(steps: list[Step], names: Names) -> list[Step]:
-    """Return a failover timeline without the resource starts and stops that merely coincided with it.
+    """Return a failover timeline without the resource starts and stops that the failover did not cause.
 
-    These are starts that were already in progress, starts of clone instances that do not replace a lost one, and stops
-    of resources that were not also started.
+    A start is removed if it was already in progress. The start of a clone instance is also removed if it does not
+    replace a lost instance. A stop is removed if the timeline has no start of the same resource.
     """
     decided = next((step.after for step in steps if step.event is Stage.DECIDED), -math.inf) + _CLOCK_TOLERANCE
     ordered = {name for step in steps if step.event is Stage.ORDERED for name in step.about.split(NAME_SEPARATOR)}

@@ -207,8 +207,9 @@ class _Stream:
         return taken
 
     def skip_to(self, mark: bytes) -> bool:
-        """Discard input through `mark`, such as a login banner, and return whether it was found. Raises `_ReadTimeout`
-        on timeout.
+        """Discard the input up to and including the bytes `mark`, and return whether they were found.
+
+        This skips any text that precedes the real output, such as a login banner. Raises `_ReadTimeout` on timeout.
         """
         while mark not in self._buffer:
             if not self._more():

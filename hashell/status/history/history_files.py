@@ -153,9 +153,12 @@ class Records:
         return found
 
     def lines(self, nodes: list[str] | None = None, *, agents: bool = False) -> list[LogLine]:
-        """Return the log lines of `nodes` (all by default) in chronological order, without excluded lines.
+        """Return the log lines of `nodes` (all nodes by default) in chronological order.
 
-        Agent output is included only with `agents`: a database's "quorum lost" must not be parsed as the cluster's.
+        Lines outside the selected period, and lines that match one of the `exclude` patterns, are omitted.
+
+        The output of resource agents is included only if `agents` is true. It could be mistaken for cluster events, for
+        example when a database logs "quorum lost".
         """
         found: list[LogLine] = []
         unwanted = [patterns.compile_re2(p) for p in self.exclude]

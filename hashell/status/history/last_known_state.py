@@ -1,8 +1,8 @@
 """The last known cluster state, read from a node's files when its daemons do not respond.
 
-The configuration alone would show every node as offline, but a saved scheduler input includes the status. The DC saves
-one per transition, so it shows the state before the last transition's actions. Other nodes only have inputs from when
-they were DC.
+The CIB on disk has no status section, so it would show every node as offline. The newest saved scheduler input is used
+instead. The DC saves one input per transition, which shows the state before that transition's actions. Any other node
+has only the inputs that it saved while it was the DC.
 """
 
 from __future__ import annotations
@@ -22,9 +22,10 @@ if TYPE_CHECKING:
 
 
 def last_known(source: Source, error: HashellError) -> SavedCib | None:
-    """Return the newest saved state of a live cluster that timed out, or None if there is none.
+    """Return the last saved cluster state, as a fallback after a query to a live cluster has timed out.
 
-    Also return None for other errors, such as a stopped cluster or denied access.
+    `error` is the error that the query raised. Return None if it is not a timeout, for example if the cluster is
+    stopped or access was denied. Also return None if this node has no readable scheduler input.
     """
     if not isinstance(source, LiveSource) or error.exit_code != ExitCode.TIMEOUT:
         return None

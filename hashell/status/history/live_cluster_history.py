@@ -24,7 +24,11 @@ _FRESH = 10.0  # seconds for which fetched files are reused
 
 
 def hosts_with_records(source: Source, environ: Mapping[str, str]) -> list[Host]:
-    """Return all cluster nodes, or only this host if they are unknown. Raises HashellError for a CIB file."""
+    """Return the hosts from which to fetch the cluster's logs and scheduler inputs.
+
+    These are all cluster nodes, or only the local host if the node list cannot be read. Raises HashellError if `source`
+    is a CIB file, because a file has no history.
+    """
     if not isinstance(source, LiveSource):
         raise failed(
             "a CIB file has no history: logs and scheduler inputs are stored on the nodes",
@@ -70,7 +74,8 @@ class LiveRecords(Records):
     def renew(self, told: ProgressReporter, *, force: bool = False) -> list[FetchResult]:
         """Fetch the nodes' logs and scheduler inputs if the local copies are stale or do not cover the period.
 
-        Return each node's fetch result only the first time, so that its errors are shown once.
+        Return the fetch results of only those nodes that no earlier call has returned. This way, the caller shows each
+        node's errors only once. `force` fetches from all nodes and returns all results again.
         """
         if force:
             self.silent.clear()

@@ -19,7 +19,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Run:
-    """One recorded operation. Times in ms, `when` epoch seconds."""
+    """One execution of a resource operation, as recorded in the CIB.
+
+    Durations are in milliseconds. The timestamp `when` is in epoch seconds.
+    """
 
     resource: str
     node: str
@@ -37,7 +40,10 @@ class Run:
 
 @dataclass
 class AgentTimes:
-    """All known runs of one operation of one agent; `took` in ms, oldest first."""
+    """Timing statistics for one operation of one resource agent.
+
+    `took` lists the duration of each known execution in milliseconds, oldest first.
+    """
 
     agent: str
     task: str

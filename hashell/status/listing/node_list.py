@@ -77,10 +77,13 @@ def _needs_own_line(node: Node, health: int) -> bool:
 
 
 def write_nodes(ws: WorkingSet, out: Outline, display: Display, voters: Mapping[str, bool] | None = None) -> bool:
-    """Write the node list, with a separate line for each node in a special state. Return False if there are no nodes.
+    """Write the `Node List` section of a status report. Return False if there are no nodes.
 
-    `voters` maps the voters, which are not in the CIB, to whether they are online. With `by_node`, each node is
+    A node in a special state, such as standby, gets a line of its own. If `display.by_node` is set, each node is
     followed by its resources.
+
+    Quorum-only nodes are not in the CIB, so they are passed in `voters`. It maps each of their names to whether the
+    node is online.
     """
     if not ws.nodes:
         return False

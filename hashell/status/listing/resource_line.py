@@ -107,7 +107,11 @@ def _flags(rsc: Resource, node: Node | None, pending: bool) -> list[str]:
 def primitive_line(
     ws: WorkingSet, rsc: Resource, *, name: str | None = None, node: Node | None = None, display: Display
 ) -> str:
-    """Format the status line of a primitive. For a bundle replica, pass its `name` and its container's `node`."""
+    """Format the line that shows a primitive resource in a status report.
+
+    `name` and `node` override the displayed name and location. They are used for a bundle replica, which is shown on
+    the node that runs its container.
+    """
     pending = display.pending
     several = len(rsc.active_nodes) > 1
     if name is None:

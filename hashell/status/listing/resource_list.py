@@ -138,7 +138,8 @@ def _needs_own_lines(
 ) -> bool:
     """Return whether a clone instance must be listed separately instead of in the clone's summary line.
 
-    Otherwise, a running instance's node is appended to the `promoted` or `started` list.
+    If the result is False and the instance is running, the name of its node is appended to `promoted` or `started`. The
+    caller builds the summary from those two lists.
     """
     if display.detail:
         return True

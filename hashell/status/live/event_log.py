@@ -38,7 +38,8 @@ class ObservedEvents:
     def take(self, shot: Snapshot, *, anew: bool = False) -> None:
         """Compare a cluster status snapshot with the previous one, and record the differences as events.
 
-        Set `anew` after a reconnection, to skip snapshots until the connected node knows the cluster's state.
+        Pass `anew=True` for the first snapshot after a reconnection. Snapshots are then skipped until they show a DC
+        again, because a node that has just started does not yet know the cluster's state.
         """
         if shot.cib is None:
             return

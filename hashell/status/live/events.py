@@ -33,8 +33,9 @@ _FENCING = {"success": EventId.FENCING_SUCCEEDED, "failed": EventId.FENCING_FAIL
 def events_between(old: Board, new: Board, when: float, cib: etree._Element | None = None) -> list[Event]:
     """Compare two cluster status snapshots and return the changes as events.
 
-    Events without their own timestamp get `when`, the time of the newer snapshot. If its CIB is given, stopped
-    instances are distinguished from those being reprobed, as after a refresh.
+    `when` is the time of the newer snapshot, and is used for events that have no timestamp of their own. `cib` is the
+    CIB of the newer snapshot. If it is given, an instance whose history was merely erased, as by `resource refresh`, is
+    not reported as stopped.
     """
     found = [*_cluster(old, new, when), *_nodes(old, new, when), *_resources(old, new, when, cib)]
     known = {(f.resource, f.node, f.operation, f.when) for f in old.failures}
@@ -133,7 +134,11 @@ def _resources(old: Board, new: Board, when: float, cib: etree._Element | None) 
 
 
 def _describe_change(was: ResourceView, now: ResourceView, node: str) -> str:
-    """Describe a resource's state change. The CIB records a reload as a start, so it resembles a quick restart."""
+    """Describe how a resource's state changed between two status snapshots.
+
+    The CIB records a reload as a start. If a running resource is starting again on the same node, the text therefore
+    says that this is either a reload or a restart.
+    """
     if was.serves and now.role == "Starting" and not now.failed and was.nodes == now.nodes:
         return f"reload on {node or ' '.join(now.nodes)} (or a restart whose stop was not seen)"
     return f"{_describe_state(was, node)} → {_describe_state(now, node)}"
@@ -237,9 +242,12 @@ def add_start_times(
 ) -> list[Problem]:
     """Return the cluster's problems or notices, each annotated with the time at which it began.
 
-    Those known from the previous status snapshot (`before`) keep their time. A missing time is taken from the event
-    that caused the condition or, for a problem, from the last adverse event on the same object. Notices fall back to
-    `now` (epoch seconds), which should be 0 unless the previous snapshot was recent.
+    `before` holds the items from the previous status snapshot. An item that was already there keeps its time. A new
+    item without a time gets that of the event that caused it. A problem can also get the time of the last adverse event
+    on the same node or resource.
+
+    A notice that still has no time gets `now`, in epoch seconds. Pass 0 as `now` unless the previous snapshot is
+    recent, because the notice may have begun long ago.
     """
     began = {(e.kind, e.subject, ""): int(e.when) for e in events if e.bad and e.subject}
     began |= {(e.kind, e.subject, state): int(e.when) for e in events if (state := _STATES.get(e.id, e["state"]))}

@@ -36,7 +36,7 @@ class ControllerWatch:
     def told(self, board: Board) -> Board:
         """Return the cluster status annotated with the unresponsive controller daemon, if there is one.
 
-        A timeout of the DC is forgotten once another node has become DC.
+        If the DC had stopped responding and another node has since become the DC, the hang is no longer reported.
         """
         if board.dc != self._dc:
             self._dc = board.dc

@@ -1,8 +1,10 @@
-"""Incremental status snapshots for clusters that change often.
+"""Builds status snapshots incrementally, for clusters that change often.
 
-Usually only resource histories change. The affected resources are then unpacked as a small CIB of their own and
-replaced on the board. Anything with wider effects (failures, node changes, remote nodes, bundles, lost tickets, many
-simultaneous changes) causes a full read.
+Most CIB updates change only the operation history of a few resources. Their status is then computed from a small CIB
+that contains only those resources, and is merged into the previous snapshot.
+
+The whole CIB is processed if an update can have wider effects. That applies to failures, node changes, remote nodes,
+bundles, lost tickets and many simultaneous changes.
 """
 
 from __future__ import annotations

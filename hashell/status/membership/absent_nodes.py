@@ -35,7 +35,12 @@ _REJECTIONS = {
 
 @dataclass(frozen=True)
 class Absence:
-    """A node outside the membership. `cause` is key, config, rejected, blocked, failed, or "" if none is known."""
+    """A configured node that has not joined the cluster membership, and the reason why.
+
+    `cause` is "key" for a different authentication key, or "config" for different Corosync settings. It is "rejected"
+    if the node's packets are refused, "blocked" if they do not arrive, or "failed" if its cluster service failed. It is
+    "" if the reason is unknown.
+    """
 
     node: str
     cause: str = ""

@@ -43,7 +43,11 @@ _FENCING = ("stonith-enabled", "fencing-enabled")
 
 @dataclass(frozen=True)
 class LeaseView:
-    """A node's fencing lease. `state` is held, muted or none; `reason` explains why it is missing or ineffective."""
+    """The state of a node's fencing lease, which lets its resources fail over without waiting for fencing.
+
+    `state` is "held" if the node has a lease and "none" if it does not. It is "muted" if the node's virtual IPs are
+    blocked. `reason` explains why the lease is missing or has no effect.
+    """
 
     state: str
     reason: str = ""
@@ -111,7 +115,10 @@ def uses_dlm(query: CibQuery) -> bool:
 
 
 def _find_lease_obstacle(cib: _Element) -> tuple[str, str]:
-    """Return the setting in `cib` that disables leases and the command that changes it, each "" if there is none."""
+    """Find a setting in the CIB that disables fencing leases, and return (description, command to change it).
+
+    The command is "" if none can be suggested. Both strings are "" if no setting disables leases.
+    """
     if option := find_forbidding_option(cib.find("configuration/crm_config")):
         name = option.partition("=")[0]
         if name == "maintenance-mode":

@@ -1,4 +1,8 @@
-"""Inspects nodes outside the membership over SSH: silence alone cannot distinguish a firewall from a stopped node."""
+"""Finds out over SSH why nodes have not joined the cluster membership.
+
+The local node only knows that no packets arrive from them. That does not show whether a node is stopped or is blocked
+by a firewall.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,9 @@
-"""A node's view of the ring, built from the cmap keys of Corosync or hashell's membership daemon.
+"""The cluster membership and link status as one node sees it, built from cmap keys.
 
-Times are in seconds, and packet loss is a fraction. Corosync does not measure stalls, so they are None, and its packet
-loss is derived from ping and pong counters.
+The keys come from Corosync or from hashell's membership daemon. Times are in seconds, and packet loss is a fraction.
+
+Only hashell measures stalls, the periods in which the daemon got no CPU time. With Corosync, the stall statistics are
+None, and packet loss is derived from its ping and pong counters.
 """
 
 from __future__ import annotations

@@ -36,9 +36,10 @@ _OF_A_LINK = (
 
 
 async def collect(settings: NodeSettings) -> RingView:
-    """Return this node's view of the ring. Raises IpcError, CorosyncError or TimeoutError.
+    """Return the cluster members, links, votes and statistics that this node's membership daemon reports.
 
-    Known cmap keys are requested by name, because listing keys is slower than reading them.
+    Raises IpcError, CorosyncError or TimeoutError. Known cmap keys are requested by name, because listing keys is
+    slower than reading them.
     """
     config = await read_map(settings, prefix="nodelist.")
     numbers = [*listed_nodes(config)]

@@ -1,11 +1,11 @@
-"""Calculation of a token timeout from the ring's measurements.
+"""Calculates a suitable Totem token timeout from the delays that the membership daemon has measured.
 
-The timeout must cover node stalls, the token rotation time and some packet loss; each lost token costs a retransmission
-after token / (retransmits + 0.2). It should be no longer than that, because it determines how quickly a dead node is
-detected.
+The timeout must cover node stalls, the token rotation time and some packet loss. Each lost token adds a retransmission
+delay of token / (retransmits + 0.2). The timeout should be no longer than necessary, because it determines how quickly
+a dead node is detected.
 
-Only delays that occur in more than one minute out of twenty raise the timeout. A single event merely prevents lowering
-it.
+A delay raises the proposed timeout only if it recurs in more than 5% of the measured minutes. A one-off delay only
+prevents the timeout from being lowered.
 """
 
 from __future__ import annotations
@@ -47,7 +47,8 @@ class Proposal:
 class _TimeoutBound:
     """The minimum Totem token timeout, in seconds, that one kind of measured delay requires.
 
-    `usual` covers recurring delays, and `worst` also single events.
+    `usual` is the timeout needed for the delays that recur. `worst` is the timeout needed for the longest delay, even
+    if it occurred only once.
     """
 
     usual: float

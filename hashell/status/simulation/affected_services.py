@@ -15,10 +15,12 @@ if TYPE_CHECKING:
 def find_affected_services(
     cib: _Element, wanted: _Element, stopped: Collection[str], disturbed: Collection[str]
 ) -> tuple[list[str], list[str]]:
-    """Return the services that go down and those that are briefly interrupted, each as in `web (192.0.2.9)`.
+    """Return two lists: the services that a change takes down, and those that it interrupts briefly.
 
-    `cib` and `wanted` are the CIBs before and after the change. `disturbed` lists the resources that stop, move or
-    restart, and `stopped` those that stay down. An address also goes down if its resource is given a different one.
+    Each entry is a label such as `web (192.0.2.9)`. `cib` and `wanted` are the CIBs before and after the change.
+    `disturbed` lists the resources that stop, move or restart. `stopped` lists those that stay down.
+
+    If the change gives a virtual IP resource a new address, the old address is listed as going down.
     """
     changed = dict(_find_replaced_addresses(cib, wanted, {*disturbed} - {*stopped}))
     gone = list(_services(cib, stopped))
@@ -43,9 +45,10 @@ def _find_addresses(cib: _Element) -> dict[str, str]:
 
 
 def _services(cib: _Element, names: Collection[str], changed: Collection[str] = ()) -> Iterator[str]:
-    """Yield a label with the name and IP addresses of each service that contains one of the given resources.
+    """Yield a label such as `web (192.0.2.9)` for each top-level resource that contains one of `names`.
 
-    A service is a top-level resource. Only affected addresses are listed, except those in `changed`.
+    The label lists the IP addresses at which clients are affected. `changed` holds the addresses that are being
+    replaced. They are left out, because the caller reports them separately.
     """
     served = _find_addresses(cib) if names else {}
     for top in cib.iterfind("configuration/resources/*"):

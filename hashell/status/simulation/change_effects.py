@@ -44,11 +44,13 @@ def effects(
     silent: Collection[int] = (),
     whole: bool = False,
 ) -> list[str]:
-    """Describe the additional cluster actions that changing the CIB from `present` to `wanted` would cause.
+    """Describe the side effects of changing the CIB from `present` to `wanted`, as short sentences.
 
-    Actions that the user requested (the kinds in `asked`, on the resource `subject`) are omitted. `silent` holds the
-    ids of lost nodes whose fencing leases have expired. `whole` disables truncation. Raises HashellError if the
-    scheduler rejects the CIB.
+    Actions that the cluster would take anyway are omitted, as are the actions that the user asked for. `subject` is the
+    resource that the user acted on, and `asked` lists the kinds of action requested for it.
+
+    `silent` holds the ids of lost nodes whose fencing leases have expired. Long lists are shortened unless `whole` is
+    true. Raises HashellError if the scheduler rejects the CIB.
     """
     is_edited = not are_elements_equal(present.find("configuration"), wanted.find("configuration"))
     plan = plan_after_cleanup if is_edited else plan_of  # only configuration changes clear failures

@@ -14,7 +14,11 @@ Element = etree._Element
 
 @dataclass
 class TrialStatus:
-    """A CIB with an edited status, its unedited original, and a description of its source."""
+    """An editable copy of a cluster's status, for what-if simulations.
+
+    `cib` is the CIB that is edited, and `original` is the same CIB before any edits. `origin` describes where the CIB
+    came from.
+    """
 
     cib: Element
     original: Element

@@ -1,8 +1,10 @@
 """Fault tolerance analysis: simulates every loss of up to N nodes and every single resource failure.
 
-Each case is injected into a copy of the CIB and scheduled, and the placement is compared with that of the intact
-cluster. Quorum uses the real votes if available. With only a CIB, it requires more than half of the nodes, or one of
-two as with Corosync's two_node.
+Each fault is injected into a copy of the CIB, and the scheduler is run on that copy. The resulting resource placement
+is compared with that of the intact cluster.
+
+Quorum is calculated from the cluster's real votes if they are available. Otherwise, more than half of the nodes must
+remain. In a two-node cluster, one node is assumed to be enough, as with Corosync's two_node option.
 """
 
 from __future__ import annotations
@@ -228,10 +230,13 @@ class FaultSimulator:
         )
 
     def _adapt(self, rsc: Resource, loss: Loss, written: list[_Element], with_node: bool) -> None:
-        """Make injected history entries consistent with the node's real ones.
+        """Adjust simulated operation history entries so that the scheduler treats them like the node's real ones.
 
-        A wrong digest would look like a configuration change, which clears failures. And next to old entries that lack
-        on_node, entries that have it would be attributed to another node.
+        Each entry gets the correct parameter digest. A wrong digest would look like a configuration change, which
+        clears failures.
+
+        The `on_node` attribute is removed if the real entries lack it (`with_node` is false). The scheduler would
+        otherwise attribute the real and the simulated entries to different nodes.
         """
         node = self.usual.find_node(loss.node)
         assert node is not None

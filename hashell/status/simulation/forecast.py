@@ -1,6 +1,7 @@
-"""The predicted actions for a draft configuration, even if no node is up yet.
+"""Predicts the cluster actions that an uncommitted configuration would cause, even if no node is up yet.
 
-When run as a program, it answers queries on standard input, so that a front end can compute them in the background.
+The module can also run as a program that answers requests on standard input. A user interface can use that to compute
+predictions in the background.
 """
 
 from __future__ import annotations

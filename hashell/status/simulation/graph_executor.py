@@ -51,7 +51,11 @@ class Executor:
         self.abort_priority = 0
 
     def run(self) -> bool:
-        """Execute the graph and return whether it completed or was aborted by a requested failure."""
+        """Simulate the actions of the transition graph until no further action can run.
+
+        Return True if all actions completed, or if an injected failure aborted the transition. Return False if some
+        actions remain blocked.
+        """
         fired = True
         while fired:
             fired = False

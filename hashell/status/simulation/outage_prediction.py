@@ -72,7 +72,9 @@ def find_duplicated_by_stop(cib: Element, nodes: Collection[str]) -> list[str]:
 def find_fenced_by_stop(cib: Element, nodes: Collection[str]) -> list[str]:
     """Return those of `nodes` that would be fenced if cluster services were stopped on them.
 
-    Stopping clears a transient maintenance attribute while the node's resources are still running.
+    This affects a node that runs resources and is in maintenance only through a transient attribute. The resources keep
+    running when the node leaves, but the attribute is cleared. The cluster then sees active resources on an offline
+    node, and fences it.
     """
     if schedule_cib(cib).working_set.in_maintenance:
         return []
@@ -86,7 +88,10 @@ def find_fenced_by_stop(cib: Element, nodes: Collection[str]) -> list[str]:
 
 
 def _has_permanent_maintenance(cib: Cib, node: str) -> bool:
-    """Return whether the node has a permanent maintenance attribute. A deleted remote node has none."""
+    """Return whether a permanent node attribute puts the node in maintenance.
+
+    Return False if the node is not in the configuration, as with a remote node that was deleted.
+    """
     return cib.find_node(node) is not None and is_true(node_attribute(cib, node, "maintenance"))
 
 
@@ -116,7 +121,10 @@ def describe_disconnect_risk(cib: Element, after: Element) -> str:
 
 
 def describe_stop_risk(cib: Element, nodes: Collection[str]) -> str:
-    """Describe the risk from resources left running on stopped `nodes` or on remote nodes that depend on them."""
+    """Return a warning if stopping cluster services on `nodes` would leave resources running, or else "".
+
+    This covers resources on those nodes, and resources on remote nodes that would lose their connection to the cluster.
+    """
     if (harm := describe_left_running(cib, nodes)) or not has_remote_node_in_maintenance(cib):
         return harm
     return describe_disconnect_risk(

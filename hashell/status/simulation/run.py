@@ -107,10 +107,10 @@ class Simulation:
             raise HashellError(*self._model.messages, exit_code=ExitCode.OLD)
 
     def _scheduler_input(self) -> _Element:
-        """Return a copy of the CIB to pass to the scheduler.
+        """Return a copy of the simulation's CIB to pass to the scheduler.
 
-        If the request specifies which nodes' fencing leases have expired, the copy is adjusted as the DC would adjust
-        it.
+        The simulation request may list lost nodes whose fencing leases have expired. The copy is then edited as the DC
+        would edit it, so that resources protected by a lease can fail over without waiting for fencing.
         """
         cib, silent = deepcopy(self.cib), self.request.silent
         if silent is not None:

@@ -135,7 +135,10 @@ class Recorder:
     def lrm_resource(
         self, node: str, node_id: str | None, name: str, primitive: _Element, config_name: str = ""
     ) -> tuple[_Element, bool]:
-        """Find or create a resource's `lrm_resource` element on a node. Return (element, whether it is unique)."""
+        """Find or create the `lrm_resource` element that holds a resource's operation history on a node.
+
+        Return the element and a flag. The flag is False if the node has several such elements with the same id.
+        """
         state = self.node_state(node, node_id)
         lrm = state.find("lrm")
         if lrm is None:
@@ -158,8 +161,9 @@ class Recorder:
     def record(self, resource: _Element, node: str, op: Operation, *, target_rc: int = 0, only: bool = True) -> None:
         """Write a simulated operation result into a resource's operation history in the CIB.
 
-        If the resource has several histories on the node (`only` is False), call ids restart at 1, because it is
-        ambiguous which one to continue.
+        The new entry normally gets the next call id in that history. Pass `only=False` if the node has several
+        `lrm_resource` elements for the resource. The call id is then 1, because it is unclear which sequence to
+        continue.
         """
         known = [integer(entry.get("call-id")) for entry in resource.iterchildren("lrm_rsc_op")] if only else []
         op.call_id = 1 + max(known, default=0)

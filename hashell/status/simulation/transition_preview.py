@@ -115,10 +115,11 @@ def _summary_category(change: ResourceChange) -> str:
 def schedule_cib(
     cib: etree._Element, silent: Collection[int] | None = (), *, scores: bool = False, utilization: bool = False
 ) -> Schedule:
-    """Run the scheduler on a copy of `cib` at the current time.
+    """Run the scheduler on a copy of `cib` at the current time, and return its result.
 
-    The input is prepared as the DC would prepare it, with `silent` as the ids of lost nodes whose leases have expired.
-    Pass None if `cib` is already a scheduler input.
+    The copy is first adjusted for fencing leases, as the DC would adjust it. `silent` holds the ids of lost nodes whose
+    leases have expired. Pass `silent=None` to skip that step if `cib` is a saved scheduler input, which the DC has
+    already adjusted.
     """
     newest = copy.deepcopy(cib)
     if silent is not None:

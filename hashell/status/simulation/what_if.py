@@ -36,9 +36,10 @@ class WhatIfResult:
 def lose_node(
     cib: etree._Element, node: str, lease: LeaseView | None = None, ring: RingView | None = None
 ) -> WhatIfResult:
-    """Simulate the sudden loss of a node without modifying `cib`.
+    """Simulate the sudden loss of a node, and return its effects. `cib` is not modified.
 
-    `lease` is the lease state, or None without lease support. `ring` supplies the votes.
+    `lease` is the state of the fencing lease, or None if the cluster does not support leases. `ring` is the current
+    membership. Its votes determine whether the cluster would keep quorum.
     """
     return _simulate(cib, Loss(nodes=(node,)), lease, ring)
 

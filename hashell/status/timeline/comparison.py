@@ -32,10 +32,11 @@ class State:
 
 
 def state_at(inputs: Sequence[PeInput], when: float) -> State | None:
-    """Reconstruct the cluster state just after a given time from saved scheduler inputs; None if none exist.
+    """Reconstruct the cluster state just after the time `when` from saved scheduler inputs.
 
-    The result is the input of a transition that followed immediately, or else the simulated outcome of the previous
-    one.
+    If the scheduler ran right after that time, its input is returned. Otherwise the last earlier transition is
+    simulated, and its outcome is returned. If there was no earlier transition, the oldest input is used. Return None if
+    there are no inputs.
     """
     after = next((one for one in inputs if one.when >= when - 0.5), None)
     before = next((one for one in reversed(inputs) if one.when < when - 0.5), None)

@@ -32,9 +32,11 @@ _BATCH_SECONDS = 0.5
 class TimelineBatch:
     """A batch of history timeline entries, delivered while loading is in progress.
 
-    `part` is their origin ("logs" or "decisions"), and `anew` replaces earlier batches of that origin. `until` is the
-    end of the logs read, in epoch seconds. `gaps` lists missing nodes with the reason, and `whole` marks the final
-    batch.
+    `part` is "logs" for entries from log files, or "decisions" for entries from saved scheduler inputs. If `anew` is
+    true, this batch replaces all earlier batches with the same `part`.
+
+    `until` is the time of the last log line read, in epoch seconds. `gaps` has an error message for each node whose
+    history could not be fetched. `whole` is true for the final batch.
     """
 
     part: str
@@ -47,7 +49,11 @@ class TimelineBatch:
 
 @dataclass
 class TimelineLoader:
-    """Loads a cluster's history since `start` (epoch seconds). `own` lists the changes made on this host."""
+    """Loads the timeline of a cluster's history from logs and saved scheduler inputs.
+
+    `start` is the beginning of the period, in epoch seconds. `own` lists the configuration changes that were made on
+    this host, which are added to the timeline.
+    """
 
     pieces: Sequence[Records]
     start: float
@@ -112,8 +118,8 @@ def _ignore_progress(_nodes: list[str]) -> Iterator[Progress]:
 def open_timeline(kind: str, what: Sequence[str], start: float) -> TimelineLoader:
     """Return a loader for a cluster's history since `start`. Raises HashellError if there is no history.
 
-    `what` gives the location, in a form that depends on `kind`: a path for "folder" and "file", JSON node settings for
-    "node", and SSH host names for "hosts".
+    `kind` is the type of source, and `what` is its location. For "folder" and "file", `what` holds one path. For
+    "node", it holds the node's settings as JSON. For "hosts", it holds SSH host names.
     """
     match kind:
         case "folder":

@@ -65,9 +65,10 @@ def from_logs(lines: list[LogLine], names: Names) -> list[TimelineEntry]:
 
 
 def merge_timeline(read: Iterable[TimelineEntry], seen: Sequence[Event], until: float) -> list[TimelineEntry]:
-    """Merge timeline entries from the logs with the events that the monitor observed, newest first.
+    """Merge timeline entries from the logs with the events that the monitor observed live, newest first.
 
-    `until` is the time at which the logs end; of the earlier observed events, only fencing is kept.
+    `until` is the time at which the logs end. Live events up to that time are dropped, because the logs cover them.
+    Fencing events are the exception: the live event is kept, and the matching log entry is dropped.
     """
     own = [TimelineEntry.of(event) for event in seen if event.when > until or event.kind == "fencing"]
     fenced = [(one.when, one.subject) for one in own if one.kind is Kind.FENCING]

@@ -74,9 +74,10 @@ def _change_entry(
 
 
 def summarize_plan(plan: Plan, devices: Collection[str] = ()) -> str:
-    """Summarize a plan, such as `fence node3; move web, ip; start db`.
+    """Summarize the actions of a transition on one line, such as `fence node3; move web, ip; start db`.
 
-    The fence `devices` are labelled as such, because `start fencing` would read like an alarm.
+    `devices` holds the ids of the fence devices, which get the prefix "the device". Otherwise, starting a device named
+    `fencing` would read as if a node were being fenced.
     """
     steps: dict[str, list[str]] = {}
     for change in plan.told():

@@ -44,10 +44,13 @@ def build_explanation(
     waits: Sequence[Wait] = (),
     excluded: Collection[str] = (),
 ) -> Explanation:
-    """Explain the state of RESOURCE [NODE] or RESOURCE@NODE.
+    """Explain why a resource is in its current state, optionally with respect to one node.
 
-    Failover behaviour is described only if `lease` is given. `fencing` is the fencing history, and `excluded` has the
-    nodes that run but cannot join. Raises HashellError for an unknown resource or node, or an unusable CIB.
+    `words` are the user's arguments, in the form RESOURCE [NODE] or RESOURCE@NODE. If the fencing lease state is given
+    as `lease`, the explanation also covers how the resource would fail over. `fencing` is the fencing history.
+    `excluded` names the nodes that are running but cannot join the cluster.
+
+    Raises HashellError for an unknown resource or node, or an unusable CIB.
     """
     name, node = (*words, "", "")[:2]
     if not node:

@@ -28,14 +28,18 @@ _STATES = {
 
 
 def required(rsc: Resource, *tasks: str) -> list[Action]:
-    """Return the resource's non-optional scheduled actions of the given types, in the order of those types."""
+    """Return the resource's scheduled actions that are not optional and whose names are in `tasks`.
+
+    `tasks` are action names such as "start" and "promote". The result follows their order.
+    """
     return [a for task in tasks for a in rsc.actions_by_task.get(task, ()) if not a.optional]
 
 
 def blocked_start_causes(case: SchedulerDecisions, rsc: Resource, depth: int = 0) -> list[Cause]:
-    """Return the reasons why a needed start or promotion is not runnable; empty if it is.
+    """Return the reasons why the resource cannot be started or promoted, or [] if nothing blocks that.
 
-    Without quorum, the scheduler makes a start optional, so optional starts of stopped resources are included.
+    For a stopped resource, start actions that the scheduler marked as optional are examined too. The scheduler marks a
+    start that way when the cluster has no quorum.
     """
     found: list[Cause] = []
     forbidden = [] if rsc.active_nodes else [a for a in rsc.actions_by_task.get("start", ()) if a.optional]

@@ -74,9 +74,10 @@ def location_name(case: SchedulerDecisions, id: str) -> tuple[str, str]:
 
 
 def pending_stop_cause(constraint: str, node: Node) -> Cause | None:
-    """Explain an internal ban that exists because a resource is still stopping on a newly joined node.
+    """Explain that a resource is temporarily banned from a node because a resource is still stopping there.
 
-    Return None for any other constraint.
+    hashell creates such a ban internally for a node that has just joined. Return None if `constraint` is the id of any
+    other constraint.
     """
     ground = stopping_resource_of_ban(constraint)
     text = f"{ground} is still stopping on {node.name}; the cluster continues automatically afterwards"
@@ -263,9 +264,10 @@ def _dependent(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node
 def _find_banned_dependent(
     case: SchedulerDecisions, rsc: Resource, node: Node, depth: int
 ) -> tuple[Resource, tuple[Cause, ...]]:
-    """Find which resource in a chain of mandatory colocations is itself banned from the node, and why.
+    """Find the resource whose own ban keeps a chain of colocated resources off a node.
 
-    The search starts at `rsc` and follows its dependents. If none is banned, return `rsc` without a cause.
+    The search starts at `rsc`, and continues with the resources that must run together with it. Return the first banned
+    resource and a tuple with the main reason for its ban. If none is banned, return `rsc` and an empty tuple.
     """
     found, at = [rsc], 0
     while at < len(found):
@@ -282,7 +284,11 @@ def _find_banned_dependent(
 def _other_colocation_causes(
     case: SchedulerDecisions, rsc: Resource, other: Resource, node: Node, depth: int
 ) -> tuple[Cause, ...]:
-    """Explain why a resource's colocation partner cannot run on a node, if another colocation is the reason."""
+    """Explain that `other` cannot run on a node because of its colocation with a third resource.
+
+    `other` is a resource that is colocated with `rsc`, the resource being explained. Return an empty tuple if no such
+    colocation bans `other` from the node.
+    """
     for entry in case.entries(other, node) if depth < MAX_CAUSE_DEPTH else ():
         if entry.kind == Kind.COLOCATION and is_ban(entry) and entry.other is not rsc:
             return tuple(_colocation(case, other, entry, node, depth)[:1])

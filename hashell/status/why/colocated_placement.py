@@ -20,9 +20,10 @@ if TYPE_CHECKING:
 def colocation_causes(
     case: SchedulerDecisions, rsc: Resource, node: Node, why: Callable[[Resource], list[Cause]], depth: int
 ) -> list[Cause]:
-    """Explain which colocation constraint placed the resource on its node; empty if none did.
+    """Explain which colocation constraint placed the resource on its node, or return [] if none did.
 
-    The `why` callback explains the placement of the resource that it follows.
+    The explanation also says why the other resource in the constraint runs there. The callback `why(resource)` supplies
+    those reasons.
     """
     leader = _find_deciding_partner(case, rsc, node)
     if leader is None:

@@ -44,7 +44,7 @@ class ColocationPartner:
 
 
 def find_colocation_partner(case: SchedulerDecisions, rsc: Resource, entry: Entry) -> ColocationPartner | None:
-    """Return the other resource of the colocation behind a recorded scheduler decision, or None."""
+    """Return the colocated resource that caused one of the scheduler's recorded placement decisions, or None."""
     coloc = case.colocation(entry.id, rsc, entry.other) if entry.other is not None else None
     return (
         ColocationPartner(case, rsc, entry, entry.other, coloc)

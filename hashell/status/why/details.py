@@ -73,7 +73,11 @@ def no_logs(_words: tuple[str, ...], _when: float) -> list[str]:
 def build_resource_details(
     shot: Snapshot, name: str, node: str = "", logs: LogReader = no_logs, called: Callable[[str], str] = str
 ) -> DetailReport:
-    """Return the details of a resource, optionally on one node. `called` renders a command for the front end."""
+    """Build the detail view of a resource, which explains its state and lists its failures and log lines.
+
+    If `node` is given, the explanation is about that node. The callback `called` formats each suggested command for
+    display, for example as a keyboard shortcut.
+    """
     story = DetailReport(f"{name} on {node}" if node else name)
     assert shot.cib is not None
     try:
@@ -134,7 +138,10 @@ def _describe_failover_start(shot: Snapshot, name: str) -> list[str]:
 def build_node_details(
     shot: Snapshot, name: str, logs: LogReader = no_logs, records: Records | None = None
 ) -> DetailReport:
-    """Return the details of a node: its state, resources, failures and last fencing, using `records` for history."""
+    """Build the detail view of a node, with its state, resources, failures and last fencing.
+
+    `records` provides the cluster's logs and saved scheduler inputs.
+    """
     story = DetailReport(f"node {name}")
     view = next((node for node in shot.board.nodes if node.name == name), None)
     if view is None:
@@ -201,7 +208,10 @@ def build_node_details(
 def build_fencing_details(
     event: FencingEvent, records: Records | None = None, logs: LogReader = no_logs
 ) -> DetailReport:
-    """Return the details of a fencing event, using `records` for history."""
+    """Build the detail view of a fencing event.
+
+    `records` provides the cluster's logs and saved scheduler inputs, from which the event's cause and effects are read.
+    """
     story = DetailReport(_question(event))
     story.add("Answer", _answer(event, records))
     story.add("Log", logs((event.target,), float(event.when)))

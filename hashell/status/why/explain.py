@@ -33,7 +33,10 @@ if TYPE_CHECKING:
 
 
 class CauseTracer(SchedulerDecisions):
-    """A scheduler result that can trace the cause of one resource's state through other resources."""
+    """A scheduler result with methods that explain why a resource is stopped, unmanaged or promoted.
+
+    The explanation of one resource calls these methods when the cause lies in another resource that it depends on.
+    """
 
     def stopped_causes(self, rsc: Resource, depth: int = 0) -> list[Cause]:
         return stopped_causes(self, rsc, depth)
@@ -269,7 +272,11 @@ def _clone(case: SchedulerDecisions, clone: Resource, node: Node | None) -> list
 
 
 def _instance_state(case: SchedulerDecisions, leaf: Resource) -> Answer:
-    """Explain a clone instance's state, omitting the trivial cause that other nodes already have an instance."""
+    """Explain the state and placement of one clone instance.
+
+    One obvious reason is left out: that the instance cannot run elsewhere because the other nodes already have an
+    instance.
+    """
     answer = _state(case, leaf)
     if answer.question not in ("here", "starts"):
         return answer
@@ -293,7 +300,11 @@ def _instance_causes(case: SchedulerDecisions, clone: Resource, spare: Resource,
 
 
 def explain_unmatched_rules(case: SchedulerDecisions, rsc: Resource, node: Node | None) -> list[Answer]:
-    """Report each of the resource's location rules that matches no node or, if one is given, not that node."""
+    """Return a statement for each of the resource's location rules that currently has no effect.
+
+    If `node` is None, these are the rules that match no node at all. Otherwise they are the rules that do not match
+    `node`.
+    """
     answers: list[Answer] = []
     each: Resource | None = rsc
     while each is not None:

@@ -38,7 +38,11 @@ def headline(event: FencingEvent) -> str:
 
 
 def describe_fencing(event: FencingEvent, records: Records | None) -> list[str]:
-    """Describe a fencing event in sentences. Without history `records`, only the requester is given."""
+    """Return sentences that describe a fencing event.
+
+    `records` provides the cluster's logs and saved scheduler inputs. Without it, the description only says who
+    requested the fencing.
+    """
     return describe_fencing_and_loss(event, records)[0]
 
 
@@ -80,10 +84,13 @@ def describe_fencing_and_loss(event: FencingEvent, records: Records | None) -> t
 
 
 def _had_rejoined(loss: Loss, node: str, before: float, decided: float) -> bool:
-    """Return whether a lost node rejoined before a fencing event, which makes that event unrelated to the loss.
+    """Return whether a lost node had already rejoined, so that a later fencing was not caused by that loss.
 
-    `before` is the cutoff time. A rejoin counts only if the node had already been fenced, or if it came well before the
-    scheduler decided to fence (`decided`).
+    Only events earlier than the time `before` are considered. `decided` is the time at which the scheduler decided on
+    the later fencing.
+
+    A rejoin counts if it happened well before that decision. It also counts if the node had already been fenced once
+    for the loss.
     """
     own = [step for step in loss.steps if node in step.about.split(NAME_SEPARATOR) and loss.when + step.after < before]
     was_down = any(step.event in (Stage.FENCED, Stage.CONFIRMED) for step in own)

@@ -26,7 +26,11 @@ if TYPE_CHECKING:
 
 
 def is_node(cib: _Element, name: str) -> bool:
-    """Return whether `name` refers to a node, and to no resource other than that node's remote connection."""
+    """Return whether the `why` command should treat `name` as a node rather than as a resource.
+
+    If a cluster node and a resource have the same name, the resource takes precedence. A remote node always counts as a
+    node, although its connection resource has the same name.
+    """
     remote = next((node for node in remote_nodes(_configuration(cib)) if node.name == name), None)
     if remote is not None:
         return True
@@ -87,7 +91,10 @@ def explain_node(
 
 
 def explain_voter(name: str, *, here: bool) -> Explanation:
-    """Explain the state of a voter, which is not in the CIB. `here` is whether it is a current member."""
+    """Explain the state of a quorum-only node (voter). Such a node does not appear in the CIB.
+
+    `here` is true if the node is currently a member of the cluster.
+    """
     text = f"{name} is {'online' if here else 'offline'}; it only votes, and runs no resources"
     missed = Cause(kind="offline", node=name, text="its quorum vote is missing", remedy=f"cluster start {name}")
     answer = Answer(question="state", text=text, causes=() if here else (missed,))
@@ -101,7 +108,11 @@ def _services(case: CauseTracer, node: Node) -> list[str]:
 
 
 def _fencing_answer(event: FencingEvent, records: Records | None, *, remote: bool, with_reason: bool) -> Answer:
-    """Explain a fencing event, pointing to `history failover` for a cluster node that may have been lost."""
+    """Explain why and how a node was fenced.
+
+    If it is a cluster node that may have been lost before the fencing, the text also suggests the `history failover`
+    command.
+    """
     said = headline(event) + (f" ({event.reason})" if event.reason and with_reason else "")
     story, may_be_lost = describe_fencing_and_loss(event, records)
     if may_be_lost and not remote:

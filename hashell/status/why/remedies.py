@@ -15,10 +15,14 @@ _CLEANUP = re.compile(r"resource cleanup \S+")
 
 
 def suggest_commands(explanation: Explanation, places: Mapping[str, bool]) -> list[str]:
-    """Return the shell commands that may fix a resource's problems, most helpful first; none if it is healthy.
+    """Return the hashell commands that may fix a resource's problems, most helpful first.
 
-    `places` maps the resource's active nodes to whether it is promoted there. A ban from another node or a limit on
-    promotions is not a problem, and lifting it could interrupt the resource.
+    The list is empty if the resource is healthy. `places` maps each node on which the resource is active to whether it
+    is promoted there.
+
+    If the resource is running, no command is suggested to remove a configured ban from another node. If it is promoted,
+    none is suggested to promote another instance. Neither case is a problem, and such a command could interrupt the
+    resource.
     """
     amiss = [*_PROBLEM_QUESTIONS] if places else [*_PROBLEM_QUESTIONS, "not-there"]
     if not any(places.values()):

@@ -34,9 +34,12 @@ if TYPE_CHECKING:
 class SchedulerDecisions(ABC):
     """A scheduler run on a copy of a CIB, with the reason for each decision recorded for later lookup.
 
-    The abstract methods, implemented in the `explain` module, let causes be followed from one resource to the next.
-    `now` is the effective date, by default the CIB's `execution-date` or else the current time. `silent` holds the ids
-    of lost nodes whose leases have expired. Raises HashellError if the scheduler rejects the CIB.
+    The explanation of one resource often needs to explain another resource too. The abstract methods do that, and
+    `explain.CauseTracer` implements them.
+
+    `now` is the date at which rules are evaluated. It defaults to the CIB's `execution-date`, or else the current time.
+    `silent` holds the ids of lost nodes whose fencing leases have expired. Raises HashellError if the scheduler rejects
+    the CIB.
     """
 
     def __init__(self, cib: _Element, now: DateTime | None = None, silent: Collection[int] = ()) -> None:
@@ -79,8 +82,9 @@ class SchedulerDecisions(ABC):
         """Explain the role of a promotable clone instance."""
 
     def resource(self, name: str) -> Resource:
-        """Look up a resource by name. The name of a cloned resource gives its clone. Raises HashellError if it is
-        unknown.
+        """Return the resource with the given name. Raises HashellError if there is none.
+
+        If the named resource is cloned, the clone is returned instead.
         """
         found = find_resource(self.ws, name)
         if found is None:
@@ -159,8 +163,10 @@ class SchedulerDecisions(ABC):
         return group.id if group is not None else ""
 
     def pair(self, rsc: Resource, name: str, tag: str = "meta_attributes") -> tuple[str, Resource | None]:
-        """Return the id of the nvpair that sets a resource's attribute, and the resource that has it (None for
-        defaults).
+        """Find where a resource's attribute is set, and return (id of the nvpair, resource that defines it).
+
+        The defining resource is `rsc` or one of its parents. It is None if the value comes from the resource defaults.
+        If the attribute is not set at all, the result is ("", None).
         """
         each: Resource | None = rsc
         while each is not None:

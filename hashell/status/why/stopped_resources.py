@@ -168,8 +168,9 @@ def _combine_node_causes(by_node: list[tuple[str, list[Cause]]]) -> list[Cause]:
 def _rank_cause(cause: Cause) -> tuple[bool, bool]:
     """Return a sort key for the reasons why a resource is stopped: failures first, colocations last.
 
-    The order matters because explanations of dependent resources quote only the first reason. A colocation only selects
-    a node; the obstacle on that node is the real reason.
+    The order matters because the explanations of dependent resources quote only the first reason. Colocations come last
+    because they only determine which node the resource must use. The more useful reason is why it cannot run on that
+    node.
     """
     return not any(each.failed for each in walk([cause])), cause.kind == Kind.COLOCATION and not cause.because
 

@@ -40,7 +40,8 @@ class MonitorBase(TypeAhead):
     def can_configure(self) -> bool:
         """Whether the user may edit the cluster configuration.
 
-        Restricted sessions may not, because editing it allows running any program on the nodes.
+        This is false in a restricted session, such as a browser session without --allow-shell. A user who can edit the
+        configuration can make the nodes run any program.
         """
         return self.can_change and not self.restricted
 
@@ -98,7 +99,7 @@ class MonitorBase(TypeAhead):
         return next((n for n in self.view.shown.board.nodes if n.name == name), None)
 
     def top_level_resource(self, view: ResourceView) -> ResourceView:
-        """Return the movable unit of a resource: its top-level group, clone or bundle, or the resource itself."""
+        """Return the outermost group, clone or bundle that contains a resource, or else the resource itself."""
         views = self.view.shown.board.resources
         if view.depth == 0 or view not in views:
             return view

@@ -135,7 +135,10 @@ class ClusterActions(MonitorBase):
             self.draw_header()
 
     async def offer_pending_confirmations(self, source: LiveSource) -> None:
-        """Offer to confirm each change that awaits automatic rollback, for a user who has reconnected."""
+        """Prompt the user to confirm each earlier change that will otherwise be rolled back automatically.
+
+        This is for a user who was disconnected by the change and has since reconnected.
+        """
         for change in await list_unconfirmed(source.settings):
 
             async def confirm(change: UnconfirmedChange) -> None:
@@ -303,8 +306,8 @@ class ClusterActions(MonitorBase):
     def action_promote(self) -> None:
         """Ask for confirmation, then promote the selected resource.
 
-        If it is promoted on a node other than the selected one, move the promoted role instead, because target-role
-        cannot name a node.
+        If the resource is already promoted on a node other than the selected one, the promoted role is moved to the
+        selected node. A plain promotion would only set target-role, which cannot specify a node.
         """
         if (whole := self._resource()) is None:
             return

@@ -71,7 +71,11 @@ class EditorActions(ViewActions):
             self._open("edit")
 
     def do_proposed(self, command: str) -> None:
-        """Run a suggested command. `configure edit` opens a form, because no editor or terminal may be available."""
+        """Run a hashell command that the monitor suggested and the user selected.
+
+        `configure edit NAME` opens the object in the monitor's own configuration editor instead. The shell command
+        would need a terminal and a text editor, which may not be available.
+        """
         match command.split():
             case ["configure", "edit", name]:
                 self._open("edit", name.partition(":")[0])
@@ -161,10 +165,11 @@ class EditorActions(ViewActions):
 
 
 def _connection(view: ClusterView, usual: Source) -> Connection:
-    """Return the configuration editor's connection to the monitored cluster.
+    """Return the connection through which the configuration editor reaches the monitored cluster.
 
-    If the monitor has fallen back to read-only SSH, the editor still uses the original node, so that the user sees why
-    that node is unavailable.
+    It normally goes to the node that the monitor is currently connected to. A read-only SSH fallback cannot be used for
+    editing, so in that case it goes to the original node, `usual`. The resulting error shows the user why that node is
+    unavailable.
     """
 
     def place() -> Source:

@@ -33,7 +33,11 @@ _READING = ("story", "what-if", "travel")
 
 
 def _row_shows_problem(problem: Problem, row: Row, said: str) -> bool:
-    """Return whether a row shows this problem, even if a repeat count has changed its text since."""
+    """Return whether a table row represents the given cluster problem.
+
+    The row matches if its text equals `said`, the problem's current message. It also matches if it refers to the same
+    cluster object, because the message changes when a failure repeats.
+    """
     return said == row.cells[-1][0] or (
         bool(row.subject) and (problem.kind, problem.subject) == (row.kind, row.subject)
     )

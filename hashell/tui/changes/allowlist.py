@@ -1,7 +1,8 @@
-"""The shell commands that a browser session may run without --allow-shell (pure).
+"""The hashell commands that a browser session may run without --allow-shell.
 
-A command belongs here only if no argument can make it run a program or open a file of the user's choice. That excludes
-every command that stores free text in the CIB: agents and alerts run with their parameters and attributes on all nodes.
+A command is listed only if no argument can make it run a program or open a file of the user's choice. That excludes
+every command that stores free text in the CIB. Such text can reach resource agents and alert agents as a parameter or
+attribute, and those agents run on all nodes.
 """
 
 from __future__ import annotations
@@ -27,7 +28,10 @@ _WORD = re.compile(r"[\w*?][\w.:@*+-]*|-y|-F|--(all|force|help|keep|yes)|--(life
 
 
 def allows(name: str, words: Sequence[str]) -> bool:
-    """Return whether a command line may run. `name` is the command that the shell resolves `words` to."""
+    """Return whether a browser session without --allow-shell may run a hashell command line.
+
+    `words` is the command line, split into words. `name` is the full name of the command that it invokes.
+    """
     return name in COMMANDS and all(map(_WORD.fullmatch, words))
 
 

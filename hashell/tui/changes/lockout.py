@@ -41,8 +41,11 @@ class Lockout:
     def of(cls, words: str, before: Element, after: Element, address: str) -> Lockout:
         """Create the warning and rollback data for a change that would cut the user's connection.
 
-        If the cause is an earlier edit that replaced the IP address the user is connected to, the rollback restores
-        that address instead.
+        `words` is the warning text, and `address` is the IP address that the user is connected to. The rollback
+        normally restores the CIB `before`.
+
+        An earlier edit may already have given the IP resource a new address that has not yet taken effect. In that
+        case, the rollback sets the resource back to `address` instead.
         """
         way, earlier = _parse_address(address), deepcopy(after)
         old, new = CibQuery(before), CibQuery(earlier)
@@ -123,10 +126,10 @@ async def predict_lockout(leaves: CibPrediction, cib: Element | None, source: So
 
 
 def _changed_address_parameter(primitive: Element, values: Attributes, way: IPv4Address | IPv6Address | None) -> str:
-    """Return the resource parameter that was changed from the given IP address since the last start.
+    """Return the name of a parameter that held the IP address `way` at the resource's start but has changed.
 
-    Return "" if there is none. The CIB holds only a digest of the start parameters, so the old value is verified by
-    recomputing the digest.
+    Return "" if there is no such parameter. The CIB does not keep old parameter values, only a digest of them. The
+    function therefore substitutes the address for the current value, and checks whether the digest then matches.
     """
     history = (
         f"status/node_state/lrm/lrm_resources/lrm_resource[@id={xpath_literal(primitive.get('id', ''))}]/lrm_rsc_op"

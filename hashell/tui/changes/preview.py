@@ -49,8 +49,9 @@ Silent = Collection[int]  # ids of lost nodes whose traffic is known to be block
 class PlannedChange:
     """A cluster change that awaits the user's confirmation, with functions to preview it.
 
-    `tells` describes its effects, and `leaves` computes the resulting CIB. `returns` is true if it only edits the
-    configuration, so that it can be rolled back automatically.
+    The function `tells` takes the current CIB and returns sentences that describe the change's effects. The function
+    `leaves` returns the CIB as it would be after the change. The flag `returns` is true if the change only edits the
+    configuration, and so can be rolled back automatically.
     """
 
     tells: Callable[[_Element, Silent], list[str]]
@@ -68,7 +69,10 @@ def planned_action(action: Action, ring: RingView | None = None) -> PlannedChang
 
 
 def planned_command(command: str, meant: CommandTraits, ring: RingView | None = None) -> PlannedChange:
-    """Prepare the preview of a hashell command's effects on the cluster. `ring` supplies the quorum votes."""
+    """Return a PlannedChange with which to preview the effects of a hashell command.
+
+    `ring` is the current cluster membership. Its votes are used to predict whether the command would cost quorum.
+    """
     returns = meant.edits or meant.name == "resource ban"
     tells = partial(forecast_command, command, meant, ring=ring)
     return PlannedChange(tells, partial(after_command, command, meant, ring=ring), returns)
@@ -102,7 +106,10 @@ def _qualify_cleanup_effects(said: list[str]) -> list[str]:
 
 
 def _describe_stuck_resources(cib: _Element, node: str) -> list[str]:
-    """Return a note on unmanaged resources, such as after a failed stop, that stay on a node in standby."""
+    """Return a note that names the unmanaged resources that will not move away from a node in standby.
+
+    A resource can become unmanaged after a failed stop, for example.
+    """
     views = build_board(cib).resources
     stays = [view.id for view in views if view.kind == "primitive" and node in view.nodes and not view.managed]
     return [f"{format_name_list(stays)} will not leave it"] if stays else []
@@ -149,9 +156,10 @@ def forecast_undo(change: Change, cib: _Element, silent: Silent = ()) -> list[st
 def forecast_command(
     command: str, meant: CommandTraits, cib: _Element, silent: Silent = (), ring: RingView | None = None
 ) -> list[str]:
-    """Predict and describe a hashell command's effects on the cluster. Raises HashellError.
+    """Predict a hashell command's effects on the cluster, and return them as sentences. Raises HashellError.
 
-    The command is dry-run only if it changes nothing but the CIB.
+    A command that changes only the CIB is tried on a copy of the CIB. Other commands are never run. The effects of some
+    of them, such as `cluster stop`, are simulated instead.
     """
     match meant.name, meant.arguments:
         case "cluster stop", ("--all",):
@@ -203,9 +211,12 @@ def _has_options(words: Sequence[str]) -> bool:
 
 
 def _without_nodes(cib: _Element, names: Sequence[str], ring: RingView | None, *, killed: bool) -> _Element:
-    """Return a CIB that simulates the nodes being off: members are put in standby, and quorum may be lost.
+    """Return a copy of the CIB that simulates stopping or fencing the named nodes.
 
-    With `killed`, resources such as virtual machines cannot live-migrate away first.
+    Nodes that are online are put in standby, so that the scheduler moves their resources. The quorum flag is cleared if
+    the remaining nodes would lack quorum.
+
+    Set `killed` if the nodes go down abruptly. Resources such as virtual machines then cannot live-migrate away first.
     """
     members = _members(cib)
     working = tuple(name for name in names if name in members)
@@ -226,7 +237,8 @@ def _without_nodes(cib: _Element, names: Sequence[str], ring: RingView | None, *
 def _unfenceable_warnings(cib: _Element, names: Sequence[str]) -> list[str]:
     """Return a warning for each node that can no longer be fenced once the given nodes are off.
 
-    The preview models those nodes as in standby, which misses this because standby nodes can still fence.
+    This needs a separate check, because the preview simulates a stopped node by putting it in standby. Unlike a stopped
+    node, a standby node can still fence other nodes.
     """
     return [
         warning.message for warning in fencing_warnings_for_stop(cib, [name for name in names if name in _members(cib)])

@@ -48,7 +48,8 @@ _PROMPTS: Mapping[str, tuple[str, str]] = {
 def prompt_for(action: Action, called: Mapping[str, str] = KEYS) -> tuple[str, str]:
     """Return the confirmation question for a cluster action, and a one-line note on its effect.
 
-    `called` maps related actions to the shortcut or command to mention for them.
+    The text may mention a related action, such as the one that reverses this action. `called` maps the name of each
+    such action to the key or command with which the user runs it.
     """
     known = _PROMPTS.get(f"{action.verb} {action.argument}") or _PROMPTS[action.verb]
     words = {**called, "it": action.subject or "the whole cluster", "to": action.argument}

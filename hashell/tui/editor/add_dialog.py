@@ -33,10 +33,13 @@ def agents_of(draft: Draft) -> tuple[ClusterAgents, list[str], bool]:
 
 
 class AddBox(PickList):
-    """The Add dialog. Its result is the argument for `new_form`, or None.
+    """The dialog in which the user chooses the agent, wizard or type of configuration object to add.
 
-    The local agents (`here`) are listed immediately, and those of other nodes as they arrive. `only` flags agents that
-    are not installed. `kind` limits the choices to values with that prefix.
+    Its result identifies the choice in the form that `new_form` expects, or is None if the user cancels.
+
+    `here` names the agents on this host, which are listed immediately. The agents of other nodes are added in the
+    background. If `only` is true, that list is taken as complete, and other agents are marked as not installed. `kind`
+    is a prefix, such as "stonith:", that restricts the choices.
     """
 
     DEFAULT_CSS = """

@@ -173,9 +173,9 @@ class StudioBase(Screen[None]):
             self.draw_findings_and_preview()
 
     async def look_ahead(self, text: str) -> None:
-        """Validate the crm statement being typed and preview its effects on the cluster.
+        """Validate the crm statement that the user is typing, and preview its effects on the cluster.
 
-        The editor widget reports syntax errors itself.
+        Syntax errors are not reported here, because the input widget already shows them.
         """
         mark, edited, written = object(), self.edited, self.written.root
         self._typed = mark

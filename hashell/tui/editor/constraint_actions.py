@@ -180,7 +180,10 @@ class RuleActions(StudioBase):
             self.notify("fencing is enabled in the draft; press ^S to review and commit it")
 
     async def _add_device(self, node: str) -> None:
-        """Ask for a fence agent for `node` ('' if there are no nodes yet) and open its form."""
+        """Let the user choose a fence agent, then open the form for a new fence device that uses it.
+
+        `node` is the node that the device should fence, or '' if the configuration has no nodes yet.
+        """
 
         def chosen(what: str | None) -> None:
             if what is not None:

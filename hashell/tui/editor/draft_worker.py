@@ -1,4 +1,7 @@
-"""The worker thread that owns a cluster's draft, so that the UI never blocks on a daemon or an agent."""
+"""The worker thread that performs all operations on a cluster's draft (uncommitted) configuration.
+
+These operations may wait for a daemon or an agent, so they must not run in the UI thread.
+"""
 
 from __future__ import annotations
 
@@ -60,9 +63,10 @@ class StaticConnection(Connection):
 
 
 class DraftWorker:
-    """Runs operations on one cluster's draft in a single thread. The first operation creates the draft.
+    """Runs all operations on one cluster's draft (uncommitted) configuration in a single worker thread.
 
-    With `lasting`, a saved draft is resumed, and the current one is saved for the next session.
+    The draft is created on first use. If `lasting` is true, the draft persists across sessions: a previously saved
+    draft is loaded, and each change is saved to disk.
     """
 
     def __init__(self, connect: Callable[[], Connection], *, lasting: bool = False) -> None:

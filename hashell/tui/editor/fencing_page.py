@@ -38,9 +38,10 @@ _KEYS = "t Test (status only)  * Test all  a Add a device  Enter Edit  Esc Back"
 
 
 class FencingPage(Vertical):
-    """A table with a row for each node and fence device. `cib` is the draft with the cluster's status.
+    """A page that lists each node's fence devices, with one table row per node and device.
 
-    `ask` tests a device, and is None without a running cluster.
+    `cib` combines the uncommitted configuration with the cluster's current status. `ask` is the callback that tests a
+    fence device. It is None if no cluster is running.
     """
 
     DEFAULT_CSS = """

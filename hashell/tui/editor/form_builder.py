@@ -1,4 +1,7 @@
-"""Construction of forms in the draft's worker thread, because it may have to run agents for their metadata."""
+"""Builds the configuration editor's forms.
+
+This work runs in a worker thread, because building a form may require running an agent to get its metadata.
+"""
 
 from __future__ import annotations
 

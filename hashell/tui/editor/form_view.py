@@ -36,9 +36,10 @@ KEYS = "Enter Done  Tab Next field  {}^S Review  Esc Cancel"
 
 
 class FieldInput(Input):
-    """The input of a form field. Space opens its list of choices wherever a literal space would be meaningless.
+    """The text input widget of one form field.
 
-    With `proposed`, the value is a suggestion that typing replaces.
+    If the field has a list of choices, Space opens that list. In a free-text field, this works only while the field is
+    empty. If `proposed` is true, the initial value is only a suggestion, and typing replaces it.
     """
 
     def __init__(self, field: Field, value: str, proposed: bool = False) -> None:
@@ -247,9 +248,10 @@ class FormView(Editor):
         self._validate(say=not self.form.subject or self.is_typed)  # merely opening an object is not a change
 
     def focus_first(self) -> None:
-        """Focus the form's first field, even if a later required field is still empty.
+        """Move the focus to the form's first field.
 
-        Pressing Enter moves to the empty field.
+        The focus does not skip ahead to a required field that is still empty. The user can jump to such a field by
+        pressing Enter.
         """
         first = next(iter(self.query(FieldInput)), None)
         if first is not None:

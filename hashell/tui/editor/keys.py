@@ -63,7 +63,8 @@ _KEY_HINTS = {
 def with_editor_keys(text: str, *, reviewed: bool = False) -> str:
     """Replace the shell commands suggested in a message with the configuration editor's keyboard shortcuts.
 
-    Set `reviewed` on the review screen, where `configure commit force` has a shortcut too.
+    Pass `reviewed=True` if the message is shown on the pre-commit review screen. Only that screen has a shortcut for
+    `configure commit force`.
     """
     ways = {**_KEY_HINTS, "configure commit force": "y"} if reviewed else _KEY_HINTS
     return translate_commands(text, lambda command: find_key_hint(command, ways) or f"`{command}`")

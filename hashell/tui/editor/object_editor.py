@@ -45,7 +45,10 @@ class Editor(Vertical):
         return "Enter Done  Esc Cancel"
 
     def check_consume_key(self, key: str, character: str | None = None) -> bool:
-        """Consume all but the global keys, so that stray input cannot trigger commands on the screens behind."""
+        """Return whether this editor consumes a key, which it does for all keys except the global shortcuts.
+
+        This prevents the user's typing from triggering the key bindings of the surrounding screens.
+        """
         return key not in _GLOBAL_KEYS
 
     def whole(self) -> str | None:

@@ -67,9 +67,10 @@ _DONE_KEYS = "↑↓ Scroll  Esc Back to the configuration"
 
 
 class Review(ConfirmationMixin, Screen[None]):
-    """The review screen. The draft reaches the cluster only when `y` is pressed. `known` is a cached forecast.
+    """The screen on which the user reviews uncommitted configuration changes and presses `y` to commit them.
 
-    The preview follows the cluster, so it always shows what a commit would do at that moment.
+    The predicted effects are recomputed whenever the cluster changes, so they always show what a commit would do at
+    that moment. `known` is a prediction that was already computed for these changes, if there is one.
     """
 
     DEFAULT_CSS = """
@@ -313,10 +314,13 @@ class Review(ConfirmationMixin, Screen[None]):
             await asyncio.sleep(_POLL_SECONDS)
 
     async def _answered(self, work: Callable[[], Awaitable[T]], asked: Source | None, until: float) -> T:
-        """Await a cluster request, aborting it with HashellError if the monitor switches to another node.
+        """Run the cluster request `work()` and return its result, unless its node becomes unreachable.
 
-        It is also aborted if the monitor is still disconnected at the deadline `until`. The old node may still process
-        the request, which is harmless: a repeated commit is applied only once.
+        `asked` is the node that receives the request. Raises HashellError if the monitor switches to another node, or
+        is still disconnected at the deadline `until`.
+
+        The first node may still process the abandoned request. Retrying a commit is safe nevertheless, because the same
+        commit is applied only once.
         """
         task = asyncio.ensure_future(work())
         while not (await asyncio.wait({task}, timeout=_POLL_SECONDS))[0]:
@@ -348,7 +352,10 @@ class Review(ConfirmationMixin, Screen[None]):
             )
 
     async def _follow(self, before: etree._Element, notes: list[str]) -> None:
-        """Show a commit's progress and outcome. Stop if it is rolled back, which is reported separately."""
+        """Show the cluster's progress in applying a commit, and then show the outcome.
+
+        If the commit is rolled back in the meantime, nothing more is shown here. The rollback has its own message.
+        """
         back = self._back
 
         def tell(doing: str) -> None:
@@ -444,7 +451,10 @@ class Review(ConfirmationMixin, Screen[None]):
             self._set_key_hints(self._back.keys())
 
     async def _track_remaining_problems(self, ended: str) -> None:
-        """Keep showing the problems that remain after a rollback, which does not undo failures or fencing."""
+        """Keep displaying the cluster problems that remain after a commit has been rolled back.
+
+        A rollback restores only the configuration. It does not undo resource failures or fencing.
+        """
         seen = None
         while True:
             if (newer := self._view.live.cib) is not None and newer is not seen:

@@ -47,8 +47,9 @@ def review_text(
 ) -> Text:
     """Render the pre-commit review of a draft configuration: its predicted effects, errors and diff.
 
-    `before` is the committed CIB. Warnings come first: no quorum (`alone`), loss of the user's connection (`cut`), and
-    effects deferred by maintenance mode (`later`).
+    `before` is the currently committed CIB. Up to three warnings appear at the top. If `alone` is true, one warns that
+    the cluster has no quorum. `cut` is the text of a warning that the change would disconnect the user. `later` is the
+    text of a warning that maintenance mode postpones some effects.
     """
     text, unstartable = Text(), find_unstartable(findings, draft)
     if alone:
@@ -127,9 +128,10 @@ def _review_sections(
 
 
 def _clones_promoted_later(before: etree._Element, wanted: etree._Element) -> Iterator[str]:
-    """Yield the ids of newly added promotable clones whose promoted role a constraint depends on.
+    """Yield the id of each newly added promotable clone if a constraint depends on its promoted role.
 
-    The preview cannot predict their promotion, because their agent has not run yet.
+    The preview cannot predict where such a clone will be promoted, because its agent has not yet set any promotion
+    scores.
     """
     known = {each.get("id") for each in before.iterfind("configuration/resources//primitive")}
     needed = {

@@ -52,9 +52,12 @@ class CancelledEdit:
 
 
 class Studio(RuleActions):
-    """The configuration editor screen for one cluster. Esc returns to the board and keeps the draft.
+    """The configuration editor screen for one cluster.
 
-    The first existing id in `wanted` is selected, and the action `begin` is run. `can_save` allows writing files.
+    Esc returns to the monitor's main screen and keeps the uncommitted changes.
+
+    `wanted` lists object ids, and the cursor starts on the first one that exists. `begin` names an editor action to run
+    as soon as the screen opens. `can_save` is whether the user may write the configuration to a file.
     """
 
     BINDINGS = [
@@ -115,8 +118,8 @@ class Studio(RuleActions):
     async def open_editor(self, editor: Editor, about: str, title: str, written: Configuration | None = None) -> None:
         """Show an editor widget for a configuration object in the right pane.
 
-        `about` is the object's id, or '' for a new one. `written` is the draft configuration on which the content is
-        based, by default the current one.
+        `about` is the object's id, or '' for a new object. `written` is the version of the draft configuration from
+        which the widget was filled in. It defaults to the current version.
         """
         self.written = written or self.desk.picture.config
         await self.close_editor()

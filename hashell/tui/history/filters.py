@@ -23,7 +23,11 @@ _EVERYTHING = "everything, including logs"
 
 @dataclass(frozen=True)
 class HistoryFilter:
-    """A history filter. Empty fields match everything; `logs` includes log messages."""
+    """The criteria that select which entries the history timeline shows.
+
+    `kind` selects a type of event, `name` a node or resource, and `text` a substring. An empty criterion matches
+    everything. If `logs` is true, plain log messages are shown in addition to events.
+    """
 
     kind: str = ""
     name: str = ""

@@ -276,7 +276,11 @@ class PastView(Screen[None]):
         )
 
     def action_back(self) -> None:
-        """Go back one step: unmark the event chosen for comparison, else clear the filter, else close the screen."""
+        """Handle the Back key by undoing the user's current selection or closing the history screen.
+
+        If an event is marked for comparison, unmark it. Otherwise, if a filter is active, clear it. Otherwise close the
+        screen.
+        """
         if self._marked is None and not self._choice:
             self.dismiss()
         elif self._marked is not None:

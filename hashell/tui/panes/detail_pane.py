@@ -45,7 +45,7 @@ _CALM, _REST = 0.2, 2.0
 class DetailRequest:
     """The table selection (row and node column) that the detail pane should describe.
 
-    `names` holds the row's cluster object and its children.
+    `names` holds the name of the selected node or resource. For a group or clone, it also holds the ids of the members.
     """
 
     shot: Snapshot
@@ -169,7 +169,10 @@ def truncate_lines(shown: list[Text], room: int) -> list[Text]:
 
 
 class Beside(Horizontal):
-    """The detail pane. It waits for the cursor to rest, and computes the details of one row at a time."""
+    """The pane that shows details and recent events for the selected table row.
+
+    The details are computed only after the cursor has stopped moving, and for only one row at a time.
+    """
 
     DEFAULT_CSS = """
     Beside { display: none; height: 1fr; border-top: solid $panel; padding: 0 1; }

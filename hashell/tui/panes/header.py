@@ -73,9 +73,11 @@ def draft_label(view: ClusterView) -> str:
 def heading_text(
     view: ClusterView, pieces: Sequence[HeaderItem], width: int, styles: Mapping[str, Style], *, draft: bool = True
 ) -> Text:
-    """Render a secondary screen's header, adding urgent cluster warnings and a label for uncommitted changes.
+    """Render the header of a screen other than the main one, from the items in `pieces`.
 
-    These are inserted before the first mandatory header item (rank 0).
+    Urgent cluster warnings are added. If `draft` is true, a label for any uncommitted configuration changes is added
+    too. The additions go before the first item that has rank 0, the rank of items that are never dropped for lack of
+    space.
     """
     cib = view.live.cib
     urgent = cluster_warnings(view.live.board) if cib is not None else []
@@ -203,10 +205,12 @@ def problems_text(
     coming: Mapping[str, Sequence[str]] | None = None,
     without: str = "no problems",
 ) -> Text:
-    """Render the cluster's most serious problems and notices within a line limit, counting any omitted ones.
+    """Render the cluster's most serious problems and notices in at most `most` lines.
 
-    If there are none, show the placeholder text (`without`) and the pending cluster actions with their resources
-    (`coming`). The `called` callback formats suggested commands.
+    If some do not fit, the last line says how many were omitted. The callback `called` formats each suggested command.
+
+    If there is nothing to report, the text in `without` is shown, followed by the pending actions in `coming`. That
+    argument maps a label, such as "starting", to resource names.
     """
     if not findings:
         line = Text(without, style=styles.get("ok", Style()), no_wrap=True)

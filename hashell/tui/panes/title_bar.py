@@ -14,7 +14,10 @@ _REFRESH_SECONDS = 0.5
 
 
 class Heading(Static):
-    """A title bar with live cluster warnings. With `draft`, it also indicates an uncommitted draft."""
+    """A title bar that also shows the cluster's current urgent warnings.
+
+    If `draft` is true, it also shows a label while there are uncommitted configuration changes.
+    """
 
     DEFAULT_CSS = "Heading { height: auto; padding: 0 1; background: $panel; }"
 

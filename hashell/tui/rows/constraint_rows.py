@@ -1,6 +1,6 @@
 """Rows of the Graph tab: a dependency tree for each resource, with constraints written as sentences.
 
-Groups imply constraints, so they are listed too, before the others.
+A group implicitly orders and colocates its members. Groups are therefore listed too, before the explicit constraints.
 """
 
 from __future__ import annotations

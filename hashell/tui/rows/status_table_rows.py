@@ -44,8 +44,9 @@ _RUNNING_ROLES = ("Started", "Promoted", "Unpromoted")
 class Folds:
     """Tracks which groups, clones and bundles are collapsed in the status table.
 
-    `everything` is the default for all rows (None collapses them only in a large table), and `changed` holds the rows
-    that the user toggled.
+    `everything` sets the default: True collapses all of them, and False expands all of them. With None, they are
+    collapsed only if the table is large. `changed` holds the keys of the rows that the user has toggled away from the
+    default.
     """
 
     everything: bool | None = None

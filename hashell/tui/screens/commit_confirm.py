@@ -37,8 +37,9 @@ _NOT_BACK = "The change was not confirmed, and the rollback failed. Check the cl
 class PendingRollback:
     """An automatic rollback that undoes a change unless the user confirms it in time.
 
-    `cut` describes the user's connection that is at risk. A confirmation before the change has taken effect proves
-    nothing, because the connection may still break.
+    `cut` is a message that describes how the change may disconnect the user. The user can confirm only after the change
+    has taken effect, or shortly before the deadline. An earlier confirmation would not prove that the connection
+    survives the change.
     """
 
     def __init__(self, guard: Guard, cut: str) -> None:

@@ -27,9 +27,12 @@ _STEPS = 2
 
 
 class StoryView(ModalScreen[str]):
-    """The details page. Its result is the selected command, or ''.
+    """The page that shows the details of a cluster object, with a list of suggested commands.
 
-    `anew` returns a function that recomputes the details from the current state. It is None for a static state.
+    Its result is the command that the user selected, or ''.
+
+    When the cluster changes, the page calls `anew()` and then runs the returned function to rebuild the details. Pass
+    None as `anew` if the details never change, as for a past cluster state.
     """
 
     DEFAULT_CSS = PAGE_CSS.format(name="StoryView")

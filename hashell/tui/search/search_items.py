@@ -1,7 +1,8 @@
-"""The items that the find box searches, and their ranking (pure).
+"""The items that the monitor's search dialog offers, and their ranking. Does no I/O.
 
-An item's value encodes its action: `show NAME` and `key ACTION` on the board, `open NAME` and `draw ACTION` in the
-editor, `cluster NUMBER`, `run COMMAND`, and `fill TEXT` for a completion.
+Each item has a value that specifies what happens when it is selected. On the main screen, `show NAME` selects an object
+and `key ACTION` runs an action. In the configuration editor, `open NAME` and `draw ACTION` do the same. `cluster
+NUMBER` switches to another cluster, `run COMMAND` runs a hashell command, and `fill TEXT` inserts a completion.
 """
 
 from __future__ import annotations

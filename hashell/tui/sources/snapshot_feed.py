@@ -56,9 +56,10 @@ async def run_until_first_done(*parts: Coroutine[None, None, str]) -> str:
 
 
 def _seconds_until_expiry(shot: Snapshot) -> float | None:
-    """Return the seconds after which a snapshot expires even without a CIB change, or None for never.
+    """Return the seconds until a status snapshot becomes outdated even without a CIB change, or None for never.
 
-    An overdue start becomes a problem, and a fencing event is reported only for a few minutes.
+    Two parts of the status depend on the time. A resource that is about to start is reported as a problem once its
+    grace period ends. A recent fencing event is shown for only a few minutes.
     """
     ends = [event.when + RECENT_FENCING_SECONDS - shot.when for event in shot.board.fenced]
     ends = [left for left in ends if left > 0]
@@ -68,10 +69,14 @@ def _seconds_until_expiry(shot: Snapshot) -> float | None:
 
 
 class Feed:
-    """A reconnecting reader that reports each new cluster snapshot and each change of connection state.
+    """Reads status snapshots from a cluster continuously, and reconnects when the connection is lost.
 
-    `connect` opens a source and may raise HashellError; it is retried until the feed is cancelled. `on_state` receives
-    the error, or '' on recovery. `better` returns once there is a preferable source to switch to.
+    `connect()` opens a connection. If it raises HashellError, it is retried until the feed is cancelled. `on_shot` is
+    called with each new snapshot. `on_state` is called with an error message when the connection fails, and with ''
+    when it recovers.
+
+    The optional coroutine `better()` waits until a preferable connection is available and returns it. The feed then
+    switches to that connection.
     """
 
     def __init__(

@@ -226,8 +226,11 @@ def _no_others(_members: Sequence[str]) -> Sequence[MonitorTarget]:
 class MonitorTarget:
     """A monitored cluster, with the means to connect to it, change it and replay its past states.
 
-    `operator` is None if it is read-only. Given the member names, `others` returns the same cluster through its other
-    nodes, and `hosts` returns the SSH destinations from which to fetch its history.
+    `operator` applies the user's changes, and is None if the cluster is read-only.
+
+    The callbacks `others` and `hosts` both take the names of the cluster's nodes. `others` returns fallback targets
+    that reach the same cluster through other nodes. `hosts` returns the SSH destinations from which to fetch the
+    cluster's history.
     """
 
     name: str

@@ -147,7 +147,8 @@ class Grid(ScrollView, can_focus=True):
     def _first(self) -> int:
         """The display width of the table's first column.
 
-        In tables with a per-cell cursor it is capped, so that a long name does not crowd out the other columns.
+        The width is capped if the table is too wide for the screen and its cursor selects individual cells. This keeps
+        a long name from crowding out the other columns.
         """
         width, room = self._widths[0], self.size.width
         is_whole = sum(self._widths) + 2 * len(self._widths) <= room

@@ -1,7 +1,7 @@
 """Handlers of the cibstatus level: edit a simulated status section and see how the scheduler would respond.
 
-The session keeps the status with the configuration it was loaded with; `run` and `simulate` use both. `configure ptest`
-combines the same status with the working copy.
+When a status section is loaded, the session also keeps the configuration from the same CIB. `run` and `simulate` use
+that configuration. `configure ptest` uses the simulated status with the user's uncommitted configuration instead.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Handlers of the cib level. A shadow CIB is the file shadow.NAME that `source.find_shadow` locates."""
+"""Handlers of the shell's `cib` commands, which manage shadow CIBs.
+
+Each shadow CIB is stored in a file named shadow.NAME, which `cluster_source.find_shadow` locates.
+"""
 
 from __future__ import annotations
 
@@ -221,16 +224,21 @@ def commit(session: Session, words: list[str]) -> ExitCode:
 
 
 def _refuse_new_cycles(before: Cib, after: Cib, *, force: bool) -> None:
-    """Raise HashellError if the shadow CIB adds an ordering cycle, as other tools may have edited it."""
+    """Raise HashellError if committing a shadow CIB would add a cycle of ordering constraints.
+
+    The check is needed at commit time because other tools may have edited the shadow CIB. With `force`, only fatal
+    cycles are refused.
+    """
     old = list_order_cycles(before)
     if new := [cycle for cycle in list_order_cycles(after) if cycle not in old and (cycle.fatal or not force)]:
         raise HashellError(*new)
 
 
 async def _find_running_deleted(session: Session, path: Path) -> list[str]:
-    """Return the running resources that committing a shadow CIB would delete, such as those added after it was made.
+    """Return the running resources that committing a shadow CIB would delete.
 
-    Raises HashellError if there are some and the shadow CIB has no resources at all.
+    These may have been added to the cluster after the shadow CIB was created. Raises HashellError instead if a shadow
+    CIB with no resources at all would delete running ones.
     """
     from hashell.status.dashboard.build import read_board
 

@@ -148,7 +148,10 @@ def diff(session: Session, words: Arguments) -> None:
     """Compare corosync.conf across nodes, as a diff or by checksum."""
 
     def common(host: Host) -> bytes:
-        """Return a host's file with the log path normalized, because it differs between embedded nodes."""
+        """Return a host's corosync.conf in a form that can be compared with the local one.
+
+        The log file path is normalized, because each node of an embedded cluster has its own.
+        """
         return encode_text(conf_updates.text_for(host.conf(), host, own))
 
     own = own_host(session)

@@ -158,7 +158,10 @@ def _has_services(session: Session) -> bool:
 
 
 def _is_node() -> bool:
-    """Return whether this host is a real cluster node, which `start` prefers to an embedded cluster."""
+    """Return whether this host is configured as a cluster node, meaning that it has a corosync.conf.
+
+    If so, `cluster start` starts this node by default rather than an embedded cluster.
+    """
     return NodeSettings().corosync_conf.exists()
 
 
@@ -176,7 +179,8 @@ def refuse_on_remote_node(session: Session, command: str) -> None:
 def _control_hosts(session: Session, verb: str, names: list[str], *, agreed: bool = True) -> ExitCode:
     """Start, stop or restart the cluster services on the named hosts, by default this one.
 
-    `agreed` means that the user has accepted any resource outage; otherwise each host checks for one itself.
+    `agreed` means that the user has already accepted any resulting resource outage. If it is false, each host checks
+    for itself whether stopping it would cause an outage.
     """
     if verb == "start" and (own := session.run(own_remote_node(NodeSettings()))) is not None:
         session.note(f"this host is {own.words}; its daemon is running")

@@ -83,7 +83,11 @@ def _usage_error(problem: str) -> HashellError:
 
 
 def _build_request(typed: _MigrateArguments, begun: RollingJob | None, hosts: Sequence[Host]) -> RollingJob:
-    """Return the migration to run: a new one, or the interrupted one, possibly reversed. Raises HashellError."""
+    """Return the migration job to run, either a new one or the continuation of an interrupted one.
+
+    `begun` is the interrupted job, if any. Its direction is reversed if `--to` names the other cluster stack. Raises
+    HashellError.
+    """
     if begun is not None and begun.work not in STACKS:
         raise failed("an interrupted upgrade must be finished first", begun.words, reason="operation-unfinished")
     known = [host.name for host in hosts]

@@ -13,7 +13,11 @@ from hashell.shell.session import Session
 
 
 def unblock(session: Session, words: Arguments) -> ExitCode:
-    """Fence or confirm the nodes that wait_for_all is waiting for, then wait until the resources have started."""
+    """Give this partition quorum although wait_for_all is still waiting for absent nodes.
+
+    The absent nodes are fenced or, with --confirm-down, declared to be powered off. The command then waits until the
+    resources have started.
+    """
     plan = session.run(plan_unblock(session.cluster(), is_confirmed=words.has("--confirm-down")))
     if plan is None:
         session.note("this partition has quorum; nothing to do")

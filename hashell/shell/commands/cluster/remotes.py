@@ -28,8 +28,8 @@ def _usage_error(usage: str, problem: str) -> HashellError:
 def _members(session: Session, command: str, embedded: str) -> list[Host]:
     """Return the hosts of the cluster nodes that can run resources.
 
-    Raises HashellError if called on a remote node or for an embedded cluster. `command` and `embedded` supply the hints
-    for these two errors.
+    On a remote node, this raises HashellError with the advice to run `command` on a cluster member. For an embedded
+    cluster, it raises HashellError with the text in `embedded` as the advice.
     """
     refuse_on_remote_node(session, command)
     hosts = all_hosts(session.environ())

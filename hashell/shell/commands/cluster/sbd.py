@@ -63,7 +63,8 @@ def _apply_setup(session: Session, hosts: Sequence[Host], wanted: Setup, *, cras
 def confirm_overwrite(session: Session, wanted: Setup) -> Setup:
     """Ask before overwriting SBD disks that contain data, and return the SBD setup unchanged.
 
-    Raises HashellError unless the user confirms. -F confirms, but -y does not, because scripts always pass it.
+    Raises HashellError unless the user confirms. The option -F counts as confirmation. The option -y does not, because
+    scripts pass -y routinely.
     """
     for path, content in wanted.erased.items():
         question = f"{path} has data on it ({content}): overwrite it"

@@ -107,11 +107,11 @@ def _confirm_and_apply(session: Session, statements: list[Statement], method: st
 
 
 def apply_loaded(session: Session, statements: list[Statement], method: str, *, in_order: bool = False) -> None:
-    """Apply statements with the method update, replace or push. A failure leaves the working copy unchanged.
+    """Apply loaded configuration statements to the working copy with the method update, replace or push.
 
-    With -F, a `replace` that would delete running resources falls back to `update`, as in crmsh.
-
-    in_order: the statements are in CIB order, not sorted for display.
+    A failure leaves the working copy unchanged. With -F, a `replace` that would delete running resources falls back to
+    `update`, as in crmsh. `in_order` means that the statements are in the order of the CIB's elements, and have not
+    been sorted for display.
     """
     if method != "update":
         refuse_empty_input(statements)
@@ -146,10 +146,10 @@ def _apply(session: Session, statements: list[Statement], method: str, *, in_ord
 
 
 def _delete_unnamed(cib: Cib, statements: list[Statement], present: etree._Element) -> None:
-    """Delete the CIB objects that the loaded statements omit, except nodes that have a status entry.
+    """Delete the CIB objects that the loaded statements do not mention.
 
-    Node entries hold runtime data such as standby and promotion scores, whose loss would move resources. A file without
-    any `node` statement leaves all of them alone.
+    A node is kept if it has a status entry, because losing its attributes, such as standby and promotion scores, would
+    move resources. If there is no `node` statement at all, every node is kept.
     """
     named = {(s.is_node, s.id) for s in statements if s.id}
     named |= {(True, state.get("uname", "")) for state in present.iterfind("status/node_state")}

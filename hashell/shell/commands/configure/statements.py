@@ -43,7 +43,10 @@ def define(session: Session, words: list[Word]) -> None:
 
 
 def _refuse_other_levels(session: Session, head: str, rest: list[str]) -> None:
-    """Raise HashellError for `resource move …` and `node standby …`, which would be read as definitions here."""
+    """Raise HashellError if a line typed at the configure level is really a command of another level.
+
+    For example, `node standby …` would otherwise be read as the definition of a node named "standby".
+    """
     other = session.root.level(head)
     if other is None or not rest or other.command(rest[0]) is None:
         return

@@ -50,7 +50,11 @@ def _write(path: Path, text: str) -> None:
 
 
 def new(session: Session, words: list[str]) -> None:
-    """Create a template from one or more wizards. Its name defaults to the wizard's, numbered if that is taken."""
+    """Create a template file that holds the parameters of one or more wizards.
+
+    If the user gives only a wizard's name, the template gets that name. A number is appended if the name is already in
+    use.
+    """
     cut = words.index("params") if "params" in words else len(words)
     head, given = words[:cut], parse_assignments(words[cut + 1 :], "new [NAME] SCRIPT… [params NAME=VALUE…]")
     alone = len(head) == 1 and is_wizard(head[0])

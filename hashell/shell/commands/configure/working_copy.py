@@ -148,7 +148,8 @@ def upgrade(session: Session, words: list[str]) -> None:
 def _edit(session: Session, edit: Callable[[Cib], object], *, forced: str = "") -> None:
     """Apply an edit function to the uncommitted configuration.
 
-    To forbid deleting running resources, pass in `forced` the override command that the error should suggest.
+    If `forced` is not empty, an edit that deletes a running resource raises HashellError. `forced` is the command that
+    the error suggests for deleting the resource anyway.
     """
     space = session.workspace
     with space.change() as before:
@@ -277,7 +278,7 @@ def commit(session: Session, words: Arguments) -> None:
 def _expect_loaded(session: Session) -> None:
     """Make the wait option (-w) check every resource in the loaded files, even unchanged ones.
 
-    Repeating a failed deployment then fails again instead of reporting success.
+    Otherwise, loading the same file again after a resource failed to start would change nothing and report success.
     """
     if session.working_copy is not None:
         session.goals += [Goal(name, State.CONFIGURED) for name in sorted(session.working_copy.loaded)]

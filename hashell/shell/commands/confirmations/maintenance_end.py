@@ -1,6 +1,7 @@
-"""Confirmation before a change ends maintenance mode that is keeping resources running or a node from being fenced.
+"""Asks for confirmation before a change ends maintenance mode with harmful effects.
 
-A remote node's maintenance also ends when its connection stops.
+Maintenance mode may be all that keeps the cluster from stopping resources or fencing a node. Stopping a remote node's
+connection resource counts as such a change, because it ends that node's maintenance.
 """
 
 from __future__ import annotations
@@ -26,9 +27,10 @@ class _NeedsConfirmation(Exception):
 
 
 def change_with_confirmation(session: Session, edit: Callable[[Cib], object]) -> tuple[etree._Element, Cib]:
-    """Apply `edit` after any needed confirmation, and return the CIB before and after. Raises HashellError.
+    """Apply a CIB edit, asking first if it would end maintenance mode and thereby disrupt the cluster.
 
-    If maintenance mode is not suppressing any recovery, the CIB is read only once.
+    Returns the CIB before and after the edit. Raises HashellError on failure or if the user declines. The check costs
+    an extra CIB query only if maintenance mode may be holding back a recovery.
     """
 
     def undoubted(cib: Cib) -> None:
@@ -103,9 +105,10 @@ def confirm_maintenance_end(session: Session, before: etree._Element, after: etr
 
 
 def _may_suppress_recovery(cib: etree._Element) -> bool:
-    """Return whether maintenance mode may be suppressing recovery.
+    """Return whether maintenance mode may be keeping the cluster from recovering a resource or node.
 
-    That is so if a remote node is in maintenance, or if anything is unmanaged while quorum or a node is missing.
+    This is true if a remote node is in maintenance. It is also true if a node is offline or quorum is lost while any
+    part of the cluster is unmanaged or in maintenance.
     """
     if has_remote_node_in_maintenance(cib):
         return True

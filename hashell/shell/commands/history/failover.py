@@ -38,9 +38,9 @@ def failover(session: Session, words: list[str]) -> None:
 
 
 def _names_at(loss: Loss, found: Records, names: Names) -> Names:
-    """Extend the node and resource names used for log parsing with those configured at a node's failure.
+    """Return the node and resource names for parsing logs, extended by those that existed when a node was lost.
 
-    The logs of a failover may mention objects that have since been deleted.
+    The logs of a failover may mention nodes and resources that have since been deleted.
     """
     then = next((one for one in found.inputs() if one.when >= loss.when), None)
     return names.merge_earlier(Names.of(read_input(then.path))) if then else names
@@ -63,9 +63,10 @@ def _find_earlier_failover(loss: Loss, found: Records, names: Names) -> str:
 
 
 def _find_loss(found: Records, names: Names, name: str) -> tuple[Loss, frozenset[str]]:
-    """Find in the logs the latest node loss that affected the named node or resource.
+    """Search the logs for the latest node loss that affected the named node or resource.
 
-    Return it with the ids of that resource's primitives. Raises HashellError if there is none.
+    Returns the loss and a set of ids. If `name` is a resource, the set has the ids of its primitives; otherwise it is
+    empty. Raises HashellError if there is no such loss.
     """
     known = find_losses(found.lines(), names)
     resources: frozenset[str] = frozenset()

@@ -149,9 +149,10 @@ def _pack(session_: Session, path: Path) -> None:
 
 
 def setnodes(session_: Session, words: list[str]) -> None:
-    """Restrict the history to the named nodes. With a live source, they may be hosts outside the cluster.
+    """Restrict the `history` commands to the logs and scheduler inputs of the named nodes.
 
-    A leading word `node` is ignored, because crmsh's synopsis has it.
+    If the history is fetched live rather than read from a report, hosts outside the cluster may be named too. The word
+    `node` before the names is ignored, because crmsh's usage text shows it there.
     """
     words = words[1:] if words[0] == "node" and words[1:] else words
     before = session_.history

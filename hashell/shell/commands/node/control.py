@@ -231,7 +231,10 @@ def delete(session: Session, words: Arguments) -> None:
 
 
 def _refuse_resource_node(remote: RemoteNode | None) -> None:
-    """Raise HashellError for a node that a resource defines, because it would reappear immediately."""
+    """Raise HashellError on an attempt to delete a remote, guest or bundle node.
+
+    Such a node is defined by a resource, so it would reappear immediately.
+    """
     if remote is None:
         return
     ways = {

@@ -68,7 +68,10 @@ def move(session: Session, words: Arguments) -> None:
 
 
 def ban(session: Session, words: Arguments) -> None:
-    """Keep a resource off a node. The constraint stays, or the resource might go back."""
+    """Add a location constraint that keeps a resource off a node, by default its current node.
+
+    The constraint is not removed after the resource has moved, because the resource might then move back.
+    """
     cib = session.cib()
     cib.resource(words[0])
     target = MoveArguments(words, cib.node_names())
@@ -168,7 +171,8 @@ def _stop_and_wait(session: Session, before: dict[str, dict[str, str]], places: 
 def _still_active_on(session: Session, name: str, before: list[str]) -> list[str]:
     """Return the nodes where a resource is still active after a stop request.
 
-    Lost nodes are included only if the resource was running on no other node.
+    `before` lists the nodes where it was active before the request. If any of them is still reachable, lost nodes are
+    left out of the result.
     """
     board = session.board()
     others = board.lost() if set(before) - board.lost() else set()
@@ -181,7 +185,10 @@ def _stop(cib: Cib, names: list[str]) -> None:
 
 
 def _start(cib: Cib, names: list[str]) -> None:
-    """Set target-role=Started, leaving members stopped that were stopped individually."""
+    """Set target-role=Started on the named resources.
+
+    A group or clone member that has its own target-role=Stopped stays stopped.
+    """
     for name in names:
         roles.set_target_role(cib, name, "Started", follow=False)
 

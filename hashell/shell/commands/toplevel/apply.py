@@ -27,7 +27,10 @@ _XML_NAMES = {"changes": "change", "steps": "step", "kept": "setting", "extra": 
 
 
 def apply(session: Session, words: Arguments) -> ExitCode:
-    """Apply or check configuration files. JSON and XML output is one document, also after a failure."""
+    """Apply configuration files to the cluster or, with --check, report whether they would change it.
+
+    With JSON or XML output, exactly one document is printed, even if the command fails.
+    """
     result = api.Result(False, False, "", (), (), (), (), ())
     error: HashellError | None = None
     try:

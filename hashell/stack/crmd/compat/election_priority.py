@@ -1,8 +1,9 @@
-"""DC election priority in a cluster with Pacemaker nodes of the same feature set (pure).
+"""DC election priority in a cluster that mixes hashell and Pacemaker nodes. No I/O.
 
-The controller with the most CPU time wins a tie (docs/reference/daemons.md 3.3), which would always be hashell's, as
-Python uses more. hashell therefore reports a CPU time that lets the implementation with the most nodes win. During a
-rolling migration, the DC role then changes sides only once.
+Among controllers with the same feature set, the one that has used the most CPU time wins (docs/reference/daemons.md
+3.3). A hashell controller would always win, because Python uses more CPU time. hashell therefore reports an adjusted
+time, so that the implementation with the most nodes wins. During a rolling migration, the DC role then passes from one
+implementation to the other only once.
 """
 
 from __future__ import annotations
@@ -20,9 +21,12 @@ _SENIOR = 1_000_000_000
 def compute_election_age(cpu: Age, kept: str, others: Iterable[Peer], last: str, preference: str) -> Age:
     """Return the CPU time to report as a DC election tiebreaker, adjusted to favour hashell or Pacemaker.
 
-    `preference` is the `dc-preference` option: hashell, Pacemaker, or whichever has more nodes. `others` are the other
-    active nodes and `kept` is the cluster's feature set. `last` is the implementation of the last DC ("" if none),
-    which wins a tie.
+    `preference` is the `dc-preference` option. If it names neither implementation, the one with more active nodes is
+    favoured. If both have equally many, `last` decides: it is the previous DC's implementation, or "" if there was no
+    DC.
+
+    `cpu` is the real CPU time, and `others` are the other active nodes. A Pacemaker node counts only if its feature set
+    equals `kept`, the feature set that the cluster uses.
     """
     ours, theirs = 1, 0
     for peer in others:

@@ -1,12 +1,14 @@
-"""Delaying shutdown until a Pacemaker DC knows about the resources that a crashed controller left running.
+"""Delays shutdown until a Pacemaker DC knows about the resources that a crashed controller left running.
 
-A Pacemaker DC orders a node's shutdown in the same transition as its probes, without waiting for their results. If the
-node obeyed, or were lost after that order, its active resources would be considered stopped. The DC may still hold the
-crashed controller's shutdown request, so the join reports the resources that the CIB last showed as active, and the DC
-stops those first. Probes reveal the rest, and shutdown orders are ignored until they finish.
+A Pacemaker DC orders a node's shutdown in the same transition as the node's probes, without waiting for their results.
+If the node obeyed, or were lost after that order, the DC would consider its running resources stopped.
 
-If the CIB has no history for a resource, the shutdown request also waits for the probes. Otherwise it is sent at once,
-or the DC would stop resources elsewhere to move them back.
+The order can come right after the join, because the DC may still hold the crashed controller's shutdown request. When
+it joins, the new controller therefore reports the resources that the CIB last showed as active, so that the DC stops
+them first. It ignores shutdown orders until probes have checked the remaining resources.
+
+The new controller delays its own shutdown request only if the CIB has no history for some resource. Otherwise it sends
+the request at once, so that the DC does not begin moving resources back to this node.
 """
 
 from __future__ import annotations
@@ -58,8 +60,9 @@ class InheritedResources:
     def take_over(self, wish: Callable[[], None], confirm: Callable[[], None]) -> None:
         """Load a crashed controller's resource history from the CIB, then request shutdown and finish joining.
 
-        Only at this point is the CIB synchronized and that history not yet replaced by the DC. The callbacks `wish` and
-        `confirm` send the shutdown request and the join confirmation.
+        This must happen just before the join is confirmed. Any earlier, the CIB is not synchronized yet; any later, the
+        DC has replaced the history. The callback `wish` sends the shutdown request, and `confirm` sends the join
+        confirmation. If the DC does not run Pacemaker or no resource is in an unknown state, only `confirm` is called.
         """
         if self.ctx.led_by != THEIRS or not self._executor.has_unprobed():
             confirm()
@@ -91,9 +94,10 @@ class InheritedResources:
             self._stopped.add(id)
 
     def delays_shutdown_request(self) -> bool:
-        """Return whether the shutdown request to a Pacemaker DC must wait for probes.
+        """Return whether this node must finish probing its resources before it asks a Pacemaker DC to shut it down.
 
-        If this node were lost before they finish, that DC would consider it cleanly stopped.
+        Otherwise, if the node were lost during the probes, the DC would consider it cleanly stopped although resources
+        may still run there.
         """
         may_be_theirs = self.ctx.dc is None or self.ctx.led_by == THEIRS
         if not may_be_theirs or not self._executor.has_unprobed(but=self._stopped):
@@ -120,9 +124,10 @@ class InheritedResources:
         return not self._known
 
     def look(self) -> bool:
-        """Poll the resource probes that delay this node's shutdown; return True when shutdown can be requested.
+        """Check the resource probes that delay this node's shutdown, and return whether the wait is over.
 
-        That is one polling interval after the last probe result.
+        The wait ends one polling interval after the probes have finished, or when the polling limit is reached. Until
+        then, each call schedules the next check.
         """
         if not self._looks:
             self._known = True
@@ -137,10 +142,11 @@ class InheritedResources:
 
 
 def _build_active_history(resource: etree._Element) -> etree._Element:
-    """Return an `<lrm_resource>` showing the resource as active, without the previous controller's monitors.
+    """Return a copy of an `<lrm_resource>` that shows the resource as active and has no recurring monitors.
 
-    A synthetic probe result precedes the last operation. A pending stop overwrites that operation, and on its own would
-    make the scheduler consider the resource stopped, so the node would not be fenced if it were lost.
+    The copy has the resource's last operation, preceded by a made-up probe result that found it active. The probe entry
+    is needed because a pending stop will overwrite the last operation. With only a pending stop in the history, the
+    scheduler would consider the resource stopped, and would not fence the node if it were lost.
     """
     kept = shallow_copy(resource)
     for op in resource.iterfind("lrm_rsc_op"):

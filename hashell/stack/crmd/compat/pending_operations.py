@@ -52,9 +52,11 @@ def _carry_over(before: _Element, history: _Element) -> None:
 
 
 def _as_start(pending: _Element, history: _Element) -> _Element:
-    """Copy a pending operation's history entry, converting a stop to a start.
+    """Copy the history entry of a pending start or stop, and return it as a pending start.
 
-    A stop that is queued behind a start has overwritten the start's entry.
+    A pending stop is passed in only for a resource that the node reports as not running. Such a stop is queued behind
+    an unfinished start, and has overwritten that start's entry. The copy restores the start, and marks the stop as in
+    progress.
     """
     start = shallow_copy(pending)
     if start.get("operation") == "stop":
@@ -70,7 +72,8 @@ def _result_keys(state: _Element) -> set[str | None]:
 def _is_outstanding(record: _Element, told: _Element) -> bool:
     """Return whether an operation that the CIB shows as pending is still unfinished on a joining node.
 
-    It is if the node's reported history has no result for it or for a later operation.
+    `told` is the resource history that the node reported. The operation has finished if that history contains its
+    result, or the result of a later non-recurring operation.
     """
     key, begun = record.get("transition-key"), integer_of(record, "last-rc-change")
     single = (result for result in told if not integer_of(result, "interval"))

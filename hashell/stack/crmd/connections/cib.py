@@ -20,9 +20,11 @@ log = logging.getLogger(__name__)
 
 
 class CibConnection:
-    """The controller's CIB client.
+    """The controller's client for the CIB manager.
 
-    Callbacks: `on_reply(call_id, rc, output)`, `on_change(notification)`, `on_left(node ids, version)`.
+    Replies are passed to `on_reply(call_id, rc, output)`, and change notifications to `on_change(notification)`. When
+    nodes leave the cluster, `on_left` receives their ids and the CIB version at that moment. `on_lost` is called if the
+    connection fails.
     """
 
     def __init__(

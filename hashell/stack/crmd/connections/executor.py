@@ -23,10 +23,10 @@ log = logging.getLogger(__name__)
 
 
 def add_start_timestamp(effect: fx.ExecutorEffect, when: int) -> fx.ExecutorEffect:
-    """Add the request time, in CLOCK_BOOTTIME nanoseconds, to a start operation; return other effects unchanged.
+    """Add the request time (CLOCK_BOOTTIME nanoseconds) to a start operation; leave other effects unchanged.
 
-    By the time the executor runs the start, this node may have left the membership and another node may have started
-    the resource.
+    The timestamp lets the executor recognize an outdated start. While a start is queued, this node may leave the
+    membership and another node may take over the resource.
     """
     if not isinstance(effect, fx.ExecuteOperation) or effect.operation.action != "start":
         return effect

@@ -147,7 +147,11 @@ def add_node_identity(node: str, service: str, message: etree._Element) -> None:
 
 
 def _name_host(node: str, message: etree._Element) -> None:
-    """Redirect attribute requests for the local node to the remote node, and flag them as remote."""
+    """Insert the remote node's name into an attribute request from a client on that node.
+
+    The name replaces `localhost`, and is added to updates that name no node. Requests that concern the remote node are
+    also flagged with `attr_is_remote`.
+    """
     updates = (message.get("task") or "").startswith("update")
     for part in list(message.iterchildren("op")) or [message]:
         host = part.get("attr_host", message.get("attr_host"))

@@ -61,7 +61,10 @@ class LeaseConnection:
             self._request_read()
 
     def block_virtual_ips(self) -> None:
-        """Block this node's virtual IPs, because peers that consider it fenced do not wait for it to exit."""
+        """Ask the membership daemon to block this node's virtual IPs, after the node was reported as fenced.
+
+        The other nodes may take over those addresses immediately, without waiting for this node's daemons to exit.
+        """
         if self._cmap is not None and self._wanted and self._silencing is None:
             self._silencing = self._tasks.start(self._set_fenced_flag(self._cmap))
 
@@ -79,8 +82,8 @@ class LeaseConnection:
     def _handle_cmap_change(self, change: Notify) -> None:
         """Reread the fencing lease state when the membership daemon reports a change to one of its cmap keys.
 
-        The expiry of a node not yet known as lost is skipped, because the membership change follows within
-        milliseconds.
+        A report that a peer's lease has expired is ignored if the controller does not yet know that the peer is lost.
+        The membership change arrives within milliseconds, and the state is reread then.
         """
         name = change.name.decode()
         if not name.startswith(_SILENT) or integer(name.removeprefix(_SILENT)) in self._lost:

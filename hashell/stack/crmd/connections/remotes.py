@@ -210,7 +210,10 @@ class RemoteConnections:
         self._shared.tasks.start(self._look(effect))
 
     async def _look(self, effect: fx.CheckRemotePort) -> None:
-        """Check the remote node's TCP port without authenticating, which would displace its current connection."""
+        """Check whether a remote node's TCP port is open, and report the result through the callbacks.
+
+        The check does not authenticate, because the remote node would then drop its current cluster connection.
+        """
         try:
             async with asyncio.timeout(_REPLY_TIMEOUT):
                 _, writer = await asyncio.open_connection(effect.address, self._shared.port(effect.port))

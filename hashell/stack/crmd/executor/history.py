@@ -32,7 +32,11 @@ def agent_of(resource: etree._Element) -> AgentId:
 
 
 def _as_stop(last: Operation) -> Operation:
-    """Convert an operation to a successful stop, resetting its expected result in case it was a probe."""
+    """Return a copy of an operation, rewritten as a successful stop.
+
+    The expected exit code in its transition key is set to 0. The original may be a probe that expected "not running",
+    which would make the stop look failed.
+    """
     key = TransitionKey.parse(last.transition_key)
     expecting = str(key._replace(target_rc=0)) if key else last.transition_key
     result = replace(last.result, rc=0, status=ExecStatus.DONE)
@@ -86,10 +90,12 @@ class Resource:
             self.recurring.clear()
 
     def history(self, node: str) -> etree._Element:
-        """Build an `<lrm_resource>` with the full history, marked as a join upload so that failures count once.
+        """Build the `<lrm_resource>` with this resource's operation history, to send to the DC at a join.
 
-        For a resource that migrated away, its start is included. Otherwise the scheduler would treat an older failure
-        as current, and fence a remote node whose connection has moved.
+        The entries are marked as coming from a join, so that the DC does not count their failures a second time.
+
+        If the resource has migrated away, the start before the migration is included. Without it, the scheduler would
+        treat an older failure as current. For a remote connection resource, that would get the remote node fenced.
         """
         element = self.element()
         origin = AT_JOIN
@@ -134,11 +140,14 @@ class ExecutorState:
         self.running: dict[int, Operation] = {}
 
     def resource(self, rsc_id: str, agent: AgentId, *, begins: bool) -> tuple[Resource, bool]:
-        """Return a resource's entry, created if needed, and whether it is new.
+        """Return the controller's record of a resource, creating it if needed, and whether it was created.
 
-        `agent` is the configured agent, but only the agent that started a resource can monitor and stop it. A changed
-        agent therefore takes effect only at a start, and only if the resource is not already started or starting. A DC
-        that orders a second start is unaware of the first, and learns from the history which agent must stop it.
+        `agent` is the currently configured agent, and `begins` is true if the resource is about to be started. A
+        running resource must be monitored and stopped by the agent that started it. A change of agent therefore takes
+        effect only when the resource is next started.
+
+        The old agent is also kept if the DC orders a start while the resource is already started or starting. The
+        operation history then shows the DC which agent must stop the resource.
         """
         known = self.resources.get(rsc_id)
         if known is None and not begins:

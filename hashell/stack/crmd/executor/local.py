@@ -46,7 +46,11 @@ class LocalExecutor(NodeExecutor):
         self._behind_stop: dict[str, list[tuple[Operation, Requester]]] = {}  #: monitors, by resource
 
     def confirm(self) -> None:
-        """Begin tracking new results and pending starts as this node sends its operation history to the DC."""
+        """Note that this node is confirming its join, which sends its operation history to the DC.
+
+        Results that arrive from now on are remembered, because the DC may overwrite them when it stores that history.
+        The starts in progress are remembered too, because the DC may order them again.
+        """
         self._since_join = {}
         self.start_guard.joined()
         starts = ((token, op) for token, op in self.state.running.items() if op.action == "start")
@@ -74,10 +78,13 @@ class LocalExecutor(NodeExecutor):
         return True
 
     def _execute(self, target: etree._Element, op: Operation, asker: Requester) -> None:
-        """Execute an operation, except for an outdated start or a recurring monitor of a stopping resource.
+        """Execute a resource operation, unless the DC ordered it on the basis of outdated information.
 
-        A DC that received the history during a stop considers the resource running and orders its monitor, which would
-        fail. The refusal waits for the stop to finish, because until then the DC would only repeat the order.
+        A start is refused if it conflicts with the stops that follow a fencing lease expiry.
+
+        A recurring monitor is refused if its resource is stopping, because it would fail. The DC orders such a monitor
+        if this node joined during the stop. That refusal is sent only after the stop finishes, because until then the
+        DC would just repeat the order.
         """
         if op.interval_ms and any(other.action == "stop" for _, other in self.state.operations_of(op.resource)):
             self._behind_stop.setdefault(op.resource, []).append((op, asker))
@@ -85,10 +92,11 @@ class LocalExecutor(NodeExecutor):
             super()._execute(target, op, asker)
 
     def _take_over(self, op: Operation) -> bool:
-        """Answer the DC's request to start a resource with an identical earlier start; return False if none exists.
+        """Reuse an identical earlier start to answer the DC's start request, and return whether there was one.
 
-        That start may be in progress, come from a failover plan, or belong to a transition that an election
-        interrupted. Repeating it would delay all dependent actions.
+        The earlier start may still be running. It may also have finished without the DC's knowledge, as part of a
+        failover plan or of a transition that an election interrupted. Starting the resource again would delay all
+        dependent actions.
         """
         resource = self.state.resources.get(op.resource)
         if resource is None:
@@ -123,8 +131,8 @@ class LocalExecutor(NodeExecutor):
     ) -> None:
         """Stop a resource without a request from the DC, and record the result in the CIB.
 
-        Except for the timeout, the agent gets the parameters of the given operation, by default the resource's last
-        one.
+        The agent's parameters are copied from the operation `known`, or by default from the resource's last operation.
+        The stop's timeout is always `timeout_ms`.
         """
         given = known or resource.last or Operation(resource.id, "start")
         parameters = {**given.parameters, "CRM_meta_name": "stop", "CRM_meta_timeout": str(timeout_ms)}
@@ -135,9 +143,10 @@ class LocalExecutor(NodeExecutor):
         self.order(ExecuteOperation(token, op), resource.agent)
 
     def stop_monitoring(self, id: str) -> None:
-        """Cancel a resource's monitors before stopping it, and discard any failure due to an expired fencing lease.
+        """Cancel a resource's recurring monitors, in preparation for stopping it.
 
-        That failure's `on-fail` action would affect the instance that now runs elsewhere.
+        If a monitor failed only because an expired fencing lease blocked the resource, that failure is forgotten.
+        Otherwise the cluster would apply its `on-fail` action to the resource, which now runs on another node.
         """
         resource = self.state.resources[id]
         self._cancel_recurring(resource)

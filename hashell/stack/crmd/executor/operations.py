@@ -54,7 +54,10 @@ _WORKING_STATES = frozenset({State.NDC, State.PE, State.TE})
 
 @dataclass(frozen=True, slots=True)
 class Requester:
-    """The node and subsystem that requested an operation, and that receive its result if it is not recorded."""
+    """The node and subsystem that requested a resource operation.
+
+    If the operation's result is not written to the CIB, it is sent directly to this requester.
+    """
 
     host: str
     system: str
@@ -197,9 +200,9 @@ class NodeExecutor:
     def _is_barred_by_shutdown(self, op: Operation) -> bool:
         """Return whether an operation must be refused because this node is shutting down.
 
-        That applies to starts. While a resource that the previous controller was stopping is reported as running, it
-        also applies to that resource's monitors and to promotions. The DC would endlessly repeat other refused
-        monitors.
+        All starts are refused. More is refused if a previous controller process was stopping a resource that is still
+        reported as running: that resource's recurring monitors, and all promotions. Other monitors are allowed, because
+        the DC would order them again endlessly.
         """
         going = self.state.going.intersection(self.state.list_unhandled_inherited())
         builds = op.resource in going if op.interval_ms else bool(going) and op.action == "promote"
@@ -286,7 +289,10 @@ class NodeExecutor:
         self._finish(token, done)
 
     def _reprobe_with_new_agent(self, token: int, target: etree._Element) -> None:
-        """Probe a resource again after its agent type was changed, because the old agent may miss the new service."""
+        """Probe a resource again with its newly configured agent.
+
+        The first probe used the previous agent, which may not detect the service that the new agent manages.
+        """
         op, asker = self.state.running.pop(token), self._askers.pop(token, None)
         self.state.forget(op.resource)
         self._begin(target, op, asker)

@@ -1,9 +1,10 @@
 """Refuses to start resources whose dependencies are being stopped after a fencing lease expired.
 
-`failover/lease_recovery.py` runs those stops.
+This node runs those stops on its own (`failover/lease_recovery.py`), and the DC learns of them one by one. The DC could
+therefore restart a service whose virtual IP is about to stop or has just stopped.
 
-The DC learns of the stops one by one, and could restart a service on an address that is about to stop or has just
-stopped. A hashell DC retries a refused start after a second. Pacemaker retries at once, so its refusal is delayed.
+A hashell DC retries a refused start after a second. A Pacemaker DC retries at once, so this node waits before it sends
+a refusal to a Pacemaker DC.
 """
 
 from __future__ import annotations
@@ -95,8 +96,9 @@ class StartGuard:
     def _may_be_old(self, address: str, start: Operation) -> bool:
         """Return whether the DC may have ordered a resource start without knowing that its dependency has stopped.
 
-        After one refusal, the DC's next transition is trusted: it was computed with the stop known, and the constraints
-        may have changed.
+        Once the stop is recorded in the CIB, only the first transition that orders such a start is suspected. Later
+        transitions were computed with knowledge of the stop. If they still order the start, the constraints may have
+        changed, so it is allowed.
         """
         end, key = self._ended.get(address), TransitionKey.parse(start.transition_key)
         if end is None or key is None:

@@ -1,15 +1,17 @@
 """Stops resources that may have failed over while this node was cut off and its fencing lease expired.
 
-After the lease expires, each virtual IP stays blocked until it is restarted. If the node rejoined with the covered
-resources, the cluster would find them active twice and restart them, or consider the blocked ones healthy. It therefore
-stops them in reverse start order before joining. Meanwhile the others treat it as a node that is still starting. If it
-is the DC, it schedules for them without having joined itself.
+After the lease expires, each of this node's virtual IPs stays blocked until its resource is restarted. Other nodes may
+also have started the resources that are allowed to fail over before fencing. If this node rejoined with those still
+running, the cluster would find them active twice and restart them, or consider the blocked ones healthy. This node
+therefore stops them in reverse start order before it joins. Meanwhile its peers treat it as a node that is still
+starting. If it is the DC, it runs the scheduler for its peers without having joined itself.
 
-Other resources needed device fencing to fail over, so they keep running. Their virtual IPs are blocked too, and are
-marked as failed so that the cluster restarts them.
+Resources that must wait for fencing cannot have failed over, so they keep running. Their virtual IPs are blocked too,
+and are marked as failed so that the cluster restarts them.
 
-A node that learns of the expiry after joining refuses some starts meanwhile (`executor/start_guard.py`). A restarted
-controller has no history: it joins, and finds the resources when the DC probes them.
+If the node learns of the expiry only after joining, it refuses conflicting starts during the stops
+(`executor/start_guard.py`). A restarted controller does not know which resources are running. It joins first, and finds
+them when the DC orders probes.
 """
 
 from __future__ import annotations
@@ -110,17 +112,19 @@ class LeaseRecovery:
     def advance(self) -> None:
         """Stop the next resource affected by the fencing lease expiry, once the current stop has finished.
 
-        Operations that the DC requested since are not blocked, and waiting for them would prevent the join forever.
+        Only the stop that this node initiated is awaited. The DC may have requested other operations on the resource
+        since then, and waiting for those could delay the join forever.
         """
         if self._waiting and not self.lrm.is_stopping_locally(self._waiting[0]):
             self._waiting.pop(0)
             self._stop_next()
 
     def result(self, done: Operation) -> None:
-        """Process an operation result, watching for probes that find a resource whose fencing lease expired.
+        """Process an operation result, handling probes that find a resource affected by a fencing lease expiry.
 
-        Such a resource is stopped first or reported as failed. Its probe may finish after that of its virtual IP, when
-        the node's traffic is no longer blocked.
+        If the resource may have failed over, it is stopped before the probe's result is reported. This applies even if
+        the node's traffic is no longer blocked, because its virtual IP may have been probed and stopped first. A
+        blocked virtual IP that cannot have failed over is reported as failed, so that the cluster restarts it.
         """
         if (self._clearing or done.resource in self._taken) and done.resource not in self._met:
             self._met.add(done.resource)
@@ -183,8 +187,9 @@ class LeaseRecovery:
     def _read(self, cib: etree._Element | None) -> list[str]:
         """Return the resources that may have failed over from this node, in start order.
 
-        Also record their dependencies and stop timeouts. Resources now active on other nodes are included, because
-        leases may have been disabled in the meantime.
+        Their dependencies and stop timeouts are recorded as well. The list has the resources that the configuration
+        allows to fail over before fencing. It also has those that appear to have done so already, because fencing
+        leases may have been disabled since.
         """
         if cib is None:
             return []
@@ -208,9 +213,10 @@ class LeaseRecovery:
         self.lrm.put_down(resource, known, self._timeouts.get(resource.id, DEFAULT_TIMEOUT_MS))
 
     def _is_down(self, id: str) -> bool:
-        """Return whether recovery from a fencing lease expiry has already tried to stop a resource.
+        """Return whether a resource needs no further stop during the recovery from a fencing lease expiry.
 
-        A failed stop counts, because the cluster handles it. So does a resource whose history was cleaned up.
+        That is true if its last operation was a stop, even a failed one, since the cluster handles failed stops. It is
+        also true if the resource's history has been cleaned up.
         """
         resource, starting = self.lrm.state.resources.get(id), self.lrm.state.find_pending_start(id)
         if resource is None or (resource.last is None and not starting):

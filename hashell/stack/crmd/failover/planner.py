@@ -95,8 +95,9 @@ class FailoverPlanner:
     def _is_useful(self) -> bool:
         """Whether the DC should compute failover plans now.
 
-        It must be idle or waiting, with fencing leases enabled and peers that all support plans. This can change during
-        a CIB query.
+        The DC must be idle or waiting for an action to finish. Fencing leases must be enabled. At least one other node
+        must be active, and all active nodes must support failover plans. Check this again after a CIB query, because
+        the conditions may have changed.
         """
         peers = self.ctx.peers
         several = len(peers.active()) > 1 and peers.all_support_plans()

@@ -37,8 +37,9 @@ class PlannedStart:
     def request(self) -> etree._Element:
         """The executor request that starts a resource from a failover plan.
 
-        Its transition key differs from those of real transitions, and of earlier plans, whose history entries may
-        remain. Plans differ in the action number, because the scheduler sorts entries by transition number.
+        The request needs a unique transition key. A reserved UUID distinguishes it from real transitions. A hashed
+        action number distinguishes it from earlier plans, whose entries may still be in the history. The transition
+        number is always 0, because the scheduler uses that number to sort history entries.
         """
         request = etree.fromstring(etree.tostring(self.action))
         number = zlib.crc32(f"{self.version} {self.id}".encode()) >> 1
@@ -151,10 +152,11 @@ class _Prerequisites:
 def extract_planned_starts(
     graph: Transition, resources: Collection[str], barred: Collection[tuple[str, str]] = ()
 ) -> tuple[PlannedStart, ...]:
-    """Extract from a transition graph the resource starts that a node can run without waiting for others.
+    """Extract from a transition graph the resource starts that do not depend on any other node.
 
-    They are limited to the given resources and returned in dependency order. Apart from pseudo-actions, each waits only
-    for other starts on its node. `barred` lists the (node, resource) pairs to exclude.
+    A start qualifies if it waits only for pseudo-actions and for qualifying starts on the same node. Only the given
+    resources are considered, and the (node, resource) pairs in `barred` are excluded. The starts are returned in
+    dependency order.
     """
     missing = {place: len(synapse.inputs) for place, synapse in enumerate(graph.synapses)}
     waiting: dict[int, list[int]] = {}

@@ -1,8 +1,8 @@
-"""Running this node's part of a failover plan when another node is lost.
+"""Runs this node's part of a precomputed failover plan when another node is lost.
 
-The membership daemon reports the new members and the lease expiry, the process group the missing controller, and the
-CIB manager the version at which the node left. The last report to arrive triggers the plan, which runs only if it
-matches them all.
+Three sources report a loss. The membership daemon reports the new members and the expiry of the lost node's fencing
+lease. The process group reports that the node's controller is gone. The CIB manager reports the CIB version at which
+the node left. The plan runs once all reports have arrived, and only if it was computed for exactly that situation.
 """
 
 from __future__ import annotations
@@ -198,7 +198,7 @@ class FailoverRunner:
     def end(self) -> None:
         """Stop starting resources from failover plans, and leave recovery to the DC.
 
-        This also applies to a node failure that is reported late.
+        If the report of a node loss is still on its way, the plan for that loss is not run either.
         """
         self._waiting, self._passed_on = [], True
 
@@ -210,7 +210,8 @@ class FailoverRunner:
     def reconcile_with_transition(self, transition: Transition) -> set[str]:
         """Return the nodes that must rejoin the DC to report whether they started resources from a failover plan.
 
-        That is needed if the new transition has no action for such a resource.
+        A node must rejoin if the scheduler assumed that it started a resource, but the new transition has no action for
+        that resource there. Nothing else would reveal whether the assumption is true.
         """
         if self.unserved in self.ctx.expired_lease_node_ids:
             self.unserved = None

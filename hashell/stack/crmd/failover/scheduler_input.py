@@ -52,10 +52,11 @@ def simulate_node_loss(cib: etree._Element, lost: int, dc: int) -> etree._Elemen
 
 
 def is_worth_planning(question: etree._Element) -> bool:
-    """Return whether a failover plan is useful: some resource needs no fencing, and placement ignores utilization.
+    """Return whether it is worth computing a failover plan from this scheduler input.
 
-    With utilization, each running resource affects the placement of others, so the DC would move the started ones
-    again.
+    At least one resource must be allowed to start without fencing. In addition, `placement-strategy` must be `default`.
+    With utilization-based placement, each started resource affects where the others go, so the DC would move resources
+    again after the plan had started them.
     """
     configuration = question.find("configuration")
     if configuration is None:
@@ -86,7 +87,10 @@ def find_active_nodes(cib: etree._Element, names: Iterable[str]) -> dict[str, se
 
 
 def find_exclusive_resources(cib: etree._Element) -> dict[int, frozenset[str]]:
-    """Map each node id to the resources active only there, which no other node can be starting or stopping."""
+    """Map each node id to the uncloned primitives that are active on that node and nowhere else.
+
+    No other node can be in the middle of starting or stopping these resources.
+    """
     found: dict[int, set[str]] = {}
     for name, nodes in find_active_nodes(cib, _iter_plain_primitives(cib)).items():
         if len(nodes) == 1:
@@ -97,8 +101,9 @@ def find_exclusive_resources(cib: etree._Element) -> dict[int, frozenset[str]]:
 def find_unsafe_starts(cib: etree._Element, in_flight: InFlightTable) -> set[tuple[str, str]]:
     """Return the (node, resource) pairs that must not start because a related resource is stopping there.
 
-    The scheduler considers that resource running until its stop completes. Inherited operations are read from `cib`,
-    which is newer than the scheduler input that their rows come from.
+    The scheduler would allow these starts, because it considers a resource running until its stop completes. Stops that
+    this DC ordered are taken from `in_flight`. Operations that were already running when their node joined are read
+    from `cib`, which has more recent information about them.
     """
     going = {(sent.node, base_name(sent.resource)) for sent in in_flight[SentAction].values() if sent.task in _GOING}
     going |= {(one.node, base_name(one.resource)) for one in find_unfinished_operations(cib)}

@@ -1,8 +1,9 @@
-"""Starts that nodes may have begun from a failover plan, but that the CIB may not show yet.
+"""Tracks resource starts that nodes may have begun from a failover plan, but that the CIB may not show yet.
 
-Nodes learn of a loss and of the lease expiry at different times and act independently. They agree only on the CIB
-version, so the DC presumes that a plan for that version has run, even if its conditions are not met locally. If it has
-not run, the scheduler orders the start or a redundant stop.
+Nodes learn of a node loss and of its fencing lease expiry at different times, and each decides on its own whether to
+run the plan. They agree only on the CIB version at the time of the loss. The DC therefore assumes that the plan for
+that version has run, even if the DC itself would not have run it. A wrong assumption is harmless: the scheduler then
+orders either the start or a redundant stop.
 """
 
 from __future__ import annotations
@@ -25,7 +26,11 @@ _JOINING = 5.0
 
 @dataclass(slots=True)
 class PresumedStart(InFlight):
-    """A start from the failover plan for node `lost`. Keyed by the resource. On the DC, it has no deadline."""
+    """A resource start that a node may have begun from a failover plan, but that the CIB does not show yet.
+
+    `lost` is the id of the node whose loss the plan handles. There is at most one such record per resource. The records
+    expire on other nodes, but not on the DC.
+    """
 
     order: PlannedStart
     lost: int
@@ -35,15 +40,19 @@ class PresumedStart(InFlight):
     follow: list[Action] | None = None  # actions of the last transition that resolve the uncertainty
 
     def is_expected(self, now: float) -> bool:
-        """Return whether the start is still presumed: the CIB does not show it, and the DC has not acted since."""
+        """Return whether the DC must still assume that this resource start from a failover plan may be under way.
+
+        The assumption ends when the CIB shows the start, when the DC executes an action that supersedes it, or when
+        this record expires.
+        """
         settled = self.follow is not None and (not self.follow or any(action.executed for action in self.follow))
         return not settled and now <= self.period.deadline
 
     def is_answered_by(self, action: Action) -> bool:
         """Return whether an action scheduled by the DC supersedes this resource start from a failover plan.
 
-        If the scheduler knew of the start, any state-changing action on the same node supersedes it. Otherwise any
-        start action does.
+        If this start was included in the scheduler's input, it is superseded by any action that changes the resource's
+        state on the same node. If it was not included, it is superseded by a start of the resource on any node.
         """
         return action.is_change and (action.node == self.node if self.marked else action.task == "start")
 
@@ -69,9 +78,10 @@ class PresumedStarts:
             self._starts[order.resource] = PresumedStart(order.node, order.resource, "start", period, order, lost, due)
 
     def look(self) -> None:
-        """Update which resource starts a failover plan may have triggered, from membership and fencing leases.
+        """Update the tracked resource starts from failover plans after a membership or fencing lease change.
 
-        A start is forgotten if the failed node returned before its lease expired.
+        A start becomes due when the lost node's fencing lease expires. It is forgotten if that node returned before its
+        lease expired, because the plan then never ran.
         """
         members = {peer.node_id for peer in self.ctx.peers.all() if peer.member}
         for resource, start in list(self._starts.items()):
@@ -80,9 +90,9 @@ class PresumedStarts:
                 del self._starts[resource]
 
     def joined(self) -> None:
-        """Let this node's records of resource starts from failover plans expire, unless it is the DC.
+        """Set an expiry time on the tracked resource starts from failover plans, after this node has joined the DC.
 
-        Called after a join, when the DC takes over tracking them.
+        From then on, the DC is responsible for tracking them. On the DC itself, this does nothing.
         """
         for start in () if self.ctx.is_dc else self._starts.values():
             start.period = Period(start.period.since, start.period.since + _JOINING)
@@ -103,7 +113,8 @@ class PresumedStarts:
     def mark(self, cib: etree._Element) -> None:
         """Add the starts that failover plans may have triggered to the scheduler input, as pending operations.
 
-        They are omitted while the lost node may still hold its lease, because the scheduler would not delay them.
+        A start is left out while the lost node's fencing lease may still be valid. The scheduler would order a pending
+        start without delay, although the resource may still be serving clients on the lost node.
         """
         starts = self._open()
         for start in self._starts.values():
@@ -119,10 +130,12 @@ class PresumedStarts:
                 start.marked = True
 
     def compute_transition_delay(self, transition: Transition) -> float:
-        """Return the seconds to delay a transition that conflicts with a failover plan's placement, usually 0.
+        """Return the seconds to delay a transition that disagrees with a failover plan on where a resource starts.
 
-        The delay shows whether the lost node's fencing lease expires, which triggers the plan. If this node sees no
-        expiry by then, no node saw one in time: the membership daemons differ by at most one Totem token hold time.
+        The result is 0 if there is no such conflict. The plan runs only if the lost node's fencing lease expires soon
+        after the loss, so the DC waits to see whether that happens. If the DC has seen no expiry by the end of the
+        delay, no other node has run the plan. This holds because the nodes see an expiry at most one Totem token hold
+        time apart.
         """
         unmarked = {start.resource: start for start in self._open() if not start.marked}
         against = (
@@ -134,11 +147,13 @@ class PresumedStarts:
         return max((0.0, *(start.period.since + LOSS_WINDOW - self.ctx.now for start in against)))
 
     def reconcile_with_transition(self, transition: Transition) -> set[str]:
-        """Record which resource starts from failover plans a new transition supersedes.
+        """Record which actions of a new transition supersede resource starts from failover plans.
 
-        An abort may still prevent the superseding actions. Return the nodes where the scheduler assumed such a start
-        but scheduled no action for it, as in maintenance mode. They must rejoin to report their state, or the resource
-        might run nowhere or twice.
+        The starts stay tracked until those actions are executed, because the transition may be aborted first.
+
+        Returns the nodes on which the scheduler assumed a start but scheduled no action for the resource, as happens in
+        maintenance mode. These nodes must rejoin to report their real state. Otherwise the resource might run nowhere,
+        or twice.
         """
         follow: dict[str, list[Action]] = {start.resource: [] for start in self._starts.values()}
         for action in transition.actions.values() if follow else ():

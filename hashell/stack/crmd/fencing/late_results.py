@@ -1,7 +1,8 @@
-"""Recognition of fencing results that arrive after the target rejoined (docs/reference/daemons.md 5.4). Pure.
+"""Recognizes fencing results that arrive after the target node has rejoined. No I/O.
 
-The fencers know from their message order whether the node returned after the request. Only a controller knows whether
-it may have received resources since, because that requires a join.
+The fencer reports whether the node returned after fencing was requested. That matters only if the node may have been
+given resources since. The controller must decide this, because a node gets resources only after it joins the DC. See
+docs/reference/daemons.md 5.4.
 """
 
 from __future__ import annotations
@@ -30,9 +31,11 @@ class FencingTiming(NamedTuple):
 
     @classmethod
     def of(cls, told: etree._Element, fencers: int) -> FencingTiming:
-        """Read the timing details of a fencing notification.
+        """Read from a fencing notification whether the target joined before or after fencing was requested.
 
-        `fencers` counts this controller's fencer connections. A restarted fencer does not know when the node joined.
+        `fencers` is the number of times that this controller has connected to the fencer. More than one suggests that
+        the fencer has restarted, and no longer knows when this node joined. Its claim that this node joined after the
+        request is then ignored.
         """
         since = integer_of(told, BACK_SINCE) if BACK_SINCE in told.attrib else None
         return cls(CAME_SINCE in told.attrib and fencers <= 1, since, ASKED_SINCE in told.attrib)
@@ -40,8 +43,11 @@ class FencingTiming(NamedTuple):
     def is_outdated(self, node: Peer | RemoteNode | None, began: float) -> bool:
         """Return whether a fencing result is stale because its target may have rejoined since the request.
 
-        The node may then have received resources. `began` is this controller's start time. The fencer always reports
-        that a remote node may be back, even one that failed right after connecting.
+        A node that has rejoined may be running resources again. `began` is this controller's start time; it cannot rule
+        out joins before then.
+
+        For a remote node, the fencer always reports that it may be back. Such a node must therefore have connected
+        clearly after the request, so that one which failed right after connecting is not mistaken for having returned.
         """
         if self.back_since is None:
             return False

@@ -56,12 +56,13 @@ class Fencing:
     def request(self, action: Action) -> None:
         """Request fencing of the action's target node.
 
-        A pending request from an earlier transition is reused unless the node has rejoined since, because a second
-        request would reboot a node that has just come up.
+        A pending request from an earlier transition is reused, because a second request would reboot the node again
+        just as it comes up. The request is not reused if the node has rejoined since.
 
-        No device is used for a guest node, whose container is stopped or was fenced with its host; for a remote node
-        with another node's address, because that other node would be hit; or for a remote node that was never connected
-        since it was added or fenced, because it runs nothing.
+        In three cases the node is recorded as fenced without using a fence device. A guest node needs none, because its
+        container has been stopped or was fenced with its host. A remote node that has another node's address is
+        skipped, because the device would fence that other node. A remote node that has not been connected since it was
+        added or last fenced is skipped, because it runs no resources.
         """
         remote = self.ctx.remote(action.node)
         if remote is not None and remote.unused:
@@ -95,9 +96,11 @@ class Fencing:
         self.ctx.emit(RequestFencing(token, action.node, kind, timeout, max(0, integer(delay))))
 
     def _may_fence_remotes(self) -> bool:
-        """Return whether this partition has quorum, or a `no-quorum-policy` that fences without it.
+        """Return whether this partition may fence Pacemaker Remote nodes.
 
-        The scheduler regards a remote node as a member of every partition, although the majority may be using it.
+        It needs quorum, or a `no-quorum-policy` of ignore, fence or suicide. The scheduler does not enforce this,
+        because it regards a remote node as a member of every partition. A minority could otherwise fence a remote node
+        that the majority is using.
         """
         return self.ctx.have_quorum or self.ctx.options.no_quorum_policy in ("ignore", "fence", "suicide")
 
@@ -107,7 +110,11 @@ class Fencing:
         return request is not None and not self._is_back(request.node, request.period.since)
 
     def _list_requests(self, node: str, *, current: bool) -> list[FencingRequest]:
-        """Return a node's pending fencing requests: those of the current transition, or those of earlier ones."""
+        """Return the pending requests to fence a node.
+
+        If `current` is true, only the current transition's requests are returned. Otherwise only those of earlier
+        transitions are returned.
+        """
         requests = (request for request in self._requests.values() if request.node.lower() == node.lower())
         return [request for request in requests if self.te.owns(request.action) == current]
 
@@ -231,14 +238,17 @@ class Fencing:
                 write()
 
     def _handle_own_fencing(self, action: str, origin: str, *, younger: bool, came_since: bool = False) -> None:
-        """Exit on a report that this node was fenced, unless it refers to the time before the node restarted.
+        """Handle a report that this node was fenced: block its virtual IPs and exit, unless the report is outdated.
 
-        A node with active resources continues only if all peers know that it is back; exiting then would cause a
-        fencing loop. Pacemaker controllers never know that. But a Pacemaker DC delays starts for a pending node, so a
-        joined node rejoins (`compat/rejoin_after_fencing.py`): exiting would leave its resources running while they
-        start elsewhere.
+        `younger` means that this controller may have started after fencing was requested. The report is then ignored if
+        no resources are active here.
 
-        `younger` means that this controller may have started after the request.
+        `came_since` means that this node is known to have joined after the request. The report is then ignored if all
+        peers run hashell, because they know that the node is back and exiting would cause a fencing loop. Pacemaker
+        peers do not know this. With such peers, the report is ignored if this node has already joined the DC, is not
+        the DC itself, and `fence-reaction` is not `panic`. The node then joins again
+        (`compat/rejoin_after_fencing.py`), and a Pacemaker DC delays starts until it has. Exiting instead would leave
+        its resources running while they start elsewhere.
         """
         others = (peer for peer in self.ctx.peers.active() if peer.name != self.ctx.name)
         panics = self.ctx.options.fence_reaction == "panic"
@@ -274,8 +284,8 @@ class Fencing:
     def _record(self, target: str, since: float, node_id: str = "") -> None:
         """Record a fenced node as down in the CIB, and erase its history and transient attributes.
 
-        The scheduler would repeatedly fence a node without a state. So a node unknown to this controller also gets one,
-        if the transition (`node_id`) or the CIB names it.
+        A `<node_state>` is written even for a node that this controller has never seen, because the scheduler would
+        otherwise fence it repeatedly. Such a node's id is taken from `node_id`, or else looked up in the CIB.
         """
         peer = self.ctx.peers.get(target)
         if self._is_back(target, since):
@@ -331,7 +341,11 @@ class Fencing:
         self._store(state)
 
     def _store(self, state: etree._Element, tries: int = _TRIES) -> None:
-        """Write a fenced node's state, with retries. Scheduling waits for it, or the node would be fenced again."""
+        """Write a fenced node's `<node_state>` to the CIB, retrying on failure.
+
+        The DC does not run the scheduler until the write has finished, because the scheduler would fence the node
+        again.
+        """
         kept = copy_tree(state)
 
         def stored(rc: int, _output: etree._Element | None) -> None:

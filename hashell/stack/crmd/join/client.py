@@ -32,8 +32,8 @@ class Joiner:
     def begin(self) -> None:
         """Announce this node to the DC, now and again after a second.
 
-        The membership change is delivered before our messages, so a hashell DC can answer the first announcement.
-        Pacemaker waits a second, because its daemons may see the message before the change.
+        A hashell DC can answer the first announcement, because it always learns of a new member before it receives that
+        member's messages. A Pacemaker DC may receive the announcement first, so it needs the repeat.
         """
         self.announce()
         self.ctx.emit(SetTimer(ANNOUNCE_TIMER, 1.0))
@@ -83,9 +83,10 @@ class Joiner:
         self.ctx.send(message, to=dc)
 
     def postpone_join(self, answer: etree._Element, stopping: Collection[str]) -> bool:
-        """Postpone this node's join, asking the DC to proceed without it; return False if the DC cannot.
+        """Ask the DC to proceed without this node, which will announce itself and join later.
 
-        The node announces itself again later. The resources that it is stopping are reported as stopped.
+        Returns False if the DC does not support postponed joins, or if `answer` is not from the current DC. The
+        resources in `stopping` are reported to the DC as already stopped.
         """
         ourselves = self.ctx.peers.get(self.ctx.name)
         if answer.get(PUTS_OFF) != "1" or self.ctx.dc != answer.get("src") or ourselves is None:

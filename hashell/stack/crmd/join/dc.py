@@ -1,7 +1,8 @@
 """The DC's side of the join protocol: offers, requests, CIB synchronisation and acknowledgements.
 
-Rules: docs/reference/daemons.md 3.4. A round has a number; requests and confirmations of another round are
-ignored. Phases advance none, welcomed (offered), integrated (requested), finalized (acknowledged), confirmed.
+Each join round has a number, and messages from other rounds are ignored. A node starts in the phase `none`. It is
+`welcomed` once the DC has sent an offer, `integrated` once it has requested to join, `finalized` once the DC has
+acknowledged the request, and `confirmed` once it has confirmed. See docs/reference/daemons.md 3.4.
 """
 
 from __future__ import annotations
@@ -220,12 +221,12 @@ class DcJoin:
     def _learn_nodes(self, states: list[etree._Element]) -> None:
         """Derive the expected state of absent nodes from the synchronized CIB.
 
-        A node that is recorded as a member but unknown to this controller is lost. One that requested shutdown but left
-        resources active must be fenced. One that stopped cleanly is expected down, even if this controller missed its
-        request.
+        A node counts as lost if the CIB shows it as a member but this controller has never seen it. A node that
+        requested shutdown but left resources active must be fenced. A node that stopped cleanly is expected to be down,
+        even if this controller missed its shutdown request.
 
-        The old state of a node that returned with a new id is deleted. Nodes without a state get none, because startup
-        fencing relies on that.
+        If a node has returned with a new id, its old `<node_state>` is deleted. No `<node_state>` is created for a node
+        that has none, because startup fencing recognizes unseen nodes by its absence.
         """
         for state in states:
             name, node_id = state.get("uname", ""), state.get("id", "")
@@ -241,9 +242,10 @@ class DcJoin:
             peer.expected = "member" if _has_active_resources(state) else "down"
 
     def _preserve_unclean_nodes(self, states: list[etree._Element]) -> None:
-        """Keep absent nodes marked for fencing if the CIB showed active resources there before it was synced.
+        """Keep absent nodes with active resources marked for fencing after a peer's CIB replaces the local one.
 
-        The winning CIB may come from a newly started node that has no record of them.
+        The new CIB may come from a freshly started node, and then has no state for those nodes. Their expected state is
+        therefore taken from the previous local CIB.
         """
         told = {state.get("id") for state in states if state.get("expected")}
         former, self._former = self._former, []

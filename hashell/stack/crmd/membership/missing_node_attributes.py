@@ -1,11 +1,12 @@
-"""Delaying the scheduler while a member's attributes are missing from the CIB. Pure.
+"""Delays the scheduler while a member's node attributes are missing from the CIB. No I/O.
 
-An isolated node's CIB may have the higher version and replace the others when it joins. It lacks their attributes until
-the attribute managers rewrite them, which takes seconds if the writer is restarting. Meanwhile a missing promotion
-score would demote a primary, and a missing `pingd` would stop a service.
+When an isolated node rejoins, its CIB may have the highest version and replace the cluster's. That CIB lacks the other
+nodes' attributes until they are written again. This can take seconds if the attribute manager that writes them is
+restarting. Meanwhile a missing promotion score would demote a promoted instance, and a missing `pingd` would stop a
+service.
 
-A DC that had the complete CIB knows which attributes were lost. Any other DC checks `#feature-set`, which every hashell
-node has and which is written last. See docs/reference/daemons.md 3.9.
+A DC that had the complete CIB knows which attributes were lost, and waits for those. Any other DC waits for the
+attribute `#feature-set`, which every hashell node has and which is written last. See docs/reference/daemons.md 3.9.
 """
 
 from __future__ import annotations

@@ -83,7 +83,8 @@ class PeerTable:
     def set_node_list(self, nodes: Sequence[tuple[int, str]]) -> None:
         """Update the controller's peer cache from the configured node list, including nodes that never joined.
 
-        A node without a name ('') announces it on joining, and counts as missing until then.
+        `nodes` holds (node id, name) pairs. The name is '' if corosync.conf gives none. Such a node counts as missing
+        until it joins and announces its name.
         """
         self._listed = dict(nodes)
         for peer in self.all():
@@ -105,7 +106,8 @@ class PeerTable:
     def ensure(self, name: str, node_id: int) -> Peer:
         """Return a node's entry in the controller's peer cache, creating it if needed.
 
-        A node whose name is new or changed keeps its entry and state. Treating it as absent could lead to two DCs.
+        If the node id is already cached under another name, that entry is renamed and keeps its state. A fresh entry
+        would make an active node look absent, which could lead to two DCs.
         """
         peer = self._peers.get(name.lower())
         if peer is None:
@@ -177,7 +179,8 @@ class PeerTable:
     ) -> list[Peer]:
         """Apply the process group's member list, and return the nodes whose controller joined or left.
 
-        The `resumed` controllers did not restart, so an earlier fencing request still applies to all their resources.
+        `resumed` holds the ids of the nodes whose controller rejoined without restarting. These nodes keep their
+        original join time, so that fencing requested before they rejoined is not mistaken for outdated.
         """
         present = {node_id for node_id, _ in members}
         for node_id, name in members:

@@ -147,8 +147,8 @@ class RemoteNodes:
     def learn(self, nodes: etree._Element, now: float) -> None:
         """Update the local cache of remote nodes from the list that the DC sent.
 
-        Unchanged entries are skipped, because the DC may be this node or may not know yet that a connection host was
-        lost.
+        An entry is skipped if its online state and connection host match the cache. This preserves details that the
+        list lacks. For example, this node may already know that the cluster node hosting the connection was lost.
         """
         for entry in nodes.iterchildren("node"):
             name, here = entry.get("id") or "", entry.get("node_state") == MEMBER

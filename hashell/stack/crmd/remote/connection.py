@@ -90,7 +90,10 @@ class ConnectionHost(Protocol):
         """Report that a remote connection is configured with the name or address of another node."""
 
     def look_for(self, name: str, found: Callable[[CibPresence], None]) -> None:
-        """Check whether a remote node with a conflicting address is in the CIB; pass the answer to a callback."""
+        """Check whether the CIB still contains the named remote node, and pass the answer to `found`.
+
+        A connection asks this when it is configured with the same address as that node.
+        """
 
     def retry_after_removal(self, connection: Connection, name: str) -> None:
         """Arrange to retry a connection once the deleted remote node that occupies its address is gone."""
@@ -102,7 +105,10 @@ class ConnectionHost(Protocol):
         """Report that a previously unreachable remote node accepts connections again."""
 
     def let_go(self, connection: Connection) -> bool:
-        """Return whether a remote node is in maintenance mode, so that losing its connection is not a failure."""
+        """Return whether the connection's remote node is in maintenance mode.
+
+        In that mode, the node may disconnect without the disconnect counting as a failure.
+        """
 
     def put_down(self, connection: Connection) -> None:
         """Stop the connection resource after a disconnect in maintenance mode, without recording a failure."""
@@ -233,10 +239,11 @@ class Connection:
         return f"{self._address} port {self._port}"
 
     def _choose_address(self, op: Operation) -> None:
-        """Connect to a remote node, at its old address if it was reconfigured while resources were active there.
+        """Choose between a remote node's configured address and its previous address, then connect to it.
 
-        Those resources would otherwise keep running unmanaged and be started again at the new address. This does not
-        apply to a guest node, whose container or virtual machine has been stopped.
+        The previous address is used if resources are still active there, or if the connection is migrating to this
+        node. Otherwise those resources would keep running unmanaged and would also be started at the new address. A
+        guest node always uses the configured address, because its container or virtual machine has been stopped.
         """
         known = self.ctx.remote(self.name)
         last, self._former = known.place if known is not None else "", False
@@ -344,10 +351,12 @@ class Connection:
         self.ctx.emit(CheckRemotePort(self.name, self._number, address, port))
 
     def handle_port_check(self, number: int, listens: bool) -> None:
-        """Handle the result of polling an absent remote node's port, and trigger a reconnect once it opens.
+        """Handle the result of checking whether a remote node is listening on its configured port.
 
-        Nothing else would make the cluster retry. A node whose port was always open rejected the connection and would
-        do so again, whereas one that shut down accepts connections only after restarting.
+        If the port is closed, the check is repeated later. Once it opens, the cluster is prompted to reconnect, because
+        nothing else would make it retry. If a disconnected node's port is already open at the first check, the node has
+        rejected the connection and would do so again. There is no retry in that case, unless the node had announced a
+        shutdown and so must have restarted.
         """
         if number != self._number or not self._waits:
             return

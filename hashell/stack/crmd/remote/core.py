@@ -46,10 +46,10 @@ _SLACK = 20.0
 
 
 class RemoteNodeManager:
-    """Hosts this controller's remote connections and the executors behind them.
+    """Manages this controller's connections to Pacemaker Remote nodes, and an executor for each such node.
 
-    `own` is the local executor, which records operations on connections. `integrated(name)` is called when a remote
-    node comes online.
+    `own` is the executor of the local node. It records the operations on the connection resources themselves. The
+    callback `integrated` is called with a remote node's name when that node comes online.
     """
 
     def __init__(self, context: Context, own: LocalExecutor, integrated: Callable[[str], None]) -> None:
@@ -138,9 +138,10 @@ class RemoteNodeManager:
         self.ctx.cib("cib_query", path, None, CallOption.XPATH, read)
 
     def _clean_up(self, name: str, uptime: float) -> None:
-        """Erase a newly connected node's history and attributes, so that all resources are probed there.
+        """Erase a newly connected remote node's operation history, so that all resources are probed there.
 
-        The attributes are kept if the node did not restart and only its connection host was lost.
+        The node's transient attributes are erased too, with one exception. They are kept if the cluster node that held
+        the previous connection was lost, and `uptime` shows that the remote node has not restarted since then.
         """
         known = self.ctx.remote(name)
         orphaned = known.orphaned if known is not None else None
@@ -213,9 +214,10 @@ class RemoteNodeManager:
         self.ctx.cib("cib_query", path, None, CallOption.XPATH, read)
 
     def retry_after_removal(self, connection: Connection, name: str) -> None:
-        """Arrange to retry a renamed remote node's connection once the connection with its old name is gone.
+        """Arrange to retry `connection` once the remote connection called `name` has been removed.
 
-        The scheduler stops the old connection after the new one has failed.
+        This is needed when a remote node is renamed. The connection with the new name fails at first, because the one
+        with the old name still uses the address. The scheduler stops the old connection only after that failure.
         """
         self._following[name.lower()] = connection.name
 
@@ -314,7 +316,10 @@ class RemoteNodeManager:
         return found
 
     def _record_known_starts(self, connection: Connection) -> None:
-        """Read which starts of a new connection's resource the CIB has, so that later ones can be recognized."""
+        """Remember which start operations the CIB currently lists for a remote connection resource.
+
+        If a different start appears later, it shows that another cluster node has connected to the remote node since.
+        """
 
         def read(rc: int, found: etree._Element | None) -> None:
             if rc in (Rc.OK, Rc.ENXIO):
@@ -325,10 +330,10 @@ class RemoteNodeManager:
         self.ctx.cib("cib_query", path, None, CallOption.XPATH, read)
 
     def _forget_superseded_connections(self, states: Mapping[str | None, etree._Element]) -> None:
-        """Close and forget the remote connections that another cluster node has re-established.
+        """Close and forget this node's connections to remote nodes that another cluster node has reconnected to.
 
-        Such a connection has failed or soon will. The scheduler would attribute that to the current connection, and
-        fence a healthy remote node. `states` maps node ids to `<node_state>` elements.
+        Such an old connection has failed or soon will. The scheduler would mistake its failure for a failure of the new
+        connection, and would fence a healthy remote node. `states` maps node ids to `<node_state>` elements.
         """
         others = [states.get(str(peer.node_id)) for peer in self.ctx.peers.active() if peer.name != self.ctx.name]
         candidates = {each.name: each for each in self._list_broken_connections()}
@@ -357,7 +362,10 @@ class RemoteNodeManager:
         self.ctx.cib("cib_modify", "status", state, CallOption.CAN_CREATE)
 
     def _write_standby(self, name: str, *, standby: bool) -> None:
-        """Store the start state that a remote node requested as its permanent `standby` attribute."""
+        """Set a remote node's permanent `standby` attribute in the CIB.
+
+        This is used when the remote node asks to join the cluster in the standby or online state.
+        """
         nodes = etree.Element("nodes")
         node = etree.SubElement(nodes, "node", type="remote", id=name, uname=name)
         block = etree.SubElement(node, "instance_attributes", id=f"nodes-{name}")
@@ -456,10 +464,12 @@ def _find_starts(history: etree._Element) -> frozenset[str]:
 
 
 def _supersedes(history: etree._Element, connection: Connection) -> bool:
-    """Return whether another node's `<lrm_resource>` shows a healthy connection that is newer than the local one.
+    """Return whether another cluster node has a healthy, newer connection to the same remote node.
 
-    A former host's history also shows the connection as running. A start is newer if the remote node reported a
-    takeover, or if the CIB lacked it when this node connected. Timestamps would depend on the nodes' clocks.
+    `history` is the other node's `<lrm_resource>` for the connection resource. A running state alone proves nothing,
+    because it may be left over from an earlier connection. The other connection counts as newer if the remote node
+    reported a takeover, or if its start was not yet in the CIB when this node connected. Timestamps are not compared,
+    because the nodes' clocks may differ.
     """
     known = frozenset() if connection.displaced else connection.known_starts
     return known is not None and bool(_find_starts(history) - known) and was_active(history) and not has_failed(history)

@@ -71,9 +71,11 @@ class RemoteExecutor(NodeExecutor):
             super().result(done)
 
     def end(self, *, displaced: bool = False) -> None:
-        """Fail all pending operations after a disconnect.
+        """Fail the operations that were pending on a remote node when its connection closed.
 
-        A displaced host reports the failures only to their requesters, because the new host owns the node's history.
+        `displaced` means that another cluster node has taken over the connection and now maintains the remote node's
+        history. The failures are then reported only to the requesters of the operations, and are not recorded in the
+        CIB.
         """
         if not self.connected:
             return
@@ -129,7 +131,10 @@ class RemoteExecutor(NodeExecutor):
         self.ack(op, asker)
 
     def _look_up(self, resource: Resource, op: Operation) -> None:
-        """Fetch an agent's metadata only once, because a resource may start on hundreds of remote nodes at a time."""
+        """Request the metadata of a resource's agent, unless it is already known or the agent is a fence agent.
+
+        All remote nodes share one request, because a resource may start on hundreds of them at the same time.
+        """
         agent = resource.agent
         if not self.knows(agent) and not is_fence_agent(agent.klass):
             self._awaited.setdefault(agent, [])
@@ -145,7 +150,8 @@ def _is_still_valid(id: str, entry: etree._Element, resource: Resource) -> bool:
 def _is_newer(ours: etree._Element, theirs: etree._Element | None) -> bool:
     """Return whether a locally recorded operation result is newer than the CIB's entry with the same id.
 
-    The latter may come from another connection host, or from the DC after an action timed out.
+    `ours` is the local result, and `theirs` is the CIB's entry, if there is one. The CIB's entry may have been written
+    by another cluster node that was connected to the remote node, or by the DC after an action timed out.
     """
     if theirs is None:
         return True

@@ -34,10 +34,10 @@ def drop_false_remotes(ctx: Context, cib: etree._Element) -> None:
 
 
 def hide_removed_remotes(ctx: Context, cib: etree._Element) -> None:
-    """Remove deleted remote connections from offline cluster nodes' history in the scheduler input.
+    """Hide deleted remote connections that remain in an offline cluster node's history from the scheduler.
 
-    The scheduler would fence those remote nodes, although their hosts may have become cluster nodes. Remote nodes that
-    still have a `<node_state>` are kept.
+    The scheduler would otherwise fence the former remote nodes, even though those hosts may have become cluster nodes
+    since. A connection's history is kept if its remote node still has a `<node_state>`.
     """
     known = {element.get("id") for element in cib.iterfind("configuration/resources//primitive")}
     known |= {state.get("uname") for state in cib.iterfind("status/node_state")}
@@ -52,9 +52,10 @@ def hide_removed_remotes(ctx: Context, cib: etree._Element) -> None:
 
 
 def drop_unrequested_shutdowns(ctx: Context, cib: etree._Element) -> None:
-    """Clear the shutdown attribute of nodes whose controller has not requested a shutdown.
+    """Clear the `shutdown` attribute of each active node whose controller has not requested a shutdown.
 
-    A stale or manually set value would stop a controller that its supervisor then restarts.
+    Such a value is stale or was set manually. It would make the DC stop the node's controller, and the node's
+    supervisor would then just restart that controller.
     """
     for pair in cib.iterfind(f"status/node_state/transient_attributes/*/nvpair[@name='{SHUTDOWN}']"):
         state = next(pair.iterancestors("node_state"))
@@ -86,9 +87,10 @@ def find_unrecorded_members(ctx: Context, cib: etree._Element) -> list[Peer]:
 
 
 def record_takeovers(ctx: Context, taken_over: list[tuple[str, str]]) -> None:
-    """Delete the history of resources that were taken over from an unfenced node, if a Pacemaker peer is present.
+    """Delete a lost node's history for resources that failed over before the node was fenced.
 
-    Pacemaker knows no fencing leases, and would move these resources if it became DC.
+    `taken_over` lists the (node id, resource) pairs. This is done only if a Pacemaker node is in the cluster. Pacemaker
+    does not know that an expired fencing lease made the failover safe, and would move these resources if it became DC.
     """
     for node, resource in taken_over if not ctx.peers.all_support_plans() else ():
         path = f"//node_state[@id={xpath_literal(node)}]/lrm/lrm_resources/lrm_resource[@id={xpath_literal(resource)}]"

@@ -40,9 +40,10 @@ class Bundles:
 
 
 def compile_bundle_pattern(bundle: str) -> re.Pattern[str]:
-    """Return a pattern for the ids of a bundle's implicit resources: connections, containers and IP addresses.
+    """Return a regular expression that matches the ids of the resources that a bundle creates implicitly.
 
-    Group 1 is the replica number, except for addresses.
+    These are its remote connections, containers and IP addresses. For connections and containers, capture group 1 is
+    the replica number.
     """
     return re.compile(rf"{re.escape(bundle)}-(?:(?:docker-|podman-|rkt-)?(\d+)|ip-.+)")
 

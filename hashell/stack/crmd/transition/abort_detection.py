@@ -51,8 +51,9 @@ Finding = AbortReason | Result | Removed
 def analyze_diff(diff: etree._Element, expected_down: Callable[[str], bool], *, busy: bool) -> list[Finding]:
     """Return the operation results and history deletions in a CIB diff (v2 patchset).
 
-    The list ends with the first change that aborts the transition, if any. `expected_down(node_id)` returns whether a
-    node's departure is expected. `busy` means that actions are pending.
+    If a change must abort the transition, the list ends with an `AbortReason` for it. `expected_down(node_id)` returns
+    whether a node is expected to leave the cluster. `busy` means that the transition has pending actions. If it has
+    none, a change to several resources' history at once counts as a history refresh and causes an abort.
     """
     found: list[Finding] = []
     for change in diff.iterchildren("change"):

@@ -1,8 +1,11 @@
-"""Finding the actions that depend on a stopping resource, by means of a second scheduler run. Pure.
+"""Finding the actions that depend on a resource that is still stopping. No I/O.
 
-The real transition treats that resource as running until its result arrives, because a scheduled stop would delay all
-starts of its clone on every node. The second input shows it permanently stopped, and pins the other resources to their
-placement in the first run. Actions missing from the second graph depend on it through some constraint.
+The normal scheduler run treats such a resource as running until the result of its stop arrives. Scheduling the stop
+instead would delay the starts of all other instances of its clone.
+
+To find the dependent actions, the scheduler runs a second time. The input of that run shows the resource as permanently
+stopped, and keeps all other resources where the first run placed them. An action that appears only in the first run's
+graph depends on the resource through some constraint.
 """
 
 from __future__ import annotations
@@ -31,11 +34,12 @@ _HIDDEN_TIES = etree.XPath(
 
 
 def find_possible_dependents(question: etree._Element, graph: Transition, going: Collection[Place]) -> list[Action]:
-    """Return the actions of a transition that may depend on the given stopping resources.
+    """Return the actions of a transition that may depend on resources that are still stopping.
 
-    A second scheduler run then decides which really do. Resources that no constraint relates are excluded, because load
-    balancing alone could move them in that run. If relations cannot be determined, all other location and role changes
-    are returned.
+    `question` is the scheduler input, and `going` has the stopping (node, resource) pairs. A second scheduler run later
+    decides which of the actions really depend on them. Resources that have no chain of constraints to a stopping
+    resource are left out, because load balancing alone could move them in that run. If the constraints cannot be
+    analyzed, every action that changes another resource's location or role is returned.
     """
     changes = [a for a in graph.actions.values() if a.is_change and (a.node, a.resource_id) not in going]
     configuration = question.find("configuration")

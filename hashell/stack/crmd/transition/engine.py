@@ -76,10 +76,11 @@ class TransitionEngine:
     def start(
         self, graph: Transition, unstarted: frozenset[str] = frozenset(), second: Transition | None = None
     ) -> None:
-        """Start a transition. The previous one must be complete.
+        """Start executing a transition. The previous transition must be complete.
 
-        `unstarted` are resources whose start is left to the next transition. `second` is the scheduler's result for
-        `Interlocks.dependency_input`.
+        `unstarted` names the resources whose start is left to the next transition. `second` is the result of an
+        optional extra scheduler run. It reveals which actions must wait for operations that were already running when
+        their node joined (see `Interlocks.dependency_input`).
         """
         assert self.graph.complete, "the previous transition is not complete"
         self.graph, self._unstarted = graph, unstarted
@@ -113,10 +114,11 @@ class TransitionEngine:
         return min((max(1.0, min(due, interval)) if interval else 86400.0, *timeouts))
 
     def handle_join_offered(self) -> None:
-        """After a join offer, stop awaiting the stops that were scheduled without quorum on the joining nodes.
+        """Let the transition end without the results of resource stops on nodes that were just offered a join.
 
-        The nodes report these stops in the join. A join cannot finish during a transition, so waiting for them would
-        block the whole cluster.
+        This applies only to a transition that was computed without quorum. A join cannot finish while a transition is
+        running, so waiting for these stops would block the whole cluster. The nodes report the stops to the DC as part
+        of their join.
         """
         joining = {p.name for p in self.ctx.peers.active() if p.phase is JoinPhase.WELCOMED and p.takes_orders}
         for sent in () if self.holds.quorate else self.in_flight[SentAction].values():
@@ -184,11 +186,12 @@ class TransitionEngine:
             self._complete_transition()
 
     def _awaits_results(self) -> bool:
-        """Return whether the transition must stay open for an outstanding result.
+        """Return whether the current transition must stay open because it is waiting for a result.
 
-        Fencing does not delay a newer transition, which attaches to the same request: unrelated resources may need
-        recovery meanwhile. Neither do fence devices, whose start may queue behind the fencing, slow remote connections
-        or inherited operations.
+        Once a new transition is needed, the current one does not wait for fencing, because unrelated resources may need
+        recovery meanwhile. The new transition takes over the running fencing request. Operations on fence devices are
+        not awaited then either, because they may be queued behind the fencing. Slow remote connections and operations
+        that began before their node joined also do not delay the new transition.
         """
         if self.graph.held and self.graph.completion is Completion.DONE:
             return True
@@ -203,7 +206,10 @@ class TransitionEngine:
         return not self.graph.complete and not action.confirmed and self.graph.actions.get(action.id) is action
 
     def _has_pending_probes(self, node: str) -> bool:
-        """Return whether probes are outstanding on the node, whose shutdown could leave unknown resources running."""
+        """Return whether the current transition has unfinished probes on the node.
+
+        If the node shut down before they finish, it could leave resources running that the cluster does not know about.
+        """
         return any(a.is_probe and not a.confirmed and a.node == node for a in self.graph.actions.values())
 
     def _may_fire(self, action: Action) -> bool:

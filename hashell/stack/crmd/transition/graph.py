@@ -25,7 +25,10 @@ from hashell.stack.crmd.transition.ready_queue import Lane, ReadyQueue
 
 
 class Completion(IntEnum):
-    """What the DC does when a transition ends: nothing, wait, recompute or shut down. The highest value wins."""
+    """The DC's next step when a transition ends: do nothing, wait, run the scheduler again or shut down.
+
+    If several steps are requested for one transition, the one with the highest value is taken.
+    """
 
     DONE = 0
     WAIT = 1
@@ -42,7 +45,10 @@ class GraphError(ValueError):
 
 @dataclass(slots=True, eq=False)
 class Action:
-    """One action of a transition graph. Times are in ms; `router` is the connection host of a remote node."""
+    """One action of a transition graph. Times are in milliseconds.
+
+    For an action on a remote node, `router` is the cluster node that is connected to it and forwards the action.
+    """
 
     id: int
     kind: str
@@ -105,13 +111,19 @@ class Action:
 
     @property
     def may_outlive_transition(self) -> bool:
-        """Whether a transition may end without this resource action, because no clone notifications must follow."""
+        """Whether this is a resource action that may still be running when its transition ends.
+
+        Monitors, starts and promotions always may. Other actions may only if they do not involve clone notifications.
+        """
         notifies = self.task == "notify" or is_true(self.attributes.get("CRM_meta_notify"))
         return self.kind == "rsc_op" and (self.task in ("monitor", "start", "promote") or not notifies)
 
     @property
     def counts_toward_limit(self) -> bool:
-        """Whether the action counts towards `batch-limit`. Fencing and fence devices must not delay resources."""
+        """Whether the action counts towards the `batch-limit` cluster option.
+
+        Fencing actions and operations on fence devices do not count, so that they cannot delay other resources.
+        """
         return self.task != "stonith" and not self.is_fence_device
 
     @property
@@ -270,12 +282,12 @@ class Transition:
     def prioritize(self, failing: Collection[str], urgent: Collection[str] = ()) -> None:
         """Sort a transition's synapses so that the most important actions run first.
 
-        The order is: starts of `urgent` resources, ordinary actions, monitors and fence devices, then actions of
-        `failing` resources.
+        Starts of the `urgent` resources come first, followed by ordinary actions. Recurring monitors and operations on
+        fence devices come next. Actions of the `failing` resources come last.
 
-        Overloaded nodes run one action at a time. The next service then matters more than a recurring monitor, or a
-        fence device, which works without being started. A failure aborts the transition, so a resource that always
-        fails would block everything sorted after it.
+        The order matters because an overloaded node runs only one action at a time. Starting a service is then more
+        important than starting a monitor, and a fence device works even before it is started. A failure aborts the
+        transition, so a resource that always fails would block everything sorted after it.
         """
 
         def turn(synapse: Synapse) -> int:

@@ -1,7 +1,7 @@
 """The table of resource operations and fencing requests that may be running in the cluster.
 
-The table outlives transitions. A row's class is its origin, which determines when the row ends. See rule R4 in
-docs/internals/controller.md.
+The table is kept from one transition to the next. The class of an entry, called its origin, shows how the operation was
+started and determines when the entry is removed. See rule R4 in docs/internals/controller.md.
 """
 
 from __future__ import annotations
@@ -31,7 +31,10 @@ class InFlight:
 
 @dataclass(slots=True)
 class SentAction(InFlight):
-    """A resource action that this DC sent. Keyed by the action."""
+    """A resource action that this DC has sent to a node for execution.
+
+    Its key in the table of running operations (`InFlightTable`) is the `action` field.
+    """
 
     action: Action
     transition_key: str
@@ -42,7 +45,11 @@ class SentAction(InFlight):
 
 @dataclass(slots=True)
 class FencingRequest(InFlight):
-    """A request of this DC to the fencer; `task` is reboot, off or on. Keyed by the token."""
+    """A request that this DC has sent to the fencer. Its `task` is "reboot", "off" or "on".
+
+    `token` is the number that identifies the request. It is also the key in the table of running operations
+    (`InFlightTable`).
+    """
 
     token: int
     action: Action  #: from the latest transition that needs this fencing
@@ -50,39 +57,55 @@ class FencingRequest(InFlight):
 
 @dataclass(slots=True)
 class InheritedOperation(InFlight):
-    """A stop, migration or role change that was running when its node joined. Keyed by node, resource and task."""
+    """A stop, migration or role change that was already running when its node joined this DC.
+
+    Its key in the table of running operations (`InFlightTable`) is the tuple (node, resource, task).
+    """
 
 
 Row = TypeVar("Row", bound=InFlight)
 
 
 class InFlightTable:
-    """The operations in flight, by origin and key, in the order in which they were added."""
+    """A table of the resource operations and fencing requests that may still be running in the cluster.
+
+    Entries are grouped by their class, such as `SentAction`. Each group is a dictionary that keeps its entries in the
+    order in which they were added.
+    """
 
     def __init__(self) -> None:
         self._rows: defaultdict[type[InFlight], dict[Hashable, Any]] = defaultdict(dict)
 
     def __getitem__(self, origin: type[Row]) -> dict[Hashable, Row]:
-        """Return the rows of one origin by key, for reading and updating."""
+        """Return the dictionary of running operations whose class is `origin`, such as `SentAction`.
+
+        The caller may modify the dictionary to update the table.
+        """
         return self._rows[origin]
 
     def remove(self, origin: type[Row], has_ended: Callable[[Row], bool]) -> None:
-        """Remove the rows of one origin for which `has_ended` is true."""
+        """Remove the tracked operations of the class `origin` for which `has_ended` returns True."""
         for key in [key for key, row in self[origin].items() if has_ended(row)]:
             del self[origin][key]
 
     def resign(self) -> None:
-        """Remove the rows that only a DC keeps up to date. The next DC learns of running operations in the join."""
+        """Forget the running operations that only a DC tracks, because this node is no longer the DC.
+
+        The next DC learns of running operations when the nodes join it.
+        """
         for origin in (SentAction, FencingRequest, InheritedOperation):
             self._rows[origin].clear()
 
     def is_awaited(self, action: Action) -> bool:
-        """Return whether a pending action keeps its transition open."""
+        """Return whether the transition must wait for this pending action's result before it can complete."""
         sent = self[SentAction].get(action)
         return sent is None or sent.awaited
 
     def find_conflicting_starts(self, nodes: Collection[str], now: float) -> set[tuple[str, str]]:
-        """Return the (node, resource) pairs for which the resource may be starting on another of these nodes."""
+        """Return the (node, resource) pairs for which a start could make the resource run twice.
+
+        If a resource may currently be starting on one of `nodes`, it is paired with each of the other `nodes`.
+        """
         present = {node.lower() for node in nodes}
         rows = (row for rows in self._rows.values() for row in rows.values() if row.node.lower() in present)
         starts = (row for row in rows if row.task == "start" and row.is_expected(now))

@@ -58,9 +58,10 @@ class Interlocks:
         self._failed: set[tuple[str, str]] = set()
 
     def read(self, cib: etree._Element) -> None:
-        """Read inherited operations, nodes that have not joined, and failed resources from the scheduler input.
+        """Read from the scheduler input the facts that decide which actions of the transition must wait.
 
-        Operations that are already in flight keep their deadlines.
+        These are the operations that were already running when their node joined the DC, the nodes that have not joined
+        yet, and the failed resources. An operation that is already being tracked keeps its original deadline.
         """
         unfinished = (op for op in find_unfinished_operations(cib) if not op.is_reported_stopped)
         found = dict.fromkeys((op.node, op.resource, op.task) for op in unfinished)
@@ -78,18 +79,32 @@ class Interlocks:
         self._failed = find_failed_resources(cib) if self._pending_nodes or found else set()
 
     def list_inherited(self) -> list[InheritedOperation]:
-        """Return the inherited operations that hold back actions. Those past their timeout are presumed lost."""
+        """Return the unfinished operations that were already running when their node joined this DC.
+
+        Actions that depend on them must wait. An operation that has exceeded its timeout is presumed lost and is left
+        out.
+        """
         return [row for row in self._in_flight[InheritedOperation].values() if row.is_expected(self._ctx.now)]
 
     def dependency_input(self, graph: Transition) -> etree._Element | None:
-        """Build a scheduler input that reveals which actions depend on inherited operations, or None if none can."""
+        """Build the input for a second scheduler run that reveals which actions of `graph` must wait.
+
+        Actions must wait if they depend on a resource whose operation was already running when its node joined the DC.
+        The input shows such resources as stopped or demoted, so the dependent actions are missing from the second run.
+        Return None if no action could depend on them.
+        """
         busy = dict.fromkeys((row.node, row.resource) for row in self.list_inherited())
         if self._cib is None or not busy or not find_possible_dependents(self._cib, graph, busy):
             return None
         return build_input_without(self._cib, graph, busy)
 
     def _find_conflicts(self, graph: Transition, second: Transition) -> list[Action]:
-        """Return the actions on an instance that has an inherited operation, and those that depend on the instance."""
+        """Return the actions that must wait for an operation that began before its node joined the DC.
+
+        These are actions for the same resource on the same node, and actions that depend on that resource. The
+        dependent ones are found by comparing `graph` with `second`, a transition computed as if the resource were
+        stopped or demoted.
+        """
         busy = dict.fromkeys((row.node, row.resource) for row in self.list_inherited())
         if self._cib is None or not busy:
             return []
@@ -104,8 +119,9 @@ class Interlocks:
     def of(self, graph: Transition, second: Transition | None) -> list[tuple[Action, str]]:
         """Return the actions of a transition that must wait, each with a description of what it waits for.
 
-        The causes are also stored in `current`. `second` is the scheduler's result for `dependency_input`. Without it,
-        every action that may depend on an inherited operation waits.
+        The causes are also stored in `self.current`. `second` is the transition that the scheduler computed from
+        `dependency_input`. It shows which actions depend on operations that began before their node joined the DC. If
+        it is None, every action that might depend on such an operation waits.
         """
         inherited = self._find_conflicts(graph, second or Transition.empty())
         self.current = [self._hold_for_node(graph, node) for node in self._pending_nodes]

@@ -192,8 +192,9 @@ class Results:
 
 
 def _is_copy(element: etree._Element) -> bool:
-    """Return whether an operation history entry is a resource's last-operation record (`*_last_0`).
+    """Return whether a history entry is a `*_last_0` record, in which any failure is only a copy.
 
-    A failure is also recorded in an entry of its own, and must not be counted twice.
+    A failed operation is recorded both there and in a separate failure entry. Callers skip the copy so that the failure
+    is not counted twice.
     """
     return (element.get("id") or "").endswith("_last_0")

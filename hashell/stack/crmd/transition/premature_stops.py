@@ -18,10 +18,11 @@ _OPPOSITE_TASKS = {"stop": "start", "demote": "promote"}
 def find_premature_stops(
     graph: Transition, held: Collection[Action], failed: Collection[tuple[str, str]]
 ) -> list[Action]:
-    """Return the stops and demotions of healthy resources whose start or promotion elsewhere is delayed.
+    """Return the stops and demotions of healthy resources whose start or promotion elsewhere must wait.
 
-    Postponing them too delays no recovery and leaves no surplus instance active. `failed` is the result of
-    `find_failed_resources` for the graph's input.
+    The caller postpones these actions, so that the resources stay available meanwhile. An action is returned only if
+    postponing it neither delays a recovery nor leaves too many instances active. `held` are the actions that already
+    must wait, and `failed` has the (node, resource) pairs that need recovery.
     """
     late = find_reachable((action.id for action in held), graph.followers())
     before = {action.id: synapse.inputs for synapse in graph.synapses for action in synapse.actions}

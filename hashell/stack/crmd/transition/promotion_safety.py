@@ -1,7 +1,8 @@
-"""Preventing a promotion while another node may have the promoted role.
+"""Preventing the promotion of a resource while it may still be promoted on another node.
 
-Like Pacemaker's, the scheduler makes only starts wait for unknown state. It would promote beside the primary of a node
-that has not joined, or whose controller lost its history in a restart. See docs/reference/daemons.md 3.9.
+As in Pacemaker, the scheduler delays only starts, not promotions, while a resource's state on some node is unknown. The
+state is unknown if the node has not joined the DC, or if its controller lost the operation history in a restart.
+Without these checks, a second instance could be promoted. See docs/reference/daemons.md 3.9.
 """
 
 from __future__ import annotations
@@ -52,10 +53,10 @@ def unsafe_promotions(graph: Transition, waiting: list[PendingNode]) -> list[Act
 
 
 def probe_first(graph: Transition) -> None:
-    """Order each promotion after the probes of its resource.
+    """Make each promotion in a transition wait for the probes of the same resource.
 
-    Probes on unconnected remote nodes are exempt, because those may never connect. The probes of their connections and
-    containers are included.
+    A promotion does not wait for probes on a remote node that is not connected yet, because that node may never
+    connect. It does wait for the probes of that node's connection resource and container.
     """
     promotions = [s for s in graph.synapses if any(map(_promotes, s.actions))]
     if not promotions:
@@ -105,7 +106,9 @@ def _promotes(action: Action) -> bool:
 def _may_find(probe: Action, promotion: Action) -> bool:
     """Return whether the probe could reveal another promoted instance of the resource being promoted.
 
-    In a bundle or guest node, any probe on a cluster node could, because the graph does not name the container.
+    If the promotion runs on a remote, guest or bundle node, this is true of every probe on a cluster node. Any of those
+    probes might find a container with another instance, and the transition graph does not show which resource is the
+    container.
     """
     in_container = bool(promotion.router) and not probe.router
     return in_container or base_name(probe.resource_id) == base_name(promotion.resource_id)

@@ -35,8 +35,8 @@ class ReadyQueue:
     def walk(self) -> Iterator[int]:
         """Yield the indexes of the runnable transition graph synapses in ascending order.
 
-        The caller calls `take()` for each one it runs. Otherwise the remaining synapses with the same job limits are
-        skipped.
+        The caller must call `take()` for each synapse that it runs. If it does not take a synapse, the iteration skips
+        all later synapses that are subject to the same job limits.
         """
         for place, lane in self._missed:
             heappush(self._lanes.setdefault(lane, []), place)

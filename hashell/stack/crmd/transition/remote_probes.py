@@ -17,7 +17,12 @@ _PARTICULAR = ("CRM_meta_notify", "CRM_meta_globally_unique")
 
 
 def relax_probe_ordering(graph: Transition, nodes: int) -> None:
-    """Remove clone starts' dependencies on probes of unconnected remote nodes; `nodes` is the total node count."""
+    """Let clones start without waiting for their probes on remote nodes that are not connected yet.
+
+    This is done only if the clone may run on that remote node anyway: either the transition starts an instance there,
+    or `clone-max` is at least `nodes`, the total number of nodes. Actions on the remote node itself still wait for the
+    probe.
+    """
     unreached = {action.resource_id.lower() for action in graph.actions.values() if action.connects}
     if not unreached:
         return
@@ -65,9 +70,10 @@ def _begins_clone(event: Action) -> bool:
 
 
 def _is_interleaved(graph: Transition, before: Synapse, event: int, following: dict[int, list[int]]) -> bool:
-    """Return whether two ordered clones are interleaved, so that each instance waits for its peer on its node.
+    """Return whether two ordered clones are interleaved in a transition graph.
 
-    `before` is the first clone's "running" synapse. `event` is the action that the second clone's starts follow.
+    They are if each instance of the second clone waits for the first clone's instance on the same node. `before` is the
+    synapse of the first clone's "running" pseudo-action. `event` is the id of the second clone's "start" pseudo-action.
     """
     if before.actions[0].task != "running":
         return False
@@ -89,9 +95,9 @@ def _index_followers(graph: Transition) -> dict[int, list[int]]:
 
 
 def _iter_descendants(graph: Transition, events: list[int]) -> Iterator[tuple[Synapse, list[int]]]:
-    """Yield each synapse that depends, even indirectly, on any of the given actions, with those actions' ids.
+    """Yield each synapse that depends, directly or indirectly, on an action whose id is in `events`.
 
-    This takes a single pass over the transition graph.
+    Each synapse is paired with the ids from `events` that it depends on. The transition graph is traversed only once.
     """
     following = _index_followers(graph)
     missing = [sum(number in graph.actions for number in synapse.inputs) for synapse in graph.synapses]

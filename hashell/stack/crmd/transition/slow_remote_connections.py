@@ -1,10 +1,12 @@
 """Keeping unresponsive remote nodes from delaying newer transitions.
 
-Connecting to a node that is down takes the whole start timeout, on one host after another. After a few seconds without
-progress the DC schedules as if the connection were stopped. A late success triggers a new transition.
+An attempt to connect to a remote node that is down lasts for the whole start timeout, and the cluster nodes try one
+after another. After a few seconds without progress, the DC therefore schedules as if the connection were stopped. If
+the attempt succeeds later, it triggers a new transition.
 
-If the node is known to be empty (new, fenced or shut down gracefully), nothing waits for it. Otherwise its own
-resources do, because they may still be active there.
+Nothing waits for a remote node that is known to run no resources, because it is new, was fenced or shut down
+gracefully. In all other cases, the resources that were on the node keep waiting, because they may still be active
+there.
 """
 
 from __future__ import annotations
@@ -109,7 +111,10 @@ class SlowRemotes:
 
 
 def _may_stall(sent: SentAction) -> bool:
-    """Return whether the action connects to a remote node other than a guest node, which needs time to boot."""
+    """Return whether the action starts a remote connection that the DC may stop waiting for if it is slow.
+
+    Connections to guest nodes are excluded, because a guest node needs time to boot.
+    """
     return sent.action.connects and CONTAINER not in sent.action.attributes
 
 

@@ -63,7 +63,7 @@ class NodeLoad:
     def describe_limit(self) -> str:
         """Return a log message with this node's limit on parallel operations, and whether high load lowered it.
 
-        Without it, a throttled start would appear to be lost.
+        The message lets an administrator see that a delayed start is being throttled and has not been lost.
         """
         if self.jobs() == self.limit:
             return f"this node runs up to {self.limit} operations in parallel"
@@ -131,8 +131,9 @@ class Throttle:
     def allows(self, action: Action, charges: Mapping[str, Mapping[int, Action]], migration_limit: int) -> bool:
         """Return whether an action can start without exceeding its nodes' limits on parallel jobs and migrations.
 
-        `charges` has the running jobs of each node. Fence devices are counted separately, because a slow one would
-        delay every resource. So are remote connections, which run no agent and may number in the hundreds.
+        `charges` maps each node to the actions that currently count against its limit. Operations on fence devices are
+        counted separately, because a slow device would otherwise delay every resource. Operations on remote connections
+        are also counted separately, because they run no agent and there may be hundreds of them.
         """
         if action.kind != "rsc_op":
             return True

@@ -24,10 +24,11 @@ _MAX_MESSAGE_BYTES = 1000
 
 
 class CommonToken:
-    """Negotiates the token timeout with the other members.
+    """Negotiates a common Totem token timeout with the other cluster members.
 
-    `perform` executes the node's effects. `given_up` is called with the current token timeout when this node was
-    declared lost and then rejoined on its own.
+    The callback `perform` executes the I/O requests (effects) that the membership state machine `node` returns. The
+    callback `given_up` is called when the other members declared this node lost although it was alive and rejoined by
+    itself. It receives the token timeout that was in force.
     """
 
     effects = (SyncState, DeliverCpg, CpgConfchg)

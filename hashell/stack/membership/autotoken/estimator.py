@@ -19,10 +19,12 @@ _DAY = 24  #: hours
 
 
 class TokenEstimator:
-    """Estimates the token timeout that this node needs, from the last day's delays and false loss detections.
+    """Estimates the Totem token timeout that this node needs, from the last day's measurements.
 
-    The history is keyed by Unix hour, so that it survives restarts. `file` is the timeout in corosync.conf, which
-    applies for a day if there is no stored history.
+    The estimate rises with the measured delays, and whenever this node is wrongly declared lost. `remembered` is the
+    history that an earlier run saved. It is keyed by hours since the Unix epoch, so that it stays valid across
+    restarts. `file` is the timeout from corosync.conf in milliseconds. Without a history, the estimate is at least that
+    value for the first day.
     """
 
     def __init__(self, file: int, now: float, remembered: str = "") -> None:

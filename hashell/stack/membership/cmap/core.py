@@ -108,7 +108,11 @@ class Cmap:
             self._notify(name, TRACK_DELETE, None, old)
 
     def replace_all(self, fresh: Mapping[str, CmapValue], prefixes: tuple[str, ...]) -> None:
-        """Store a reloaded configuration in cmap, and delete the keys under the given prefixes that it lacks."""
+        """Store the keys of a reloaded configuration in cmap, and delete the keys that are now obsolete.
+
+        `fresh` holds the new keys and values. An existing key is obsolete if it starts with one of `prefixes` and is
+        not in `fresh`.
+        """
         for name in sorted(self.values):
             if name.startswith(prefixes) and name not in fresh:
                 self.drop(name)

@@ -135,7 +135,11 @@ class Cpg:
         )
 
     def _retract_if_absent(self, pid: int, group: bytes) -> None:
-        """Announce that a local process has left a CPG group, if it is listed as a member but has no client there."""
+        """Announce that a local process has left a CPG group, if it no longer has a client connection for it.
+
+        This removes a stale entry from the group's member list. Nothing is sent if the departure is already being
+        announced.
+        """
         if not self._has_active_client(pid, group) and (pid, group) not in self._going:
             self._send_leave(group, pid, Reason.PROCDOWN)
 

@@ -40,9 +40,10 @@ class CpgService(Service):
         self.host.perform(self.node.cpg_disconnect(client, self.host.now()))
 
     def named(self, request: Any) -> str:
-        """Return the name under which a CPG request's permissions are looked up.
+        """Return the name under which a CPG request is looked up in the table of client permissions.
 
-        Joining a cluster daemon's process group has a separate name from other joins.
+        This is normally the request's class name. A request to join a cluster daemon's process group gets a name of its
+        own, because it needs more privileges than other joins.
         """
         if isinstance(request, cpg.Join) and request.group.rstrip(b"\0").decode(errors="replace") in DAEMONS_GROUPS:
             return "Join a daemon's group"

@@ -38,9 +38,11 @@ class Gate(Protocol):
     """The kernel's lease filter, or a simulation of it."""
 
     def until(self, end: float | None) -> None:
-        """Allow traffic from the virtual IPs until `end` on the lease clock, or indefinitely if it is None.
+        """Allow traffic from this node's virtual IPs until the time `end`, or indefinitely if `end` is None.
 
-        Unless the call is repeated, the permission may expire up to a tenth of the remaining time early.
+        `end` is on the same clock as the fencing lease's token timestamps. To allow for clock adjustments, the filter
+        may start blocking early, by up to a tenth of the remaining time. Repeating the call moves that point closer to
+        `end`.
         """
 
     def left_out(self) -> None:
@@ -48,9 +50,11 @@ class Gate(Protocol):
 
 
 class RingLease:
-    """Drives a node's fencing lease from ring events.
+    """Updates a node's fencing lease from Totem tokens, membership changes and its peers' announcements.
 
-    `perform` executes the node's effects. Arguments named `raw` are times on the unslewed monotonic clock.
+    `gate` is the packet filter that enforces the lease. The callback `perform` executes the I/O requests (effects) that
+    the membership state machine `node` returns. Method arguments named `raw` are times on the monotonic clock that NTP
+    does not adjust.
     """
 
     effects = (
@@ -103,10 +107,11 @@ class RingLease:
                 self.lease.repeat()
 
     def after_packet(self, arrival: float, raw: float) -> None:
-        """Renew this node's fencing lease if the packet just processed was the Totem token.
+        """Renew this node's fencing lease if the packet that was just processed was the Totem token.
 
-        Both timestamps must be taken before the packet is processed. With later ones, a node's loss would be reported
-        before its lease is known to have expired.
+        `arrival` and `raw` are the packet's arrival time on two clocks. `arrival` is used for this node's own lease,
+        and `raw` for the expiry of other nodes' leases. Both must be read before the packet is processed. Otherwise a
+        node's loss could be reported before its lease is known to have expired.
         """
         totem = self.node.totem
         if totem.rotations == self._rotations:

@@ -73,7 +73,10 @@ class TotemConfig:
 
     @property
     def silence(self) -> float:
-        """The delay before a lost node is reported, measured from the last token shared with it."""
+        """The seconds that must pass before a node is reported as lost, so that its fencing lease has expired.
+
+        The delay is measured from the last token of the ring that still included that node.
+        """
         return self.token + (self.grace_period if self.allows_early_exclusion else self.consensus)
 
     @property
@@ -102,14 +105,15 @@ class TotemConfig:
         return self.hold + self.silence + _FORMING + _FORMING_PER_NODE * len(self.members)
 
     def with_lease_timing(self) -> TotemConfig:
-        """Return the faster timing used with fencing leases, where a shorter lease means earlier failover.
+        """Return a copy of these Totem settings with the faster timers that are used with fencing leases.
 
-        An idle ring holds the token for less time, and the gain is subtracted from the grace period and the token
-        timeout. A stalled node is therefore tolerated as long as before, except for at most 10 ms that halve the number
-        of rotations.
+        Faster timers allow a shorter lease, and therefore an earlier failover. An idle ring holds the token for less
+        time. The time saved is taken off the token timeout and the grace period for unresponsive nodes, so a stalled
+        node is tolerated for almost as long as before. Up to 10 ms of that tolerance is given up for a slightly longer
+        hold, which halves the number of idle token rotations.
 
-        The ring also becomes idle sooner. Otherwise the token would spin 30 more times at real-time priority after each
-        message, just when the nodes are busiest handling a failure.
+        The ring also counts as idle sooner. Otherwise the token would circulate 30 more times at real-time priority
+        after each message, just when the nodes are busiest handling a failure.
         """
         least = min(self.hold, max(self.brisk_hold, self.token / _HOLDS))
         hold = min(self.hold, max(least, min(_LEASE_IDLE_HOLD, 2 * self.token / _HOLDS)))
@@ -128,9 +132,10 @@ class TotemConfig:
         )
 
     def with_token(self, token: float) -> TotemConfig:
-        """Return this configuration scaled to a token timeout that all members have agreed on.
+        """Return a copy of these Totem settings, scaled to the token timeout that all members have agreed on.
 
-        Members switch one after another, so the hold time is capped to suit the shortest possible timeout.
+        The members do not all switch at the same instant. The time for which an idle ring holds the token is therefore
+        capped, so that it is safe even for a member that uses the shortest possible timeout.
         """
         factor = token / self.token
         usual = compute_grace(token, len(self.members))
@@ -146,7 +151,11 @@ class TotemConfig:
         )
 
     def _reduce_grace(self, usual: float, gained: float) -> float:
-        """Shorten the grace period for unresponsive nodes by the time saved on token holding, down to a minimum."""
+        """Return the grace period for unresponsive nodes, shortened from `usual` by `gained` seconds.
+
+        `gained` is the time saved by holding an idle ring's token more briefly. The result is never below the minimum
+        for this number of nodes.
+        """
         return max(compute_least_grace(len(self.members)), usual - gained)
 
     @classmethod

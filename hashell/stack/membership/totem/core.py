@@ -190,10 +190,11 @@ class Totem(Recovery):
             self.token_discard = True
 
     def _handle_no_progress(self, what: str) -> None:
-        """Form a new ring because the token rotates but delivery or synchronisation makes no progress.
+        """Form a new ring because message delivery or service synchronisation is stuck while the token rotates.
 
-        This never happens in a healthy ring: no node has a requested message, or only one node was sent a message. A
-        node that lags behind twice in a row forms a ring of its own.
+        This happens only after a fault, for example when no node has a message whose retransmission is requested, or
+        when a message was sent to only one node. `what` is the name of the timer that expired. If the ring is stuck for
+        the second time in a row and this node is missing messages, it forms a ring of its own.
         """
         if self.state not in (State.OPERATIONAL, State.RECOVERY):
             return
@@ -327,9 +328,10 @@ class Totem(Recovery):
     def _start_grace_period(self) -> None:
         """Start a short timer for excluding unresponsive nodes, once a majority agrees on the new membership.
 
-        It must be a majority of both the old ring and the cluster. One node doing this is enough, because Corosync
-        members adopt its list of failed nodes. A minority gains nothing from it and may itself be faulty, so it waits
-        for the full consensus timeout.
+        The agreeing nodes must be a majority of the old ring and also of the configured nodes. It is enough for one
+        node to run this timer, because Corosync members adopt that node's list of failed nodes. A minority waits for
+        the full consensus timeout instead, because it gains nothing from forming a ring sooner and may itself be at
+        fault.
         """
         if self.state is not State.GATHER or self.hurried or not self.config.allows_early_exclusion:
             return

@@ -28,7 +28,11 @@ GROUP_SYNC = b"sync"
 
 
 class Frame(NamedTuple):
-    """One totempg packet: pieces of messages; `fragmented` and `continuation` are fragment numbers or 0."""
+    """One packet of Totem's message packing layer (totempg), holding whole messages or fragments in `parts`.
+
+    `fragmented` is a fragment number if the last part continues in the next packet. `continuation` is a fragment number
+    if the first part continues a message from the previous packet. Otherwise each is 0.
+    """
 
     fragmented: int
     continuation: int

@@ -135,10 +135,11 @@ class Ordering(RingState):
     # --------------------------------------------------------------- delivery
 
     def _deliver(self, end: int, skip: bool = False) -> None:
-        """Deliver received frames in order up to the given sequence number, stopping at the first gap.
+        """Deliver the received frames in order up to sequence number `end`, stopping at the first missing one.
 
-        With `skip`, pass over gaps and frames from nodes outside the deliver list, as needed to finish an old ring
-        (docs/reference/totem.md 1.9).
+        `skip` is used to finish an old ring after a membership change. Missing frames are then skipped, and so are
+        frames from nodes that are not in `deliver_memb_list`, the senders whose messages may still be delivered. See
+        docs/reference/totem.md 1.9.
         """
         while lt(self.high_delivered, end):
             seq = (self.high_delivered + 1) & MASK
@@ -170,8 +171,9 @@ class Ordering(RingState):
     def receive_token(self, token: OrfToken) -> None:
         """Process the regular Totem token, following the steps in docs/reference/totem.md 1.10.
 
-        As an exception, frames are freed only after the check for an old token, because a retransmitted token carries
-        an all-received-up-to value that not every member has confirmed.
+        The order differs from that description in one respect: duplicate tokens are discarded before delivered frames
+        are freed. A retransmitted token carries an all-received-up-to value that not every member has confirmed, so it
+        could free frames that are still needed.
         """
         if self.token_discard:
             return
@@ -220,11 +222,11 @@ class Ordering(RingState):
         self._forward(token, held and self.seq_unchanged > 0)  # a ring that was installed just now is not idle
 
     def _repair_token(self, token: OrfToken) -> None:
-        """Repair token and queue state that no correct node can have produced.
+        """Repair inconsistencies between the Totem token and this node's stored frames, caused by faulty packets.
 
-        Only the token holder sends, so no stored frame can have a higher sequence number than the token. Such frames
-        are adopted if they were already delivered, and dropped otherwise. On an idle ring, the flow control counters
-        are reset.
+        Only the token holder may send, so no frame should have a higher sequence number than the token. If such frames
+        were already delivered, the token's sequence number is raised to include them. Any others are dropped. On an
+        idle ring, the token's flow control counters are also reset.
         """
         if self.state is State.OPERATIONAL and lt(token.seq, self.high_seq_received):
             self._ignore("unsent-message")

@@ -63,8 +63,8 @@ class Recovery(Ordering):
     def _is_successor_gathering(self) -> bool:
         """Return whether the next node to receive the commit token is still in Totem's GATHER state.
 
-        This node has stopped sending join messages, so a next node that missed them will exclude it as unresponsive
-        when the grace period ends.
+        If so, a lost commit token must be resent quickly. This node no longer sends join messages. If the next node
+        missed the earlier ones, it will soon exclude this node as unresponsive.
         """
         return self.state is State.COMMIT and self.token_target != self.ring_id.rep
 

@@ -230,10 +230,11 @@ class RingState:
         return now - self._formed_at < _REST + 2 * (self.config.token + self.config.consensus)
 
     def _is_backing_off(self, sender: int) -> bool:
-        """Return whether to ignore `sender` for now because it repeatedly fails to join.
+        """Return whether to ignore the node `sender` for now, because it has repeatedly failed to join the ring.
 
-        A ring that keeps re-forming passes no token and renews no leases. Only a majority backs off, or two rings could
-        miss each other forever.
+        Each attempt makes the ring form again, and no token circulates to renew fencing leases during that time. Only a
+        ring with a majority of the nodes ignores others. If two rings ignored each other in turn, they might never
+        merge.
         """
         more = self._left_out.get(sender, 0) - _TRIES
         if self.state is not State.OPERATIONAL or more < 0 or 2 * len(self.memb_list) <= len(self.config.members):
@@ -286,9 +287,10 @@ class RingState:
     def _merge_node_lists(self, nodes: Sequence[int], failed: Sequence[int] = ()) -> None:
         """Merge the lists of known and failed nodes from a peer's join message into this node's lists.
 
-        Unknown ids are kept, because the peer may have a newer nodelist. If they outnumber the configured nodes, growth
-        is implausible and they count as failed at once, which saves a consensus timeout. When the lists overflow, all
-        nodes keep the same unknown ids, and never in place of a configured node.
+        Node ids that are not in the local nodelist are kept, because the peer may have a newer nodelist. If these
+        unknown ids outnumber the configured nodes, they are unlikely to be real. They are then marked as failed at
+        once, which avoids waiting for the consensus timeout. If the lists would become too long, all configured nodes
+        are kept along with the lowest unknown ids, so that every node makes the same choice.
         """
         members = self.config.members
         merge_into(self.proc_list, [x for x in nodes if x in members])

@@ -69,7 +69,7 @@ class UdpuTransport:
         self.update(addresses)
 
     def update(self, addresses: Mapping[int, str]) -> None:
-        """Replace the configured nodes with `addresses`, a map of node id to numeric address."""
+        """Replace the transport's list of cluster nodes. `addresses` maps each node id to its IP address."""
         self._targets = {n: (a, self.port) for n, a in addresses.items()}
         self._others = [t for n, t in self._targets.items() if n != self.local]
         owners: dict[str, list[bytes]] = {}

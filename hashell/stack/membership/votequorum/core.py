@@ -350,7 +350,11 @@ class VoteQuorum:
     # --------------------------------------------------------------- requests
 
     def set_expected(self, value: int) -> None:
-        """Set the expected votes cluster-wide. Raises Refused if below the current votes or if quorum would be lost."""
+        """Set the expected votes to `value` on all nodes.
+
+        Raises Refused if `value` is less than 1 or less than the current members' total votes, or if the partition
+        would lose quorum.
+        """
         quorum, total = self._calculate(True, value)
         if value < 1 or value < total or (self.quorate and quorum > total):
             raise Refused(CsError.INVALID_PARAM)

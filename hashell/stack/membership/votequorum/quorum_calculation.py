@@ -74,9 +74,13 @@ def calculate_quorum(
     max_expected: int,
     downscale_barrier: int = 0,
 ) -> tuple[int, int]:
-    """Return (votes needed for quorum, total votes). `downscale_barrier` is non-zero only with allow_downscale.
+    """Return the number of votes needed for quorum, and the total votes of the current partition.
 
-    Corosync stores the quorum in one byte, so that 45 of 600 votes suffice; hashell requires a true majority.
+    `downscale_barrier` is the lowest value to which `allow_downscale` may reduce the expected votes, or 0 if that
+    option is off.
+
+    The result differs from Corosync's for very high vote counts. Corosync stores the needed votes in one byte, which
+    overflows, so that it accepts 45 of 600 votes as quorum. hashell requires a true majority.
     """
     if downscale_barrier and allow_decrease and max_expected > 0:
         max_expected = max(downscale_barrier, max_expected)

@@ -65,7 +65,8 @@ def _create_notify_pseudo_op(
 ) -> Action:
     """Create a pseudo-action that marks the beginning or completion of a clone notification.
 
-    `about` is the task name used in its operation key.
+    `kind` is the notification's phase, such as "pre" or "confirmed-post". `operation` is the clone operation being
+    announced. The pseudo-action's key is `<resource>_<kind>_notify_<about>_0`.
     """
     action = new_action(ws, rsc, f"{rsc.id}_{kind}_notify_{about}_0", task, None, optional)
     action.flags |= Act.PSEUDO

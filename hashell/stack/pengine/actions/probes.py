@@ -82,9 +82,10 @@ def _leaf_probe(ws: WorkingSet, rsc: Resource, node: Node) -> bool:
 
 
 def _guest_prevents_probe(ws: WorkingSet, node: Node, top: Resource) -> bool:
-    """Return whether a guest node cannot be probed because it is down or about to stop.
+    """Return whether resources cannot be probed on a guest node because it is down or about to stop.
 
-    If so, order the start of `top` after the launcher's probe or stop, since the resource may be active in the guest.
+    `top` is the top-level resource that was to be probed. It might still be active inside the guest. As a side effect,
+    its start is therefore ordered after the probe or stop of the guest's virtual machine or container.
     """
     assert node.remote is not None and node.remote.launcher is not None
     guest = node.remote.launcher

@@ -36,7 +36,10 @@ class RecurringOp:
 
 
 def recurring_ops(ws: WorkingSet, rsc: Resource) -> list[RecurringOp]:
-    """Return the enabled, valid recurring operations in configuration order. All copies of a duplicate are rejected."""
+    """Return a resource's enabled and valid recurring operations, in configuration order.
+
+    If several operations have the same name and interval, all of them are reported as errors and left out.
+    """
     ops = configured_ops(rsc)
     seen: dict[tuple[str | None, int], int] = {}
     for name, interval, _ in ops:
@@ -112,7 +115,10 @@ def _cancel_wrong_role(ws: WorkingSet, rsc: Resource, node: Node, op: RecurringO
 
 
 def _create_inactive(ws: WorkingSet, rsc: Resource, target: Node | None, op: RecurringOp) -> None:
-    """Schedule a `role=Stopped` monitor on every node but the resource's assigned one, and cancel it there."""
+    """Schedule a recurring monitor with `role=Stopped` on the nodes where the resource should not run.
+
+    `target` is the node that the resource is assigned to. If the monitor is active on that node, it is cancelled.
+    """
     for node in ws.nodes:
         if node is target:
             if _running_on(rsc, op, node):

@@ -26,9 +26,10 @@ def colocations_as_primary(rsc: Resource) -> list[Colocation]:
 
 
 def _collect(rsc: Resource, orig: Resource, items: list[Colocation], dependent: bool) -> None:
-    """Add to a list the colocations that a resource has itself or inherits from a related resource.
+    """Add to `items` those colocations of `rsc` that apply to the resource `orig`.
 
-    They are taken from `rsc` and apply to `orig`, as the dependent if `dependent` is true and otherwise as the primary.
+    `rsc` is either `orig` itself or a related resource, such as its group or clone. If `dependent` is true, collect the
+    colocations in which the resource is the dependent. Otherwise collect those in which it is the primary.
     """
     own = rsc.this_with_colocations if dependent else rsc.with_this_colocations
     if rsc.variant == Variant.PRIMITIVE and rsc is not orig:
@@ -47,9 +48,10 @@ def _collect(rsc: Resource, orig: Resource, items: list[Colocation], dependent: 
 
 
 def _add(items: list[Colocation], added: list[Colocation], dependent: bool) -> None:
-    """Merge colocations into a sorted colocation list.
+    """Add the colocations in `added` to the sorted list `items`, reproducing a Pacemaker quirk.
 
-    This reproduces a Pacemaker quirk: unless the list is empty, `added[0]` is inserted `len(added)` times instead.
+    If `items` is empty, all of them are added. Otherwise only the first one is inserted, and it is repeated once for
+    each element of `added`.
     """
     if not items:
         items.extend(added)

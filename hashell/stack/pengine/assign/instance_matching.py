@@ -16,9 +16,11 @@ if TYPE_CHECKING:
 def compatible_instance(
     ws: WorkingSet, rsc: Resource, collective: Resource, role: int = Role.UNKNOWN, current: bool = False
 ) -> Resource | None:
-    """Return the first clone or bundle instance with the given role on the same node as a resource, or None.
+    """Return the first instance of the clone or bundle `collective` on the same node as `rsc`, or None.
 
-    Role UNKNOWN matches any. If the resource has no single node, try its allowed nodes, best first.
+    The instance must have the given role, unless `role` is Role.UNKNOWN. With `current`, the nodes where the resources
+    run now are compared, rather than their assigned nodes. If `rsc` is not on exactly one node, its allowed nodes are
+    tried in order of preference.
     """
     node = single_location(rsc, ACTIVE if current else ASSIGNED)
     if node is not None:

@@ -154,7 +154,11 @@ def _assign_best(ws: WorkingSet, rsc: Resource, prefer: Node | None, stop_if_fai
 
 
 def _prefer_current(rsc: Resource, chosen: ScoredNode, current: Node | None) -> ScoredNode:
-    """Return the resource's current node if it ties with the best node at a positive score, else the best node."""
+    """Break a tie in placement scores in favour of the node where the resource is already running.
+
+    `chosen` is the best node found so far. Return the `current` node instead if it is available and has the same
+    positive score. Instances of a globally unique clone always get `chosen`.
+    """
     parent = rsc.parent
     if parent is not None and parent.variant == Variant.CLONE and parent.unique:
         return chosen
@@ -329,7 +333,8 @@ def _count(instance: Resource, chosen: ScoredNode | None) -> None:
 def _assign_early(ws: WorkingSet, instance: Resource, current: Node, max_per_node: int, budget: int) -> bool:
     """Try to assign a clone instance to the node it already runs on, and return whether that succeeded.
 
-    Up to `budget` places on better-scoring nodes are reserved for other instances.
+    If another node scores better, a place there is set aside for some other instance, and the assignment is tried
+    again. `budget` is the maximum number of attempts.
     """
     if not is_usable(instance.allowed_nodes.get(current.id)):
         return False

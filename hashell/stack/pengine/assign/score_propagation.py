@@ -31,7 +31,11 @@ Table = dict[str, "ScoredNode"]
 def with_preferences(
     ws: WorkingSet, source: Resource, target: Resource, table: Table, coloc: Colocation, flags: int
 ) -> Table:
-    """Return a resource's node scores merged with those of a colocated resource, weighted by colocation score."""
+    """Return the node scores of `target` with the preferences of the colocated resource `source` added.
+
+    `table` holds the scores to start from. The added preferences are weighted by the score of the colocation `coloc`,
+    as a fraction of INFINITY.
+    """
     result = _propagate(ws, source, target, table, coloc, to_single_precision(coloc.score / INF), flags)
     assert result is not None
     return result
@@ -102,9 +106,11 @@ def _follow_colocations(
 
 
 def _best_scores(ws: WorkingSet, source: Resource, coloc: Colocation, by_name: bool) -> dict[str | None, int]:
-    """Return a resource's best score among the available nodes for each value of a colocation's node attribute.
+    """Group the available nodes by a colocation's node attribute, and return the best score in each group.
 
-    With `by_name`, the keys are node ids instead, which is equivalent when there are no guest nodes.
+    The result maps each attribute value to the highest score that the resource `source` has on a node with that value.
+    With `by_name`, the keys are node ids instead. That shortcut is valid if the colocation compares node names and
+    there are no guest nodes.
     """
     allowed = source.allowed_nodes
     parent = source.parent

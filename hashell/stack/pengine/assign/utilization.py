@@ -18,10 +18,10 @@ if TYPE_CHECKING:
 
 
 def limit_by_utilization(ws: WorkingSet, rsc: Resource) -> Node | None:
-    """Ban the resource from nodes that lack capacity for it and the resources that must run with it.
+    """Ban a resource from the nodes that lack the capacity for it and the resources that must run with it.
 
-    If no node fits them all, ban only nodes too small for the resource itself, and return the node with the most
-    capacity. Otherwise return None.
+    Normally return None. If no node can hold all of these resources, ban only the nodes that are too small for the
+    resource alone, and return the node with the most free capacity.
     """
     if ws.placement_strategy == "default":
         return None

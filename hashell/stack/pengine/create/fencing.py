@@ -23,7 +23,8 @@ if TYPE_CHECKING:
 def can_fence(ws: WorkingSet, node: Node | None, within: tuple[Node, ...] = ()) -> bool:
     """Return whether the node can be fenced or, if no node is given, whether fencing is possible at all.
 
-    `within` holds the guest nodes already being checked: a guest recorded as its own host cannot be fenced. See
+    A guest node can be fenced if each of its hosts is online or can be fenced. `within` lists the guest nodes that this
+    recursive check has already visited. A guest node that turns out to be its own host cannot be fenced. See
     docs/reference/scheduler-model.md 10.6.
     """
     if node is not None and node.is_guest():
@@ -155,9 +156,10 @@ def _priority_delay(ws: WorkingSet, node: Node) -> int:
 
 
 def trigger_unfencing(ws: WorkingSet, rsc: Resource | None, node: Node | None, reason: str) -> None:
-    """Schedule the unfencing of a node, or of all available nodes that a fence device may run on.
+    """Schedule the unfencing of `node`, if the cluster uses unfencing.
 
-    The latter applies if no node is given or it is unavailable.
+    If `node` is None, or is offline, unclean or shutting down, unfence every available node on which the fence device
+    `rsc` is allowed instead.
     """
     if not ws.enable_unfencing or (rsc is not None and not rsc.fence_device):
         return

@@ -33,7 +33,8 @@ def relate(first: Action | None, then: Action | None, flags: int) -> bool:
 def new_ordering(ws: WorkingSet, first: Action | Operation, then: Action | Operation, flags: int) -> None:
     """Add an ordering constraint that runs `first` before `then`.
 
-    A live migration replaces a stop and a start, so their orderings are also added for the migration.
+    A live migration takes the place of a resource's stop and start. If the constraint involves one of those actions,
+    equivalent constraints are also added for the migration actions.
     """
     order = Ordering(flags)
     if isinstance(first, Action):

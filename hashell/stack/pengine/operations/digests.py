@@ -34,9 +34,10 @@ class DigestData:
 
 
 def uses_container_host_address(ws: WorkingSet, rsc: Resource) -> bool:
-    """Return whether a resource is a bundle's remote connection that uses its container's host as address.
+    """Return whether a resource is a bundle's remote connection that connects to its container's host.
 
-    The parameters are evaluated first for every resource, because a rule in them may set the next recheck time.
+    Such a connection has the parameter `addr="#uname"`. The parameters are deliberately evaluated for other kinds of
+    resources too, because evaluating a time-based rule also records when the scheduler must run again.
     """
     return parameters(ws, rsc, None).get("addr") == "#uname" and rsc.is_remote_connection
 
@@ -57,9 +58,10 @@ def bundle_address(rsc: Resource) -> str | None:
 def operation_digests(
     ws: WorkingSet, rsc: Resource, task: str, interval: int, node: Node, recorded: _Element | None
 ) -> DigestData:
-    """Return the digests of an operation's parameters on a node. The interval is in ms.
+    """Return the digests (hashes) of an operation's parameters on a node. `interval` is in milliseconds.
 
-    They are cached per node, so the history entry `recorded` is used only on the first call.
+    `recorded` is the operation's history entry, if it has one. The result is cached per node and operation, so
+    `recorded` affects only the first call.
     """
     key = f"{rsc.id}_{task}_{interval}"
     data: DigestData | None = node.digest_cache.get(key)

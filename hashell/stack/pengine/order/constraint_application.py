@@ -33,7 +33,8 @@ def apply_orderings(ws: WorkingSet) -> None:
 def _find_actions_by_key(rsc: Resource, key: str | None) -> list[Action]:
     """Return a resource's actions that match an operation key, such as `web_start_0`.
 
-    If none does and the key names another resource, match only its task and interval.
+    If nothing matches and the key starts with another resource's id, the search is repeated with this resource's id in
+    its place.
     """
     if key is None:
         return []

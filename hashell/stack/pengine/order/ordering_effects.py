@@ -48,9 +48,10 @@ def apply_effect(ledger: Ledger | None, first: Action, then: Action, first_flags
 
 
 def _clear(ledger: Ledger | None, action: Action, flag: int, cause: Action) -> None:
-    """Clear a flag on an action, and record which other action caused that.
+    """Clear a flag, such as runnable or optional, on `action` because of the action `cause`.
 
-    The cause becomes the displayed reason if it belongs to another resource and no reason is set yet.
+    The change is recorded in the decision log `ledger`, if there is one. If `cause` belongs to another resource, it is
+    also named in the reason shown to the user for `action`, unless that reason is already set.
     """
     if action.flags & flag:
         action.flags &= ~flag

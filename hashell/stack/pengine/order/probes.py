@@ -69,10 +69,10 @@ def _add_start_orderings(probe: Action, relation: Relation) -> None:
 
 
 def _leading_to_restarts(ws: WorkingSet) -> set[int]:
-    """Return the ids of all actions that are ordered, directly or not, before a probe or a restart.
+    """Return the ids of all probes and restarts, and of the actions ordered directly or indirectly before one.
 
-    A restart is a start or promote with a matching stop or demote. This linear backward pass saves each probe from
-    traversing all of its successors.
+    A restart here is a start or promote whose resource also has the matching stop or demote. The search for restarts
+    that follow a probe can skip all other actions, instead of visiting every successor of every probe.
     """
     leading: set[int] = set()
     pending: list[Action] = []

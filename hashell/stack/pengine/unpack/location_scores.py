@@ -22,9 +22,10 @@ def resource_location(
     cause: str = "",
     id: str = "",
 ) -> None:
-    """Add to the placement score of a resource and its descendants on one node, or on all if `node` is None.
+    """Add `score` to the placement score of a resource and its descendants on a node.
 
-    The kind of cause and the id of the responsible CIB element are recorded, to explain the placement later.
+    If `node` is None, the score is added on all nodes. `cause` is the kind of reason for the score, and `id` identifies
+    the CIB element responsible. Both go into the decision log, so that the placement can be explained later.
     """
     if ws.ledger is not None and score:
         ws.ledger.add(cause, rsc, node, score, id)

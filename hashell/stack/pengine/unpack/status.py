@@ -85,10 +85,10 @@ def _unpack_node_state(ws: WorkingSet, state: _Element) -> None:
 
 
 def _is_duplicate_state(node: Node, state: _Element) -> bool:
-    """Return whether a `node_state` entry is a stale duplicate, with the node's name but a different id.
+    """Return whether a `<node_state>` entry is a stale duplicate of a node's real entry.
 
-    An entry with the right id must exist too. The controller updates only that one, so the duplicate could hide the
-    loss of the node.
+    It is a duplicate if its id is not the node's id, and another entry does have the node's id. The controller updates
+    only the entry with the correct id, so reading the duplicate could hide the loss of the node.
     """
     own = node.id.lower()
     if (state.get("id") or "").lower() == own:
@@ -234,10 +234,10 @@ def _determine_remote_online_status(node: Node) -> None:
 
 
 def _history_pass(ws: WorkingSet, status: _Element, fence: bool) -> bool:
-    """Make one pass over the nodes to parse their operation histories, and return whether any was parsed.
+    """Parse the operation history of each node that is ready, and return whether any history was parsed.
 
-    Nodes that are not ready, such as remote nodes whose connection state is unknown, are skipped unless `fence` is
-    true.
+    Some nodes must wait for a later pass, such as a remote node whose connection state is still unknown. `fence` is
+    meant for the final pass. If it is true, the histories of those nodes are parsed too.
     """
     unpacked = False
     for state in status.iterchildren("node_state"):

@@ -173,10 +173,11 @@ def _node_entry_path(element: etree._Element, *names: str) -> Place:
 
 
 def _attribute_path(element: etree._Element, part: etree._Element, node: str) -> Place:
-    """Return the CIB path that a node attribute update writes.
+    """Return the CIB path that a node attribute update would write to, for an ACL check.
 
-    A missing host means the local node, and an empty one all nodes. A pattern counts as any attribute, even if a name
-    is given too.
+    A request without `attr_host` applies to the local node, and one with an empty `attr_host` applies to all nodes. A
+    request that selects attributes by regular expression is treated as writing every attribute, even if it also gives a
+    name.
     """
     pattern, name, host = (part.get(key, element.get(key)) for key in ("attr_regex", "attr_name", "attr_host"))
     if pattern:
@@ -187,9 +188,10 @@ def _attribute_path(element: etree._Element, part: etree._Element, node: str) ->
 
 
 def _controller_paths(message: etree._Element, node: str) -> Iterator[Place]:
-    """Yield the CIB paths that a controller request affects.
+    """Yield the CIB paths that a request to the controller would modify, for an ACL check.
 
-    A deletion applies to the node named in the message; other actions apply to the node that executes them.
+    A request to delete resource history affects the node that the request names. Other resource actions affect the node
+    that executes them. `node` is the local node's name.
     """
     task, wrapper = message.get("crm_task"), message.find("crm_xml")
     data = wrapper[0] if wrapper is not None and len(wrapper) else None

@@ -68,10 +68,14 @@ class AttrdClient:
         pattern: bool = False,
         sync: str | None = None,
     ) -> None:
-        """Set a node attribute. A `value` of None removes it; `value++` and `value+=N` increment it.
+        """Set a node attribute, or remove it if `value` is None.
 
-        `dampen` (such as `5s`) also sets the dampening. With `pattern`, the name is an extended regular expression for
-        existing attributes. `sync` (`local` or `cluster`) waits until the value is applied there.
+        The special values `value++` and `value+=N` increment the attribute. `dampen`, such as `5s`, sets the delay
+        before changes are written to the CIB. If `pattern` is true, `name` is an extended regular expression that
+        selects existing attributes.
+
+        With `sync="local"`, the call waits until this node has applied the value. With `sync="cluster"`, it waits for
+        all nodes.
         """
         await self._request_with_ack(
             request(
@@ -126,9 +130,10 @@ class AttrdClient:
         *,
         remote: bool = False,
     ) -> None:
-        """Remove fail counts and last failures, of one resource or all, on one node or (None) all of them.
+        """Remove the fail-count and last-failure attributes of a resource on a node.
 
-        `interval` is a duration such as `10s` and only counts together with `operation`.
+        A `resource` of None means all resources, and a `node` of None means all nodes. `operation` and `interval` (such
+        as `10s`) limit the removal to one operation. `interval` is ignored unless `operation` is given.
         """
         await self._request_with_ack(
             request(
@@ -149,7 +154,8 @@ class AttrdClient:
     async def refresh(self, node: str | None = None) -> None:
         """Ask the attribute manager to write all node attributes to the CIB again.
 
-        Normally only one elected node writes. Passing the local node's name makes it write regardless.
+        Normally only the attribute manager that was elected as the writer does this. If `node` is the local node's
+        name, the local attribute manager writes them even if it was not elected.
         """
         await self._request_with_ack(request("refresh", self.name, attr_host=node))
 

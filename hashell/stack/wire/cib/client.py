@@ -1,4 +1,7 @@
-"""Client of the CIB manager (`cib_rw`, `cib_ro`; docs/reference/ipc.md 3.2) with a local copy kept by patchsets."""
+"""A client of the CIB manager's `cib_rw` and `cib_ro` services (docs/reference/ipc.md 3.2).
+
+The client can keep a local copy of the CIB up to date by applying the patchsets that the manager sends.
+"""
 
 from __future__ import annotations
 
@@ -50,10 +53,14 @@ OnReply = Callable[[CibReply], None]
 class CibClient:
     """A connection to the local CIB manager.
 
-    `on_diff(notification)` is called after each `cib_diff_notify` is applied to the local copy `cib`, and with None
-    after a full reload. `on_lost()` is called once if the manager disconnects. Awaited calls raise CibError for a
-    non-zero code, IpcError if the connection is lost, and TimeoutError after CALL_TIMEOUT. `on_caveat(reply)` receives
-    the replies for changes that are in effect but may be lost; these then do not raise.
+    `on_diff(notification)` is called after each change has been applied to `cib`, the client's copy of the CIB. Its
+    argument is None if the whole copy was reloaded. `on_lost()` is called once if the manager disconnects.
+
+    Awaited calls raise CibError if the manager returns an error code. They raise IpcError if the connection is lost,
+    and TimeoutError after CALL_TIMEOUT.
+
+    The manager may reply that a change has taken effect but could still be lost. If `on_caveat` is given, it is called
+    with such a reply, and no exception is raised.
     """
 
     def __init__(
@@ -106,7 +113,10 @@ class CibClient:
             raise IpcError(errno.EPROTO, "the CIB manager did not register this client")
 
     async def subscribe(self) -> etree._Element:
-        """Subscribe to CIB changes, and load and return the local copy of the CIB that they will keep current."""
+        """Subscribe to CIB changes, then load and return a local copy of the CIB.
+
+        From then on, the client keeps its copy up to date by applying each change.
+        """
         ack = await self._ipc.request(subscription())
         if ack.get("status") != "0":
             raise IpcError(errno.EPROTO, "the CIB manager refused the subscription to change notifications")
@@ -132,7 +142,10 @@ class CibClient:
         host: str | None = None,
         user: str | None = None,
     ) -> etree._Element | None:
-        """Run a CIB operation and return its output, if any. `data` is copied."""
+        """Send a request to the CIB manager, and return the XML output in its reply, or None.
+
+        `data` is the XML input of the operation. The caller's element is not modified.
+        """
         answer: asyncio.Future[CibReply] = asyncio.get_running_loop().create_future()
 
         def done(reply: CibReply) -> None:

@@ -129,7 +129,10 @@ def registration_reply(client_id: str) -> etree._Element:
 
 
 def reply(request: etree._Element, rc: int, output: etree._Element | None) -> etree._Element:
-    """Build the `<cib-reply>` to a request. For a peer, the caller adds `cib_isreplyto`."""
+    """Build the CIB manager's `<cib-reply>` to a request.
+
+    If the reply goes to another node, the caller must add the `cib_isreplyto` attribute.
+    """
     element = etree.Element("cib-reply", t="cib")
     for name in ("cib_op", "cib_callid", "cib_clientid"):
         value = request.get(name)

@@ -59,7 +59,11 @@ class CodecError(ValueError):
 
 
 class Kind:
-    """The binary format of a field: a `struct` format, with conversions between the value and struct items."""
+    """The binary format of one field in a Corosync IPC message.
+
+    It wraps a `struct` format string. Its methods convert between the field's Python value and the items that `struct`
+    packs.
+    """
 
     def __init__(self, format: str) -> None:
         self.format = format
@@ -137,9 +141,10 @@ class Slots(Kind):
 
 
 class Array(Kind):
-    """A variable-length array that follows the fixed part of a message.
+    """The binary format of a variable-length array whose items follow the fixed part of a message.
 
-    The field's own offset holds the item count. Without a `count` format, the array fills the rest of the message.
+    The number of items is stored in the fixed part, at the offset declared for the field. `count` is the `struct`
+    format of that number. If `count` is empty, no number is stored and the array fills the rest of the message.
     """
 
     def __init__(self, kind: Kind, count: str = "I") -> None:
@@ -196,9 +201,9 @@ def at(offset: int, kind: Kind, **options: Any) -> Any:
 class Message:
     """The base class of Corosync IPC messages. Each subclass is a dataclass whose fields declare their offsets.
 
-    The fixed part ends after the last field, padded to a multiple of eight bytes, and variable-length data follows.
-    With PACKED, that data comes directly after the last field, but the total length is the same (docs/reference/ipc.md
-    4.1).
+    A message consists of fixed-size fields, padding to a multiple of eight bytes, and any variable-length data. If a
+    subclass sets PACKED, the data directly follows the last field instead of the padding. The total length is the same
+    in both layouts (docs/reference/ipc.md 4.1).
     """
 
     ID: ClassVar[int]

@@ -82,7 +82,7 @@ class NodeAddrsReply(Response):
 
     @property
     def addresses(self) -> tuple[str, ...]:
-        """The addresses as numeric strings."""
+        """The IP addresses of the queried node as text, such as "10.0.0.1"."""
         size = 4 if self.family == _INET else 16
         return tuple(str(ip_address(slot[:size])) for slot in self.slots)
 

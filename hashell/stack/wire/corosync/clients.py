@@ -233,9 +233,10 @@ class CpgClient(_ServiceClient):
         return found
 
     def mcast(self, data: bytes | Callable[[], bytes]) -> None:
-        """Multicast to the joined group, in call order. Raises IpcError if not connected.
+        """Multicast a message to the CPG group that this client has joined. Raises IpcError if not connected.
 
-        For a message that is slow to build, pass a function; it is called in a thread.
+        Messages are sent in the order of the calls. If a message is slow to build, `data` can be a function that
+        returns it. That function is called in a worker thread.
         """
         if self._queue is None and isinstance(data, bytes) and self._fits(data):
             self._ipc.send(cpg.Mcast(data).encode())

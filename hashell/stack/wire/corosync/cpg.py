@@ -73,7 +73,11 @@ class Leave(Request):
 
 
 class Mcast(Request):
-    """A multicast request, which gets no reply. It has a response header whose error field is unused."""
+    """A client's request to multicast a message to its CPG group. The server sends no reply.
+
+    Although this is a request, Corosync gives it the header layout of a response. The error field in that header is
+    unused.
+    """
 
     ID = 2
     data: bytes = at(32, Data("I"))

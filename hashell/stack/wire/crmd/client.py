@@ -129,7 +129,11 @@ class CrmdClient:
     # -- changing --------------------------------------------------------------------------------------------
 
     async def delete_history(self, rsc: ResourceAgent, node: str, router: str = "", *, cib_only: bool = False) -> None:
-        """Clear a resource's operation history on `node`. Use `cib_only` if the node is offline."""
+        """Clear a resource's operation history on `node`.
+
+        With `cib_only`, the history is only deleted from the CIB and the node is not contacted. Use this if the node is
+        offline.
+        """
         operation = self._resource_operation(rsc, node, router)
         if cib_only:
             operation.set("mode", "cib")

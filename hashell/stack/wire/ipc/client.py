@@ -108,12 +108,15 @@ class IpcClient:
     """A libqb IPC connection to the service with the abstract socket name `name`.
 
     `on_event(bytes)` receives every event, and `on_lost()` is called once if the server disconnects. `max_message` is
-    the requested buffer size in bytes. `flow_control_max` is the highest flow control value that pauses requests
-    (docs/reference/ipc.md 1.4); unsent messages are queued in order.
+    the requested buffer size in bytes.
 
-    `wish` is the connection type to request from a hashell server: SOCKET responses wake the event loop, whereas SHM
-    responses must be polled. `servers` are the user ids trusted to run the server, by default root and the current
-    user.
+    The client pauses its requests while the server's flow control level is between 1 and `flow_control_max`
+    (docs/reference/ipc.md 1.4). Unsent messages are queued in order.
+
+    `wish` is the preferred transport, which only a hashell server takes into account. With SOCKET, a response wakes the
+    event loop. With SHM, the client has to poll for it.
+
+    `servers` holds the ids of the users that are trusted to run the server. The default is root and the current user.
     """
 
     def __init__(
@@ -285,10 +288,13 @@ class IpcClient:
     async def request(
         self, message: bytes | Sequence[bytes], timeout: float, accept: Callable[[bytes], bool] | None = None
     ) -> bytes:
-        """Send a request and return its response. Concurrent requests are serialized.
+        """Send a request to the IPC server and return its response. Raises IpcError or TimeoutError.
 
-        A sequence is sent as the parts of one request. `accept` sees each response and returns True for the awaited
-        one; by default, late responses to abandoned requests are skipped. Raises IpcError or TimeoutError.
+        Concurrent calls run one after another. If `message` is a sequence, its items are sent as the parts of one
+        request.
+
+        The optional callback `accept` receives each incoming response, and returns True for the one that completes this
+        request. Without it, the client skips late responses to earlier requests that timed out or were cancelled.
         """
         async with self._lock:
             self._waiter = asyncio.get_running_loop().create_future()
@@ -382,9 +388,10 @@ class IpcClient:
         return waiter.result()
 
     def _schedule_discarding(self) -> None:
-        """Start a timer that drains late responses to an abandoned IPC request until a later one is answered.
+        """Start a timer that reads and discards late responses to a request that timed out or was cancelled.
 
-        Pacemaker 3.0.1 serves no other client while the next part of a response does not fit into the ring buffer.
+        Discarding continues until a later request is answered. Unread responses could otherwise fill the shared-memory
+        ring buffer. Pacemaker 3.0.1 serves no other client while it waits for space in that buffer.
         """
         self._stop_discarding()
         if isinstance(self._transport, _ShmTransport):

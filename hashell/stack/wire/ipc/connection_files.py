@@ -54,10 +54,10 @@ def fallback_ipc_dir(settings: NodeSettings, *, root: bool | None = None) -> Pat
 
 
 def make_connection_dir(parent: str, fd: int, client_pid: int) -> str:
-    """Create and return a connection's directory in `parent`, named as libqb does. Raises OSError.
+    """Create a directory in `parent` for the files of one IPC connection, and return its path. Raises OSError.
 
-    The connection's datagram sockets use the same name, so it must be unguessable, or another process could bind them
-    first.
+    The name follows libqb's pattern and has a random part. The connection's datagram sockets are named after the
+    directory. If the name were predictable, another process could bind those sockets first.
     """
     while True:
         folder = f"{parent}/qb-{os.getpid()}-{client_pid}-{fd}-{os.urandom(6).hex()}"
@@ -97,10 +97,11 @@ def offered_kind(settings: NodeSettings) -> int:
 
 
 def remove_stale_dirs(settings: NodeSettings) -> None:
-    """Remove the IPC connection directories that this node's killed daemons left behind.
+    """Remove the IPC connection directories that this node's daemons left behind when they were killed.
 
-    None of its daemons may be running. Without an IPC name prefix, other libqb servers' directories match too, so only
-    those of dead processes are removed.
+    Call this only while none of the node's daemons is running. If `settings.ipc_prefix` is empty, the node's
+    directories look like those of any other libqb server. In that case, a directory is removed only if the process that
+    created it has exited.
     """
     ipc_prefix = settings.ipc_prefix
     places = Path("/dev/shm"), fallback_ipc_dir(settings, root=True), fallback_ipc_dir(settings, root=False)

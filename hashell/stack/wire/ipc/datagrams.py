@@ -45,7 +45,10 @@ def receive_datagram(sock: socket.socket, buffer: memoryview) -> tuple[bytes, in
 
 
 def sender_of(ancillary: list[tuple[int, int, bytes]]) -> int | None:
-    """Return the sender's uid from ancillary data received with SO_PASSCRED and CREDENTIALS_SPACE, or None."""
+    """Return the uid of a datagram's sender from the ancillary data of `recvmsg`, or None if it is absent.
+
+    The socket must have SO_PASSCRED enabled, and the ancillary buffer must have CREDENTIALS_SPACE bytes.
+    """
     for level, kind, raw in ancillary:
         if level == socket.SOL_SOCKET and kind == socket.SCM_CREDENTIALS and len(raw) >= qbframe.UCRED.size:
             return int(qbframe.UCRED.unpack_from(raw)[1])

@@ -49,11 +49,14 @@ class _PendingClient:
 
 
 class Listener:
-    """Accepts connections on the abstract socket name `name`.
+    """Accepts IPC connections on the abstract socket name `name`.
 
-    `authorise(credentials)` returns 0, or an errno to refuse the client. `admit(setup, credentials, max_message, wish)`
-    takes over an accepted client, with its requested buffer size in bytes and connection type (None for any). `held` is
-    the descriptor of a socket already bound to the name; it stays open.
+    The callback `authorise(credentials)` returns 0 to accept a client, or an errno to refuse it. Each accepted client
+    is passed to `admit(setup, credentials, max_message, wish)`. There, `setup` is the client's socket, `max_message` is
+    its requested buffer size in bytes, and `wish` is its preferred transport or None.
+
+    If a socket is already bound to the name, pass its file descriptor as `held`. The listener never closes that
+    descriptor.
     """
 
     def __init__(

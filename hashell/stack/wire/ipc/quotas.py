@@ -62,9 +62,10 @@ class Account:
         return self.allowance.connections is None or self.connections < self.allowance.connections
 
     def buffer(self, wanted: int, least: int) -> int:
-        """Return the buffer size, in bytes, to grant a new connection.
+        """Return the buffer size, in bytes, to grant to a new IPC connection of this user.
 
-        A requested size that would exceed the user's quota is capped at the minimum size, `least`.
+        The requested size, `wanted`, is granted if it fits within the user's quota. Otherwise the connection gets at
+        most `least`, the server's minimum buffer size.
         """
         if self.allowance.buffers is None or self.buffers + wanted <= self.allowance.buffers:
             return wanted
@@ -115,7 +116,11 @@ class Account:
 
 
 class UserQuotas:
-    """Tracks each user's resource usage in a daemon. The user ids in `hosts` get the privileged limits."""
+    """Tracks how many connections and how much memory and CPU time each Unix user consumes in a daemon.
+
+    `hosts` holds the uids of the privileged users, whose limits are given by `host`. The limits of all other users are
+    given by `guest`.
+    """
 
     def __init__(
         self, hosts: Iterable[int], guest: QuotaLimits = UNPRIVILEGED_LIMITS, host: QuotaLimits = PRIVILEGED_LIMITS

@@ -31,10 +31,13 @@ class _Item:
 
 
 class SendQueue:
-    """Sends messages in order. Subclasses implement `hand_over` and optionally `await_room`.
+    """The base class of queues that send IPC messages in order to a receiver that may be slow.
 
-    `give_up(reason)` is called if the queue is over its limit and the receiver has read nothing for 5 seconds, or if
-    more than 128 MiB are queued.
+    A subclass implements `hand_over`, which tries to send one message. It may also override `await_room`, which
+    schedules a retry.
+
+    The callback `give_up(reason)` should disconnect the receiver. It is called if too many messages are queued and the
+    receiver has read nothing for 5 seconds. It is also called if more than 128 MiB are queued.
     """
 
     def __init__(self, give_up: Callable[[str], None]) -> None:

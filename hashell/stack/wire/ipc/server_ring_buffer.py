@@ -39,9 +39,10 @@ def usable() -> bool:
 
 
 class ServerRing:
-    """A ring buffer created by the server. `give(fd)` grants the client access to a new file.
+    """The server's end of a shared-memory ring buffer for libqb IPC.
 
-    Raises OSError, for example if /dev/shm is full.
+    The constructor creates the buffer's two files. It calls `give(fd)` for each file, and that callback must grant the
+    client access. Raises OSError, for example if /dev/shm is full.
     """
 
     def __init__(self, base: str, max_message: int, give: Callable[[int], None]) -> None:
@@ -190,7 +191,8 @@ class ServerRing:
 class RingSendQueue(SendQueue):
     """A queue of messages waiting to be written to a shared-memory ring buffer.
 
-    For the event channel, pass the connection's setup socket, which gets one wake-up byte per message.
+    If the queue carries events, pass the socket of the connection's handshake as `setup`. One byte is written to that
+    socket for each message, to wake the client.
     """
 
     def __init__(self, ring: ServerRing, give_up: Callable[[str], None], setup: socket.socket | None = None) -> None:

@@ -64,7 +64,10 @@ class SocketServerTransport:
             asyncio.get_running_loop().remove_reader(self._requests)
 
     def take(self, buffer: memoryview, uid: int, warn: Callable[[str], None]) -> bytes | None:
-        """Return the next request, None if there is none, or b"" if another user sent it. Raises OSError."""
+        """Return the client's next request, or None if no request is waiting. Raises OSError.
+
+        A datagram from any user other than the client's `uid` is dropped with a warning, and the result is empty bytes.
+        """
         assert self._requests is not None
         try:
             message, sender = receive_datagram(self._requests, buffer)

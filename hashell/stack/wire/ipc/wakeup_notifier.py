@@ -1,4 +1,7 @@
-"""The wake-up bytes on the setup socket that announce each ring buffer message (docs/reference/ipc.md 1.5)."""
+"""Wakes an IPC peer when a message has been written to a shared-memory ring buffer.
+
+One byte per message is sent on the socket that was used for the handshake (docs/reference/ipc.md 1.5).
+"""
 
 from __future__ import annotations
 

@@ -29,10 +29,11 @@ log = logging.getLogger(__name__)
 
 
 class Alerter:
-    """Sends a daemon's alerts, tracking their configuration over a separate CIB connection so as not to block it.
+    """Runs the configured alert agents for the events of one daemon.
 
-    `name` is the daemon's client name. An undeliverable alert is logged and dropped, because it must never delay the
-    cluster.
+    It tracks the alert configuration over its own CIB connection, so that the daemon is not blocked. `name` is the
+    daemon's IPC client name. An alert that cannot be delivered is logged and dropped, because alerts must never delay
+    the cluster.
     """
 
     def __init__(self, settings: NodeSettings, name: str) -> None:
@@ -47,7 +48,7 @@ class Alerter:
         self._tasks.start(self._follow())
 
     def tell(self, event: AlertEvent) -> None:
-        """Start every alert agent that selects this event, without waiting for it."""
+        """Start each alert agent that is configured to receive this event. Do not wait for the agents to finish."""
         self._dispatch(event, time.time())
 
     def _dispatch(self, event: AlertEvent, wall: float) -> None:

@@ -72,7 +72,11 @@ class ExecutorCalls:
         await self._ask(request, f"registration of {resource}")
 
     async def unregister(self, resource: str) -> bool:
-        """Unregister a resource. Return False if a running operation delays this, in which case an event follows."""
+        """Unregister a resource from the executor, and return whether the removal is complete.
+
+        The result is False if an operation on the resource is still running. The executor then removes the resource
+        later and reports that with an event.
+        """
         request, _ = command("lrmd_rsc_unregister", 0, "lrmd_rsc", lrmd_rsc_id=resource)
         try:
             await self._ask(request, f"removal of {resource}")

@@ -21,12 +21,19 @@ _XML_NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_.\-]*\Z")
 
 
 def find(element: etree._Element, tag: str) -> etree._Element | None:
-    """Return the first descendant with this tag, at any depth because clients wrap data in lrmd_calldata."""
+    """Return the first element with the given tag in an executor message, or None.
+
+    All levels of the message are searched, because clients nest their data inside `<lrmd_calldata>`.
+    """
     return next(element.iter(tag), None)
 
 
 def read_parameters(element: etree._Element | None) -> dict[str, str]:
-    """Return the parameters in `<attributes>`, including `<param>` children for names that are invalid in XML."""
+    """Return the agent parameters from the `<attributes>` element of an executor message.
+
+    Most parameters are stored as XML attributes. A parameter whose name is not a valid XML attribute name is stored as
+    a `<param>` child instead.
+    """
     attributes = element.find("attributes") if element is not None else None
     if attributes is None:
         return {}

@@ -36,8 +36,8 @@ class PacemakerClient:
 
     `on_event(element)` receives every event, and `on_lost()` is called once if the server disconnects.
 
-    `is_sibling` means that a hashell server was forked by the same supervisor, and so is of this release. Long messages
-    are then split instead of compressed, which is much cheaper.
+    Set `is_sibling` if the client and the server were forked by the same hashell supervisor. Both then run the same
+    release, so the client can split long messages into parts. Splitting is much cheaper than compressing them.
     """
 
     def __init__(

@@ -1,4 +1,8 @@
-"""The `<message>` envelope of controller, scheduler, pacemakerd and elections (pure; docs/reference/daemons.md 1.4)."""
+"""The `<message>` XML element that wraps Pacemaker's requests and replies with routing information.
+
+It is used by the controller, the scheduler and pacemakerd, and for elections. This module does no I/O. See
+docs/reference/daemons.md 1.4.
+"""
 
 from __future__ import annotations
 
@@ -64,7 +68,10 @@ def is_envelope(element: etree._Element) -> bool:
 
 
 def make_reference(task: str, sys_from: str, now: float, counter: int) -> str:
-    """Return a request's unique reference. `now` is Unix time, and `counter` the sender's request count from 0."""
+    """Return the unique `reference` string by which a reply is matched to its request.
+
+    `now` is the Unix time. `counter` is the number of requests that the sender has made before this one.
+    """
     return f"{task}-{sys_from}-{int(now)}-{counter}"
 
 

@@ -124,10 +124,10 @@ class Client:
 
     @property
     def acl_user(self) -> str:
-        """The user name for ACL checks.
+        """The user name under which this client's requests are checked against the CIB's ACLs.
 
-        Privileged non-root clients count as the cluster user, because an embedded node's daemons run as the user who
-        started it.
+        A privileged client other than root is treated as the cluster user. This is needed for an embedded cluster,
+        whose daemons run as the ordinary user who started them.
         """
         return CLUSTER_USER if self.privileged and self.uid else self.user
 
@@ -250,7 +250,11 @@ class PacemakerServer:
         return next(self._events)
 
     def frame(self, ident: int, flags: int, text: bytes) -> bytes | DeferredMessage:
-        """Encode a message. A long one is compressed in a thread, once for all recipients of a broadcast."""
+        """Encode an outgoing IPC message with Pacemaker's header.
+
+        For a long message, return a DeferredMessage that is encoded later in a worker thread. If the same text is
+        broadcast to several clients, it is compressed only once.
+        """
         if len(text) < pcmkframe.DEFAULT_BUFFER // 2:
             return pcmkframe.encode(ident, flags, text)
         if self._long is None or self._long.text != text:
@@ -388,9 +392,10 @@ class PacemakerServer:
 
 
 def _refuse_with_ack(client: Client, request: Request, verdict: Verdict) -> None:
-    """Refuse a request with an error `<ack>`.
+    """Refuse a client's request by replying with an `<ack>` that carries an error code.
 
-    A request that names no task is ignored, as in the services that use Pacemaker's `<message>` envelope.
+    A request without a `crm_task` attribute gets no reply. The services that use Pacemaker's `<message>` format also
+    ignore such requests.
     """
     if request.element.get("crm_task"):
         client.ack(request, ExitCode.INSUFFICIENT_PRIV if verdict is Verdict.DENIED else ExitCode.INVALID_PARAM)

@@ -1,9 +1,10 @@
-"""A daemon's peer cache: the members of the cluster and of its CPG group (no I/O).
+"""A daemon's peer cache: the members of the cluster and of the daemon's CPG group. No I/O.
+
+A peer's `online` field shows whether it is in the CPG group. Its `state` field shows whether it is a cluster member.
+The controller takes `state` from the quorum service. A cache with the `auto_reap` option derives both fields from the
+CPG group, and removes each peer that leaves the group.
 
 See docs/reference/daemons.md 1.5.
-
-CPG membership changes of the daemon's group set `online`. In the controller, the quorum service sets `state`. With
-`auto_reap`, the group determines both, and a peer that leaves it is removed.
 """
 
 from __future__ import annotations
@@ -21,7 +22,11 @@ _BELIEVE_GROUP_AFTER_SECONDS = 60.0
 
 @dataclass(slots=True, eq=False)
 class Peer:
-    """A node in the peer cache. The `when_*` times are seconds on the caller's clock, or 0 outside that state."""
+    """One node in a daemon's peer cache, with its name and membership state.
+
+    Each `when_*` field holds the time at which the node entered that state, in seconds on the caller's clock. The field
+    is 0 while the node is not in that state.
+    """
 
     nodeid: int
     name: str = ""
@@ -58,7 +63,8 @@ class GroupChange:
 class PeerCache:
     """The nodes known to a daemon, with their names and membership states.
 
-    `listed` has the nodelist's names by node id. Messages cannot override these or the local name.
+    `listed` maps node ids to the names in Corosync's nodelist. The names of other nodes are learned from the messages
+    that they send. A message can never change a listed name or the local node's name.
     """
 
     def __init__(
@@ -108,10 +114,10 @@ class PeerCache:
     # -- learning -----------------------------------------------------------------------------------------
 
     def apply_nodelist(self, listed: Mapping[int, str]) -> list[Peer]:
-        """Apply a new nodelist and return the peers that it renames.
+        """Update the cached node names from a new Corosync nodelist, and return the peers whose names changed.
 
-        An unlisted node keeps its name unless the list gives it to another id, as when a node was removed and added
-        again.
+        A cached node that is missing from the list normally stays in the cache. It is dropped if it is offline and the
+        list assigns its name to another node id. That happens when a node is removed and then added again.
         """
         self._listed = {**listed, self.local_nodeid: self._listed[self.local_nodeid]}
         taken = {name.lower() for name in self._listed.values()}
@@ -203,9 +209,10 @@ class PeerCache:
         self._lives.forget()
 
     def apply_quorum_view(self, ring_id: int, members: list[int], now: float) -> list[Peer]:
-        """Apply the quorum service's member list, and return the peers whose state changed, sorted by node id.
+        """Update the peers' states from the quorum service's list of cluster members.
 
-        An empty first list is ignored.
+        Return the peers whose state changed, sorted by node id. An empty member list is ignored if no peer has a known
+        state yet.
         """
         if not members and not any(peer.state for peer in self._peers.values()):
             return []

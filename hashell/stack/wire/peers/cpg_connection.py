@@ -95,7 +95,10 @@ class ClusterLink:
 
     @property
     def names(self) -> dict[int, str]:
-        """The node names in the nodelist, by node id. Nodes without one announce theirs in messages."""
+        """A mapping from node id to node name, according to Corosync's nodelist.
+
+        Nodes that have no name in the nodelist are omitted. Their names are learned from the messages that they send.
+        """
         return {nodeid: name for nodeid, name in self.nodes.items() if name}
 
     @property

@@ -1,7 +1,8 @@
-"""Distinguishes a node that was briefly unreachable from one that restarted (no I/O).
+"""Distinguishes a node that was briefly unreachable from one that restarted. No I/O.
 
-This matters for fencing: a successful fence action covers everything that ran on the node before the power cut, however
-often it left the ring until then, but nothing that started after the reboot.
+The difference matters for fencing. Successful fencing stops everything that ran on the node before the power cut. That
+holds even if the node left and rejoined the membership several times before then. It does not stop anything that the
+node started after its reboot.
 """
 
 from __future__ import annotations

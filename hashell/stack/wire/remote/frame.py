@@ -1,7 +1,8 @@
 """Pacemaker Remote message framing: a 40-byte header, then XML with a final NUL.
 
-The header and payload are sent in separate TLS records. Pacemaker's first read takes little more than a header; the
-rest of that record would stay unnoticed in its TLS library, and it would never reply.
+The header and the payload must be sent in separate TLS records. Pacemaker's first read takes little more than the
+header. If the payload were in the same record, it would stay unnoticed in the buffer of Pacemaker's TLS library.
+Pacemaker would then never reply.
 """
 
 from __future__ import annotations

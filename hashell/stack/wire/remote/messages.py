@@ -40,13 +40,19 @@ def number_of(element: etree._Element) -> int:
 def from_remote(
     op: str, session: str, content: etree._Element | None = None, *, server: str = "", **attributes: str
 ) -> etree._Element:
-    """Build a proxied IPC notification for the cluster node. `attributes` get the prefix `lrmd_ipc_`."""
+    """Build the message in which a remote node forwards IPC traffic to the cluster node connected to it.
+
+    Each item in `attributes` becomes an XML attribute whose name has the prefix `lrmd_ipc_`.
+    """
     head = {"lrmd_ipc_op": op, **({"lrmd_ipc_server": server} if server else {})}
     return _fill(_proxy(head, session, attributes), content)
 
 
 def to_remote(op: str, session: str = "", content: etree._Element | None = None, **attributes: str) -> etree._Element:
-    """Build a proxied IPC request for the remote node. `attributes` get the prefix `lrmd_ipc_`."""
+    """Build the message in which a cluster node forwards IPC traffic to a remote node.
+
+    Each item in `attributes` becomes an XML attribute whose name has the prefix `lrmd_ipc_`.
+    """
     found = _proxy({"lrmd_ipc_op": op}, session, attributes)
     found.set("lrmd_op", "ipc_fwd")
     return _fill(found, content)

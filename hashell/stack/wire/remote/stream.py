@@ -59,9 +59,10 @@ class RemoteKeyRefused(Diagnostic):
 
 
 class RemoteStream(asyncio.Protocol):
-    """One end of a connection. `on_message(element)` gets every message.
+    """One end of a Pacemaker Remote connection, which carries XML messages over TLS.
 
-    `on_closed(reason)` is called once when the connection ends, but not after `close`.
+    `on_message(element)` is called for each received message. `on_closed(reason)` is called once when the connection
+    ends, unless the caller ended it with `close`.
     """
 
     def __init__(

@@ -26,7 +26,10 @@ _SLACK = 60.0
 
 @dataclass(frozen=True)
 class FenceOutcome:
-    """Result of a request: `status` is an exec status, `rc` an exit code, both 0 on success."""
+    """The result of a request to the fencer.
+
+    `status` is Pacemaker's execution status (an ExecStatus value), and `rc` is an exit code. Both are 0 on success.
+    """
 
     rc: int
     status: int
@@ -74,11 +77,13 @@ def _outcome(element: etree._Element) -> FenceOutcome:
 
 
 class FencerClient:
-    """A registered connection to the fencer of this node.
+    """A client connection to the fencer of this node.
 
-    `on_notify(kind, element)` gets notifications: kind such as `st_notify_fence`, element the inner one of that
-    name (attributes state, st_target, st_device_action, st_delegate, st_origin, op-status …) or an empty one.
-    Calls raise IpcError when the fencer cannot be reached, TimeoutError when it does not answer in time.
+    `on_notify(kind, element)` is called for each notification. `kind` is the notification type, such as
+    `st_notify_fence`. `element` is the XML element of that name inside the notification, with attributes such as
+    `st_target` and `op-status`. It is an empty element if the notification has none.
+
+    Calls raise IpcError if the fencer cannot be reached, and TimeoutError if it does not answer in time.
     """
 
     def __init__(
@@ -173,7 +178,11 @@ class FencerClient:
         tolerance: int = 0,
         options: int = CallOption.ALLOW_SELF,
     ) -> FenceOutcome:
-        """Fence `node` (action off, reboot, on); timeout, delay and tolerance in seconds; delay -1 means none."""
+        """Ask the fencer to fence a node, and return the outcome. `action` is "off", "reboot" or "on".
+
+        `delay` postpones the fencing, and a value of -1 disables all delays. `tolerance` is how recent an earlier
+        fencing of the node must be to satisfy this request. All times are in seconds.
+        """
         data = etree.Element("stonith_api_fence_with_delay", st_target=node, st_device_action=action)
         data.set("st_timeout", str(round(timeout)))
         data.set("st_tolerance", str(tolerance))
@@ -185,7 +194,10 @@ class FencerClient:
         return await self.fence(node, "off", 0, options=CallOption.ALLOW_SELF | CallOption.MANUAL_ACK)
 
     async def execute(self, device: str, action: str, timeout: float, *, target: str = "") -> FenceOutcome:
-        """Run `monitor`, `list` or `status` of a device that is registered here."""
+        """Run the `monitor`, `list` or `status` action of a fence device, and return the outcome.
+
+        The device must be registered with the local fencer.
+        """
         data = self._device(device, st_device_action=action)
         if target:
             data.set("st_target", target)

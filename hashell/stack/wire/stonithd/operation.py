@@ -114,7 +114,10 @@ class FenceOp:
 
     @property
     def target_may_have_restarted(self) -> bool:
-        """Whether the target may have restarted since the request, even if the membership does not show it."""
+        """Whether the node to be fenced may have restarted since its fencing was requested.
+
+        This can be true even if the cluster membership shows no restart.
+        """
         return self.outvoted or self.rejoins > 0
 
     @property

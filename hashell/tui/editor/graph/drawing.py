@@ -124,10 +124,11 @@ def _assign_columns(part: Component) -> Channels:
 
 
 def _order(steps: Sequence[tuple[End, End]]) -> list[End]:
-    """Order the graph edges that change rows so that their lines do not overlap, and return their start points.
+    """Choose the left-to-right order of the edges' vertical segments, so that the drawn lines do not overlap.
 
-    The order is that of their vertical segments, left to right. An edge that starts on the row where another ends must
-    bend first.
+    An edge of the constraint graph has a vertical segment if it ends on a different row than it starts on. If edge A
+    starts on the row where edge B ends, the segment of A must be to the left of that of B. Return the start points of
+    the edges in the chosen order.
     """
     arriving: dict[End, set[int]] = {}
     for left, right in steps:

@@ -50,7 +50,10 @@ def knet_config(
     token_ms: int,
     key: bytes,
 ) -> KnetConfig:
-    """Build the knet settings of node `local`. `addresses` has each node's numeric addresses in link order."""
+    """Build the knet transport settings of the node `local` from corosync.conf.
+
+    `addresses` maps each node id to that node's IP addresses, one per link and in link order.
+    """
     check_knet(conf, nodes)
     cipher, digest = crypto_names(conf)
     links = []

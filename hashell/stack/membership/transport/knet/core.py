@@ -291,7 +291,8 @@ class KnetCore:
     def tick(self, now: float) -> None:
         """Send the heartbeat pings that are due, and check the health of each knet link.
 
-        Call every `step` seconds, followed by `retry_pings`.
+        Call this every `self.step` seconds. Shortly after each call, call `insist` to resend the pings that got no
+        reply.
         """
         for peer in self.peers.values():
             for link in peer.links.values():

@@ -32,7 +32,11 @@ class KnetError(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class Data:
-    """A data packet. `frag_seq` is 0 if unfragmented, else 1 to `frag_num`. `compress` is the model number, or 0."""
+    """A knet packet that carries user data, or one fragment of it.
+
+    `frag_num` is the total number of fragments. `frag_seq` is this fragment's number, counted from 1, or 0 if the data
+    is not fragmented. `compress` is knet's id of the compression algorithm, or 0 for uncompressed data.
+    """
 
     node: int
     seq: int
@@ -82,7 +86,11 @@ class Ping:
 
 @dataclass(frozen=True, slots=True)
 class Pmtud:
-    """Path MTU probe, padded with zeros to the size probed, or its short reply. `size` in bytes of the IP packet."""
+    """A knet probe packet for path MTU discovery, or the reply to one.
+
+    `size` is the IP packet size being tested, in bytes. A probe is padded with zeros to reach that size, but a reply is
+    not padded.
+    """
 
     type: int
     node: int

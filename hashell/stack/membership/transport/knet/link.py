@@ -91,14 +91,21 @@ class Link:
         return now - self.last_pong > timeout and self.unanswered >= TRIES
 
     def shun_if_behind(self, others: Iterable[Link], now: float) -> bool:
-        """Avoid this link if it misses pongs while another link to the peer answers. Return True if newly avoided."""
+        """Mark this link as one to avoid if its pings go unanswered while another link to the same peer works.
+
+        For a limited time, the link then carries data only as a last resort. Return True if this call marked a link
+        that was not already being avoided.
+        """
         if self.unanswered < TRIES // 2 or not any(o.connected and o.last_pong > self.asked_at for o in others):
             return False
         before, self.shunned_until = self.shunned_until, now + _SHUNNED
         return before is None
 
     def expire_penalty(self, now: float) -> bool:
-        """Stop avoiding this link once its penalty has expired. Return True if that happened now."""
+        """Return this link to normal use if it was being avoided for losing pings and that period has ended.
+
+        Return True if this call changed the link's state.
+        """
         if self.shunned_until is None or now < self.shunned_until:
             return False
         self.shunned_until = None

@@ -52,12 +52,15 @@ class PathMtu:
         self._choose()
 
     def refused(self) -> None:
-        """Record that the probe was too large for the local interface, and pick the next size."""
+        """Record that an MTU probe packet was too large for the local interface, and pick the next size to try."""
         self._bad = self.probe
         self._choose()
 
     def lost(self) -> bool:
-        """Record an unanswered probe. Return True if even the minimum size fails, so that the path is unusable."""
+        """Record that an MTU probe packet got no reply, and try a smaller size after repeated losses.
+
+        Return True if even the minimum size gets no reply, which means that the path is unusable.
+        """
         self.tries += 1
         if self.tries < TRIES:
             return False

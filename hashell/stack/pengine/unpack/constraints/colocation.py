@@ -91,9 +91,10 @@ def _unpack_simple(ws: WorkingSet, element: _Element) -> None:
 def _add(
     ws: WorkingSet, terms: _ColocationSettings, dependent: Resource, primary: Resource, critical: Resource
 ) -> None:
-    """Record a configured colocation between two resources for the scheduler, unless its score is 0.
+    """Add a configured colocation of `dependent` with `primary` to the working set, unless its score is 0.
 
-    If the constraint does not set `influence`, the third resource's `critical` meta attribute is the default.
+    If the constraint does not set `influence`, the value comes from the `critical` meta attribute of the resource
+    passed as `critical`.
     """
     if terms.score == 0:
         return
@@ -144,9 +145,11 @@ def _colocate_within_set(ws: WorkingSet, element: _Element, resource_set: _Eleme
 def _anti_colocate_with_earlier(
     ws: WorkingSet, terms: _ColocationSettings, rsc: Resource, names: list[str | None]
 ) -> None:
-    """Keep a resource off the nodes of all resources listed before it in its colocation set.
+    """Keep a resource off the nodes of all resources that are listed before it in its colocation set.
 
-    If the set names a clone by its inner resource, no name matches, so later members are included too.
+    `names` are the ids in the set, and they are processed until the resource's own id is reached. If the set refers to
+    a clone by the id of the resource inside it, the clone's own id never appears. The clone is then kept apart from the
+    later members too.
     """
     for name in names:
         if name == rsc.id:

@@ -168,9 +168,10 @@ def _minimum_instances(element: _Element, first: Resource) -> int:
 def _order_gate(
     ws: WorkingSet, name: str, minimum: int, firsts: list[Operation], thens: list[Operation], flags: int
 ) -> None:
-    """Order one set of actions after another, of which only a minimum number must be runnable.
+    """Order the operations in `thens` after those in `firsts`, without requiring all of `firsts` to run.
 
-    A pseudo-action between the two sets enforces the minimum.
+    The later operations may run if at least `minimum` of the earlier ones are runnable. A pseudo-action called `name`
+    is placed between the two sets to enforce this.
     """
     gate = pseudo_singleton(ws, name)
     gate.required_runnable_before = minimum

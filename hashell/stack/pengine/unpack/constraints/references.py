@@ -60,7 +60,11 @@ def is_known(ws: WorkingSet, id: str | None) -> bool:
 
 
 def constraint_role(ws: WorkingSet, element: _Element, text: str | None) -> int | None:
-    """Parse a constraint's role. Return UNKNOWN for any role, or report an error and return None if it is invalid."""
+    """Parse the name of the role that a constraint is limited to.
+
+    If `text` is None or "Started", return Role.UNKNOWN, which means that the constraint applies to every role. If the
+    name is invalid, report a configuration error and return None.
+    """
     if text is None or text.lower() == "started":
         return Role.UNKNOWN
     role = parse_role(text)

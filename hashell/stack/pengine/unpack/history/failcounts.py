@@ -28,9 +28,11 @@ def failcount(
     launched: bool = False,
     entry: Entry | None = None,
 ) -> tuple[int, int]:
-    """Return the resource's fail count on the node and its last failure time (epoch seconds, or 0).
+    """Return a resource's fail count on a node, and the time of its last failure in epoch seconds or 0.
 
-    With `effective`, an expired count is 0. With `launched`, failures of the resources it launches are included.
+    If `effective` is true, a count whose `failure-timeout` has passed is returned as 0. If `launched` is true and the
+    resource is a virtual machine or container outside a bundle, the failures of the resources that name it as their
+    `container` are included.
     """
     count, last = _read_fail_attributes(ws, node, rsc)
     if count > 0 and rsc.failure_expiration_ms > 0 and _has_blocking_failure(ws, node, rsc, entry):

@@ -35,7 +35,8 @@ def set_history_id(ws: WorkingSet, rsc: Resource, id: str | None) -> None:
 def dereference(ws: WorkingSet, element: _Element, owner: str) -> _Element | None:
     """Return the CIB element that an `id-ref` points to, or the element itself if it has no `id-ref`.
 
-    Without a unique match, report a configuration error under the id `owner` and return None.
+    If the reference does not match exactly one element, report a configuration error and return None. `owner` is the id
+    of the object that the error message names as containing the reference.
     """
     ref = element.get("id-ref")
     if ref is None:

@@ -62,7 +62,7 @@ class Site:
         self.hashell("configure", "property", "stonith-enabled=false")
         self.hashell("-F", "configure", "load", "update", str(EXAMPLES / f"{name}.crm"))
 
-    def disconnect_if_source_changed(self, *events: str) -> dict[str, str]:
+    def go_on(self, *events: str) -> dict[str, str]:
         """Carry out what the cluster would do; where every resource is then ('' = stopped)."""
         text = self.hashell("simulate", "-x", str(self.path), "-S", *events, "-O", str(self.path))
         after = text.rpartition("Revised Cluster Status:")[2]
@@ -112,15 +112,15 @@ def site(tmp_path: Path, request: pytest.FixtureRequest) -> Site:
 @pytest.mark.parametrize("site", [2], indirect=True)
 def test_web_systemd(site: Site) -> None:
     site.load("web-systemd")
-    assert set(site.disconnect_if_source_changed().values()) == {"node1"}
-    assert set(site.disconnect_if_source_changed("-d", "node1").values()) == {"node2"}
-    assert set(site.disconnect_if_source_changed("-u", "node1").values()) == {"node2"}, "nothing moves back by itself"
+    assert set(site.go_on().values()) == {"node1"}
+    assert set(site.go_on("-d", "node1").values()) == {"node2"}
+    assert set(site.go_on("-u", "node1").values()) == {"node2"}, "nothing moves back by itself"
 
 
 @pytest.mark.parametrize("site", [2], indirect=True)
 def test_drbd(site: Site) -> None:
     site.load("drbd-active-passive")
-    after = site.disconnect_if_source_changed()
+    after = site.go_on()
     # The agent decides who may be promoted, which a simulation does not do.
     assert after["data"] == after["database"] == ""
     site.hashell(
@@ -135,7 +135,7 @@ def test_drbd(site: Site) -> None:
         "eq",
         "node2",
     )
-    after = site.disconnect_if_source_changed()
+    after = site.go_on()
     assert after["promoted"] == "node2" and {after[r] for r in ("data", "database", "database-ip")} == {"node2"}
 
 
@@ -149,8 +149,8 @@ def services(after: dict[str, str]) -> dict[str, str]:
 @pytest.mark.parametrize("site", [2], indirect=True)
 def test_web_filesystem(site: Site) -> None:
     site.load("web-filesystem")
-    assert services(site.disconnect_if_source_changed()) == {"web": "node1"}
-    after = site.disconnect_if_source_changed("-d", "node1")
+    assert services(site.go_on()) == {"web": "node1"}
+    after = site.go_on("-d", "node1")
     assert services(after) == {"web": "node2"} and after["web-disk"] == "node2"
 
 
@@ -158,36 +158,36 @@ def test_web_filesystem(site: Site) -> None:
 def test_n_plus_one(site: Site) -> None:
     site.load("n-plus-one")
     home = {"shop": "node1", "wiki": "node2", "blog": "node3"}
-    assert services(site.disconnect_if_source_changed()) == home
-    assert services(site.disconnect_if_source_changed("-d", "node2")) == {**home, "wiki": "node4"}
-    assert services(site.disconnect_if_source_changed("-d", "node1")) == {**home, "wiki": "node4", "shop": "node4"}
-    assert services(site.disconnect_if_source_changed("-u", "node2")) == {**home, "shop": "node4"}
+    assert services(site.go_on()) == home
+    assert services(site.go_on("-d", "node2")) == {**home, "wiki": "node4"}
+    assert services(site.go_on("-d", "node1")) == {**home, "wiki": "node4", "shop": "node4"}
+    assert services(site.go_on("-u", "node2")) == {**home, "shop": "node4"}
 
 
 @pytest.mark.parametrize("site", [3], indirect=True)
 def test_n_to_n(site: Site) -> None:
     site.load("n-to-n")
-    after = services(site.disconnect_if_source_changed())
+    after = services(site.go_on())
     assert "" not in after.values() and set(after.values()) == {"node1", "node2", "node3"}
-    after = services(site.disconnect_if_source_changed("-d", "node1"))
+    after = services(site.go_on("-d", "node1"))
     assert sorted(after.values()) == ["node2", "node2", "node3", "node3"]
-    after = services(site.disconnect_if_source_changed("-d", "node2"))
+    after = services(site.go_on("-d", "node2"))
     assert sorted(after.values()) == ["", "", "node3", "node3"] and after["reports"] == ""
 
 
 @pytest.mark.parametrize("site", [3], indirect=True)
 def test_promotable(site: Site) -> None:
     site.load("promotable")
-    after = site.disconnect_if_source_changed()
+    after = site.go_on()
     assert after["promoted"] == "node1" == after["db-ip"]
 
 
 @pytest.mark.parametrize("site", [2], indirect=True)
 def test_site_ticket(site: Site) -> None:
     site.load("site-ticket")
-    assert site.disconnect_if_source_changed() == {"shop-ip": "", "shop-server": ""}
-    assert set(site.disconnect_if_source_changed("-g", "shop-ticket").values()) == {"node1"}
-    assert set(site.disconnect_if_source_changed("-r", "shop-ticket").values()) == {""}
+    assert site.go_on() == {"shop-ip": "", "shop-server": ""}
+    assert set(site.go_on("-g", "shop-ticket").values()) == {"node1"}
+    assert set(site.go_on("-r", "shop-ticket").values()) == {""}
 
 
 @pytest.mark.parametrize("site", [2], indirect=True)
@@ -196,5 +196,5 @@ def test_database_address_can_stop_after_the_database(site: Site, name: str) -> 
     """An aborted transition can leave the address running when no instance is left to demote."""
     site.load(name)
     site.hashell("resource", "stop", "db")
-    assert site.disconnect_if_source_changed() == {"db-ip": ""}
-    assert site.disconnect_if_source_changed("-i", "db-ip_start_0@node1=0") == {"db-ip": ""}
+    assert site.go_on() == {"db-ip": ""}
+    assert site.go_on("-i", "db-ip_start_0@node1=0") == {"db-ip": ""}

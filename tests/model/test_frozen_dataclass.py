@@ -36,7 +36,7 @@ def test_equal_is_what_has_the_same_class_and_values() -> None:
 
 @pytest.mark.parametrize("values", [{}, {"what": "", "who": ""}])
 def test_fields_that_are_not_there_or_not_given(values: dict[str, Any]) -> None:
-    with pytest.raises(TypeError, match="Refused has place, what, reason"):
+    with pytest.raises(TypeError, match="place, what, reason"):
         Refused(**values)
 
 

@@ -67,7 +67,7 @@ def test_a_second_run_does_not_overwrite(hashell: Hashell, cib_file: Path) -> No
 @pytest.mark.parametrize(
     ("words", "text"),
     [
-        (["virtual-ip"], "needs ip"),
+        (["virtual-ip"], "for ip"),
         (["virtual-ip", "ip=300.1.1.1"], "is not an IP address"),
         (["virtual-ip", "ipp=1"], "did you mean 'ip'?"),
         (["virtual-pi", "ip=1"], "did you mean 'virtual-ip'?"),
@@ -113,7 +113,7 @@ def test_template_life(hashell: Hashell, tmp_path: Path) -> None:
     path = tmp_path / ".config/hashell/templates/intra.conf"
     assert "[filesystem]" in path.read_text() and "intra" in hashell("configure", "template", "list").out
     missing = hashell("configure", "template", "show", "intra")
-    assert missing.code == 1 and "needs directory" in missing.err
+    assert missing.code == 1 and "for directory" in missing.err
     path.write_text(path.read_text().replace("directory =", "directory = /srv"))
     assert 'directory="/srv"' in hashell("configure", "template", "show", "intra").out
     result = hashell("configure", stdin="template apply update intra\ncommit\nshow\n")

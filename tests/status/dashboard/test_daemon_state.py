@@ -26,7 +26,12 @@ async def test_a_dc_that_was_elected_while_it_was_asked_is_not_called_silent(sta
         return ()
 
     cluster = SimpleNamespace(
-        live=True, source=None, cib=cib, fencing_history=none, storage_reports=none, silent_controller=silent_controller
+        live=True,
+        source=None,
+        cib=cib,
+        fencing_history=none,
+        storage_reports=none,
+        find_unresponsive_controller=silent_controller,
     )
     beside, _ = await query_daemon_state(cast(Cluster, cluster))
     assert beside.silent == silent

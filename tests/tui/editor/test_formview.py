@@ -198,7 +198,7 @@ async def test_what_is_folded_away_opens_by_key_and_mouse() -> None:
         await drawn(pilot)
         await press(pilot, "enter", *["backspace"] * 3, *"30s")
         assert app.field == "op monitor.interval" and app.view.values[app.field] == "30s"
-        assert "failures are not detected" in str(app.query_one("#form-text", Static).render())
+        assert "failures are not detected" in " ".join(str(app.query_one("#form-text", Static).render()).split())
         await pilot.click(next(iter(app.query(Fold))))
         await until(pilot, lambda: not any(fold.section.title == "more" for fold in app.query(Fold)))
         await press(pilot, "escape")

@@ -96,7 +96,8 @@ def _parse_dependency(element: etree._Element) -> tuple[str, str] | None:
         own = (element.get("rsc-role") or "").lower() in _PROMOTED
         binding = score(element.get("score")) >= INF and not own
         return (element.get("rsc", ""), element.get("with-rsc", "")) if binding else None
-    if element.tag != "rsc_order" or element.get("score") or element.get("kind", "Mandatory").lower() != "mandatory":
+    kind = element.get("kind") or ("Optional" if score(element.get("score", "INFINITY")) == 0 else "Mandatory")
+    if element.tag != "rsc_order" or kind.lower() != "mandatory":
         return None
     first, then = (
         element.get("first-action", "start"),

@@ -209,3 +209,15 @@ def test_status_does_not_say_either_that_it_is_stopped() -> None:
     told = [line.rpartition("\t")[2].strip(" *") for line in full_report(facts, "text").splitlines()]
     assert {"Unknown (being probed)", "Unknown (being probed): [ n1 n2 ]"} <= {*told}
     assert '"role": "Unknown"' in full_report(facts, "json")
+
+
+@pytest.mark.parametrize(
+    ("strength", "outages"),
+    [("", 0), ('score="INFINITY"', 0), ('score="100"', 0), ('score="0"', 1), ('kind="Optional"', 1)],
+)
+def test_a_resource_ordered_after_a_disabled_one_is_no_outage(strength, outages):
+    order = f'<rsc_order id="o" first="db" then="web" {strength}/>'
+    root = committed(cib(primitive("db") + primitive("web"), order), ago=GRACE + 2)
+    meta = etree.SubElement(root.find(".//primitive[@id='db']"), "meta_attributes", id="meta")
+    etree.SubElement(meta, "nvpair", id="role", name="target-role", value="Stopped")
+    assert len(down(seen(root))) == outages

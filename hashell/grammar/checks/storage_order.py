@@ -66,7 +66,8 @@ def _provided_paths(config: Configuration, element: Element) -> tuple[str, ...]:
     """Return the mount point, device paths or iSCSI target name that a storage resource makes available."""
     parameter, places = _PROVIDED.get(config.query.agent(element).type, ("", ()))
     value = config.query.parameters(element).get(parameter, "").rstrip("/") if parameter else ""
-    return tuple(place.format(value) for place in places) if value else ()
+    mapped = value.replace("-", "--")  # LVM doubles the hyphens in device-mapper names
+    return tuple(place.format(mapped if place.startswith(_MAPPED) else value) for place in places) if value else ()
 
 
 def _values(config: Configuration, element: Element) -> Iterator[str]:
@@ -82,11 +83,11 @@ def _values(config: Configuration, element: Element) -> Iterator[str]:
 def _path_prefixes(value: str) -> set[str]:
     """Return the prefixes of a path that could identify the storage resource that provides it.
 
-    These are the path itself and its parent directories. For a path such as /dev/mapper/vg-lv, each prefix that ends in
-    a hyphen is included too, because it may name an LVM volume group.
+    These are the path itself and its parent directories. For a path such as /dev/mapper/vg-lv, the prefix that names
+    the LVM volume group is included too.
     """
     parts = value.split("/")
     found = {value, *("/".join(parts[:n]) for n in range(2, len(parts)))}
-    if value.startswith(_MAPPED):
-        found |= {value[: n + 1] for n, letter in enumerate(value) if letter == "-"}
+    if value.startswith(_MAPPED) and (separator := value.replace("--", "__").find("-")) >= 0:
+        found.add(value[: separator + 1])
     return found

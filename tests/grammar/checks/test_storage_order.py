@@ -27,6 +27,11 @@ DRBD = "primitive drbd ocf:linbit:drbd params drbd_resource=r0\nclone ms drbd me
         (f"{FS}{WEB}{FS.replace('primitive fs', 'primitive other')}group g fs web\norder o g other", ""),
         (f"{FS}{VG}group g fs vg", "fs: the resource starts before vg, which provides /dev/data/web"),
         (f"{FS}{VG}group g vg fs", ""),
+        (
+            f"{FS.replace('data/', 'mapper/a--b-')}{VG.replace('data', 'a-b')}group g fs vg",
+            "fs: the resource starts before vg",
+        ),
+        (f"{FS.replace('data/', 'mapper/data--b-')}{VG}group g fs vg", ""),
         (f"{FS.replace('/dev/data/', '/dev/mapper/data-')}{VG}group g fs vg", "fs: the resource starts before vg"),
         (f"{FS.replace('/dev/data/', '/dev/database/')}{VG}group g fs vg", ""),
         (f"{TARGET}{UNIT}group g unit target", "unit: the resource starts before target"),

@@ -119,7 +119,7 @@ def completion(folder: Path, runs: int) -> None:
         "s = Session(Options()); r = PromptReader(s); k = CompletionCache(lambda: r, lambda: None)\n"
         "root = root_level()\n"
         "for job in (('cib', ''), ('agents', ''), ('info', 'ocf:hashell:webserver')):\n"
-        "    k.analyse_configuration(r, *job)\n"
+        "    k.load_item(r, *job)\n"
         "times, own = [], []\n"
         "for _ in range(25):\n"
         "    for line in sys.argv[1:]:\n"

@@ -116,7 +116,7 @@ def _heuristics(commands: str, mode: str) -> dict[str, str]:
         program = command.split()[0].rpartition("/")[2]
         found[f"exec_{''.join(c for c in program if c.isalnum())}{number}"] = command
     if mode not in ("", "on", "sync", "off"):
-        raise failed(f"invalid heuristics mode '{mode}'", "on, sync or off", reason="invalid-value")
+        raise failed(f"invalid heuristics mode '{mode}'", "use on, sync or off", reason="invalid-value")
     if mode and not found:
         raise failed(
             "a heuristics mode requires heuristics commands",
@@ -144,4 +144,4 @@ def _finalize_device(device: dict[str, str]) -> None:
         raise failed(f"'{breaker}' is not a valid tie breaker", "lowest, highest or a node id", reason="invalid-value")
     port = device.get("port", "5403")
     if not port.isdigit() or not 0 < int(port) < 65536:
-        raise failed(f"'{port}' is not a port", "--qdevice-port 5403", reason="invalid-value")
+        raise failed(f"'{port}' is not a port", "for example: --qdevice-port 5403", reason="invalid-value")

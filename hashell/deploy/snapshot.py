@@ -96,7 +96,7 @@ class Snapshot:
         if faults:
             mark_changed(tell)
         else:
-            note(tell, "rolled back: all hosts are restored to their previous state")
+            note(tell, "rolled back: all hosts were restored to their previous state")
 
     def _restore(self, host: Host, *, ended: bool) -> None:
         for path, data in self._files[host.name]:

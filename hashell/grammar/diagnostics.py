@@ -97,7 +97,7 @@ class XmlFault(SourceDiagnostic):
     def remedy(self) -> str:
         if self.place is not None and self.place.line:
             return "the element may take several lines if all but the last end in a backslash"
-        return "at the prompt put the XML between single quotes: xml '<… id=\"…\"/>'"
+        return "in the interactive shell, put the XML between single quotes: xml '<… id=\"…\"/>'"
 
 
 class WordedFault(SourceDiagnostic):
@@ -195,7 +195,10 @@ class OneNodeOnly(CheckError):
 
 
 class OrderCycle(CheckError):
-    """Order constraints and groups make actions wait for each other. An existing cycle does not block a commit."""
+    """Validation error: order constraints or groups form a cycle, so none of the actions in it can run.
+
+    Only a newly introduced cycle blocks a commit.
+    """
 
     code: ClassVar[str] = "H231"
     constraints: tuple[str, ...] = ()

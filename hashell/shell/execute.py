@@ -37,8 +37,8 @@ _PROGRAMS = ("crm", "hashell")
 _CHANGING_LEVELS = frozenset({"configure", "resource", "node"})
 # Help for the commands available at every level, keyed by name and aliases.
 _GLOBAL_COMMAND_HELP = {
-    _QUIT: "leave the shell; at the prompt, asks about uncommitted changes",
-    _UP: "go up one level and commit pending changes; at the prompt, asks first",
+    _QUIT: "leave the shell; if interactive, asks about uncommitted changes",
+    _UP: "go up one level and commit pending changes; if interactive, asks first",
     ("cd",): "go to a level: `cd resource`, `cd ..`",
     (
         "help",

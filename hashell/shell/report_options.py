@@ -54,7 +54,7 @@ class ReportOptions:
 def read_options(words: Arguments, now: float) -> ReportOptions:
     """Convert the arguments of `report` to its settings. Raises HashellError if they are invalid."""
     if len(words) > 1:
-        raise _usage_error(f"unexpected argument '{words[1]}': a report has only one name")
+        raise _usage_error(f"unexpected argument '{words[1]}': `report` takes only one output name")
     found = ReportOptions(now - 12 * 3600, now, dest=words[0] if words else "")
     declared = {option.name: option for option in REPORT_OPTIONS}
     for name, value in words.options:

@@ -119,8 +119,8 @@ def build_parser() -> argparse.ArgumentParser:
         "--forget",
         type=ipaddress.ip_interface,
         metavar="ADDRESS",
-        help="stop blocking ADDRESS when the fencing lease expires, and exit; "
-        "use for a virtual IP that the cluster no longer manages",
+        help="remove ADDRESS from the IP addresses that this node blocks whenever its fencing lease expires, "
+        "then exit; use for a virtual IP that the cluster no longer manages",
     )
     parts.add_argument(
         "--remote",

@@ -71,7 +71,9 @@ def setup_logging(settings: NodeSettings, daemon: str) -> logging.Logger:
 
 
 def _log_unraisable(failure: sys.UnraisableHookArgs) -> None:
-    logging.getLogger().error("exception ignored in %r: %r", failure.object, failure.exc_value)
+    logging.getLogger().error(
+        "internal error in the finalizer or callback %r, continuing: %r", failure.object, failure.exc_value
+    )
 
 
 def allow_many_files() -> None:

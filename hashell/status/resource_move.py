@@ -114,7 +114,7 @@ class Move:
             place = f"{'promoted on' if self._is_led else 'on'} {' '.join(nodes) or 'no node'}"
             goal = "there" if self._node else "elsewhere"
             raise failed(
-                f"{self._name} did not move {goal}: it is {place}; the constraint is removed",
+                f"{self._name} did not move {goal}: it is {place}; the constraint was removed",
                 f"`why {self._name}{' ' + self._node if self._node else ''}` shows the reason",
                 reason="resource-not-moved",
             )

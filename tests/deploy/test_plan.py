@@ -43,7 +43,7 @@ def test_what_was_begun_is_taken_back_last_first() -> None:
     with pytest.raises(HashellError, match="start cannot be done"):
         execute_plan(plan, told.append)
     assert done == ["prepare", "write", "start", "no start", "no write"]
-    assert [*map(str, told)][-1] == str(Note(message="rolled back: all hosts are restored to their previous state"))
+    assert [*map(str, told)][-1] == str(Note(message="rolled back: all hosts were restored to their previous state"))
 
 
 def test_a_plan_ends_with_what_did_not_go_well() -> None:

@@ -86,7 +86,7 @@ def wait_online(cluster: MonitoredCluster, name: str) -> None:
         if time.monotonic() > deadline:
             raise failed(
                 f"{name} has not rejoined the cluster: {state}",
-                f"on that node: journalctl -e; why {name}",
+                f"run `journalctl -e` on that node, or `hashell why {name}` on another node",
                 reason="node-not-online",
             )
         time.sleep(_POLL_SECONDS)

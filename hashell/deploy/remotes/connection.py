@@ -41,7 +41,7 @@ def wait_online(running: LocalCluster, name: str) -> None:
         if reason or time.monotonic() > deadline:
             raise failed(
                 f"the cluster cannot connect to {name}: {reason or f'it is {state}'}",
-                f"for details: why {name}",
+                f"for details, run `why {name}`",
                 reason="node-not-online",
             )
         time.sleep(_POLL_SECONDS)
@@ -77,7 +77,7 @@ def stop(running: LocalCluster, name: str, *, came: bool = True) -> None:
     running.settle()
     state = running.node_state(name)
     if state not in ("offline", "unknown") and (came or state != "UNCLEAN"):
-        raise failed(f"{name} is still {state}", f"for details: why {name}", reason="timed-out")
+        raise failed(f"{name} is still {state}", f"for details, run `why {name}`", reason="timed-out")
 
 
 def start(running: LocalCluster, name: str) -> None:

@@ -170,7 +170,7 @@ def _roll_back(
     on_each(lambda host: host_operations.restore_config(host, before[host.name]))
     on_each(lambda host: host_operations.start(host) if before[host.name].enabled else None)
     if not broken:
-        note(tell, "the previous sbd setup is restored")
+        note(tell, "the previous sbd setup was restored")
     return [*broken]
 
 

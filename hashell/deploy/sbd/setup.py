@@ -130,8 +130,10 @@ def inspect_disks(tell: ProgressCallback, hosts: Sequence[Host], devices: Sequen
             fresh.append(path)
         elif own.header.timeouts.fault():
             raise failed(
-                f"{path} is in use by {', '.join(others)}, and {own.header.timeouts.fault()}",
-                "specify another disk, or fix the timeouts on those nodes: sbd configure watchdog-timeout=15",
+                f"{path} is already the sbd disk of {', '.join(others)}, and its timeouts are unsafe: "
+                f"{own.header.timeouts.fault()}",
+                "specify another disk, or fix the timeouts on those nodes, for example: "
+                "sbd configure watchdog-timeout=15",
                 reason="sbd-timeouts-invalid",
             )
         else:

@@ -1,6 +1,6 @@
 """Application of parsed statements to a working copy of the configuration.
 
-Statements from a file (text mode) update existing objects. Statements typed at the prompt (token mode) create objects
+Statements from a file (text mode) update existing objects. Statements typed as commands (token mode) create objects
 and receive interactive defaults. See docs/reference/crm-language.md 0 (fact 1), 3.1 and 5.1.
 """
 

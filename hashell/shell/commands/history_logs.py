@@ -100,7 +100,10 @@ def warn_of_gaps(session: Session, answers: list[FetchResult]) -> None:
 def note_session_only(session: Session) -> None:
     """Print a note that a history setting will be lost, if the shell exits after this one command."""
     if session.one_line:
-        session.note("this setting is discarded when the command ends; to keep it, work at the prompt: hashell history")
+        session.note(
+            "this setting is discarded when the command ends; "
+            "to use it for several commands, open the interactive shell: hashell history"
+        )
 
 
 def source(session: Session, words: list[str]) -> None:

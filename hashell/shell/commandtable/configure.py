@@ -66,7 +66,7 @@ def _resources() -> tuple[Command, ...]:
             "clone",
             "run a resource on several nodes",
             "ID RESOURCE [meta …]",
-            "clone ID resource [description=…] [params …] [meta …]\n\nAt the prompt interleave=true is added, "
+            "clone ID resource [description=…] [params …] [meta …]\n\nIn the shell, interleave=true is added, "
             "and promotable=true if the agent can be promoted.",
             example="clone cache-clone cache meta interleave=true",
             crmsh="same",
@@ -173,7 +173,7 @@ def _other_statements() -> tuple[Command, ...]:
                    "alert ID PATH [attributes …] [meta …] [select …] [to RECIPIENT …]",
                    example="alert mail-us /usr/local/bin/mail-alert to admin@example.com", crmsh="same"),
         _statement("xml", "define a configuration object in raw XML", "XML",
-                "xml '<rsc_order id=\"o1\" …/>'\n\nQuote the XML at the prompt. In files no quotes are needed.",
+                "xml '<rsc_order id=\"o1\" …/>'\n\nQuote the XML in the shell. In files no quotes are needed.",
                    example="xml '<rsc_order id=\"web-then-cache\" first=\"web\" then=\"cache\" "
                            "kind=\"Optional\"/>'", crmsh="same"),
         _statement("monitor", "add a monitor operation to a resource", "RESOURCE[:ROLE] INTERVAL[:TIMEOUT]",
@@ -336,7 +336,7 @@ def configure_level() -> Level:
             LazyLevel("history", "history:history_level"),
         ),
         "Commands change a working copy. `diff` shows the changes and `commit` applies them to the cluster.\n"
-        "Leaving the level also commits; at the prompt, you are asked first.",
+        "Leaving the level also commits; the interactive shell asks first.",
         leave="configure.working_copy:leave",
         skill="administrator",
     )

@@ -37,7 +37,7 @@ def options_level() -> Level:
                 tells=True, example="show all",
                 crmsh="other: shows what differs from the defaults; `show all` has every option"),
         Command("set", "options:set_", "set a shell preference", (_NAME, Argument("VALUE")),
-                "set OPTION VALUE\n\nAt the prompt or in a script, the value lasts until the session ends, unless "
+                "set OPTION VALUE\n\nInteractively or in a script, the value lasts until the session ends, unless "
                 "you `save` it. As a\nsingle command, `set` saves it immediately.", example="set check-mode relaxed",
                 crmsh="other: options are kept in ~/.config/hashell, so you can use both shells side by side; only "
                       "`colorscheme` sets colours"),

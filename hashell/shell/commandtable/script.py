@@ -41,7 +41,7 @@ def script_level() -> Level:
 def template_level() -> Level:
     chosen = Argument("NAME", "templates", optional=True)
     return Level("template", "save wizard parameters to edit and apply later", (
-        Command("new", "configure.template:new", "create a template, a saved set of parameters for wizards",
+        Command("new", "configure.template:new", "save a configuration wizard's parameters as a template",
                 (Argument("NAME"), Argument("SCRIPT|params|NAME=VALUE", "scripts", optional=True, repeat=True)),
                 "new [NAME] SCRIPT… [params NAME=VALUE…]\n\nNAME defaults to the wizard's name. A NAME that you "
                 "give also becomes the id of the generated\nresource, unless you set id=.",

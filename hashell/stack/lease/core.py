@@ -141,9 +141,10 @@ class Lease:
                 self._anchor = self._recent
 
     def decide(self) -> bool:
-        """Decide whether a majority excluded this node while it was cut off, once enough peers have reported.
+        """Return whether the other nodes may have formed a majority without this node while it was disconnected.
 
-        Return True if this node was excluded, so that peers may have relied on its addresses being blocked.
+        If so, they may have taken over its virtual IPs. Returns False until enough peers have reported their
+        membership history, and again after the decision has been returned once.
         """
         if not self.doubt or not self.majority(self.members):
             return False

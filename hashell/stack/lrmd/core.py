@@ -83,9 +83,9 @@ class Executor:
     # --- clients
 
     def connected(self, client: str, *, host: bool = False, privileged: bool = True) -> list[Effect]:
-        """Register a new client of the executor.
+        """Register a client that has connected to the executor daemon (lrmd).
 
-        `host` means that the executor runs on a remote node and the client is a cluster node.
+        `host` is True if the client is a cluster node that manages this node through Pacemaker Remote.
         """
         self._clients[client] = _Client(client, host, privileged)
         return []

@@ -15,7 +15,7 @@ from hashell.tui.keys import COMMANDS
 KEYS = {command.action: command.label for command in COMMANDS}
 
 _PROMPTS: Mapping[str, tuple[str, str]] = {
-    "move": ("Move {it} to {to}?", "The move constraint is removed afterwards, unless {it} would move back."),
+    "move": ("Move {it} to {to}?", "The move constraint will be removed afterwards, unless {it} would move back."),
     "ban": ("Ban {it} from {to}?", "A constraint keeps it away until it is removed with {clear} or {undo}."),
     "clear": ("Remove the move and ban constraints of {it}?", ""),
     "start": ("Start {it}?", "Its target-role becomes Started."),

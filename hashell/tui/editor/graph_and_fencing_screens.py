@@ -58,7 +58,7 @@ class FencingScreen(Screen[FencingPage.Chosen | FencingPage.Wanted | FencingPage
         yield FencingPage(self._cib, self._ask)
 
     def show(self, cib: etree._Element) -> None:
-        """Update the page after a change of the draft or the cluster."""
+        """Redraw the fencing screen from `cib`, after the edited configuration or the cluster status changed."""
         self._cib = cib
         for page in self.query(FencingPage):
             page.show(cib)

@@ -159,7 +159,7 @@ class Studio(RuleActions):
         if entry is None:
             self.outline.action_fold()
         elif entry.mark == "-":
-            self.notify("this object is deleted; ^Z restores it", severity="warning")
+            self.notify("this object was deleted; ^Z restores it", severity="warning")
         elif self.may_edit():
             text = self.desk.picture.text(entry.id, reveal=True).replace("\t", "    ")
             await self.open_editor(

@@ -122,8 +122,8 @@ def _inject(session: Session, **changes: object) -> None:
         session.note(line)
     if session.one_line:
         session.note(
-            "the simulated status is discarded when this command ends; to keep it, work at the prompt: hashell "
-            "cibstatus"
+            "the simulated status is discarded when this command ends; "
+            "to use it for several commands, open the interactive shell: hashell cibstatus"
         )
 
 

@@ -313,7 +313,7 @@ def destroy(session: Session, words: list[str]) -> ExitCode:
     session.connection.count_change()
     with contextlib.suppress(OSError):  # keep any files that hashell did not create
         cluster.base.rmdir()
-    session.note("the embedded cluster and its configuration are deleted")
+    session.note("the embedded cluster and its configuration were deleted")
     return ExitCode.OK
 
 

@@ -121,7 +121,7 @@ def _save(session: Session, one: PeInput, name: str) -> None:
             reason="shadow-exists",
         )
     import_shadow(session, one.path, name)
-    session.note(f"transition {one.name} is saved as the shadow CIB {name}: cib use {name}")
+    session.note(f"transition {one.name} was saved as the shadow CIB {name}; to open it: cib use {name}")
 
 
 def _show_dot(session: Session, one: PeInput) -> None:

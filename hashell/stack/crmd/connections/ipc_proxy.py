@@ -43,7 +43,10 @@ class _Session:
         self._client = PacemakerClient(settings, service, on_event=self._event, on_lost=self.end)
 
     def end(self) -> None:
-        """Disconnect the remote client, because the local daemon is gone or the request queue is full."""
+        """Close this proxied IPC session, and ask the Pacemaker Remote node to disconnect its client.
+
+        Called when the connection to the local daemon is lost, or the client has queued too many requests.
+        """
         if not self.ended:
             self.ended = True
             self._send(to_remote("destroy", self.ident))

@@ -90,9 +90,10 @@ class TotemConfig:
 
     @property
     def max_renewal_gap(self) -> float:
-        """The longest gap in lease renewal when a ring loses a node, which a healthy node's lease must outlast.
+        """The longest time, in seconds, that surviving nodes cannot renew their fencing leases after a node fails.
 
-        It runs from the old ring's second-to-last token to the new ring's second token.
+        A lease must last longer than this, or it would expire on healthy nodes. The Totem token renews leases, so
+        the gap runs from the old ring's second-to-last token to the new ring's second token.
         With three nodes and `token: 300`, in milliseconds:
 
             step                                        usual  leases

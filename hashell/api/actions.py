@@ -7,15 +7,15 @@ from copy import deepcopy
 
 from lxml import etree
 
-from hashell.api.action_edits import Action, cib_edit_for, clear_overriding_attribute
-from hashell.api.caller import Caller
-from hashell.api.goals import Goal, State
+from hashell.api.cib_edits_for_actions import Action, cib_edit_for, clear_overriding_attribute
+from hashell.api.cluster_idle_wait import take_baseline
 from hashell.api.moves import move_and_wait, prepare_move
-from hashell.api.names import require_known
+from hashell.api.name_validation import require_known
+from hashell.api.noninteractive_context import Caller
 from hashell.api.plans import Risk, authorize, build_plan, list_changes
+from hashell.api.predicted_actions import find_risks, predict_steps
+from hashell.api.requested_states import Goal, State
 from hashell.api.results import ACTIONS, DISRUPTIONS, Change, Plan
-from hashell.api.steps import find_risks, predict_steps
-from hashell.api.waiting import take_baseline
 from hashell.client.cib_commands import is_acl_filtered
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.fencing.coverage import fencing_gap_warnings

@@ -8,14 +8,14 @@ from pathlib import Path
 from typing import Self
 
 from hashell.api.actions import ActionRequest
-from hashell.api.caller import Caller, deny
 from hashell.api.convergence import converge
-from hashell.api.conversion import convert_board, convert_explanation, convert_report
 from hashell.api.events import follow_events
-from hashell.api.proposal import TextRequest, propose
+from hashell.api.noninteractive_context import Caller, deny
+from hashell.api.proposed_cib import TextRequest, propose
+from hashell.api.result_conversion import convert_board, convert_explanation, convert_report
 from hashell.api.results import Configuration, Event, Explanation, Health, Plan, Result, Status
+from hashell.authoring.cib_working_copy import Workspace
 from hashell.authoring.desired.config_text_editing import compute_revision, render_editable
-from hashell.authoring.workspace import Workspace
 from hashell.client.cluster_source import FileSource, Source, find_source
 from hashell.client.diagnostics import ChangeImpossible, failed
 from hashell.lightclass import replace
@@ -97,7 +97,7 @@ class Cluster:
 
     def health(self) -> Health:
         """Check whether a failover would work now. This can take many seconds."""
-        from hashell.health.context import Scope
+        from hashell.health.cluster_snapshot import Scope
         from hashell.health.runner import check_health
 
         connection = self._begin().connection

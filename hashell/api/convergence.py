@@ -13,13 +13,13 @@ from functools import partial
 
 from lxml import etree
 
-from hashell.api.caller import Caller
+from hashell.api.cluster_idle_wait import take_baseline
 from hashell.api.errors import with_exit_code
-from hashell.api.goals import Goal, State
+from hashell.api.noninteractive_context import Caller
 from hashell.api.plans import authorize, summarize_changes
-from hashell.api.proposal import Proposal, TextRequest, build_stopping_cib, propose
+from hashell.api.proposed_cib import Proposal, TextRequest, build_stopping_cib, propose
+from hashell.api.requested_states import Goal, State
 from hashell.api.results import DISRUPTIONS, Plan
-from hashell.api.waiting import take_baseline
 from hashell.authoring.agents import ClusterAgents
 from hashell.authoring.desired.config_text_editing import compute_revision, render_editable
 from hashell.client.cluster_source import LiveSource

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.api.conversion import convert_diagnostics
+from hashell.api.result_conversion import convert_diagnostics
 from hashell.api.results import Message, Plan, Result
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode

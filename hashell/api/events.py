@@ -7,9 +7,9 @@ import threading
 import time
 from collections.abc import Iterator
 
-from hashell.api.context import Context
-from hashell.api.conversion import convert_event
+from hashell.api.result_conversion import convert_event
 from hashell.api.results import Event
+from hashell.api.session_context import Context
 from hashell.client.diagnostics import NeedsLiveCluster
 from hashell.model.diagnostics import HashellError
 from hashell.status.dashboard.snapshot import Snapshot

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from hashell.api.context import Context
+from hashell.api.session_context import Context
 from hashell.client.cluster_source import LiveSource
 from hashell.client.dc_wait_conditions import read_waits
 from hashell.client.diagnostics import Warned, failed

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from hashell.api.context import Context
-from hashell.api.goals import Goal, State
-from hashell.api.waiting import take_baseline, wait_for_transition
+from hashell.api.cluster_idle_wait import take_baseline, wait_for_transition
+from hashell.api.requested_states import Goal, State
+from hashell.api.session_context import Context
 from hashell.client.diagnostics import failed
 from hashell.deploy.interrupt_handling import uninterrupted
 from hashell.grammar.cib import Cib

@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 from collections.abc import Collection, Iterable, Sequence
 
-from hashell.api.conversion import convert_diagnostics
 from hashell.api.errors import Refused
+from hashell.api.result_conversion import convert_diagnostics
 from hashell.api.results import Change, Kept, Plan, Step
 from hashell.authoring.desired.comparison import index_objects
 from hashell.authoring.desired.config_text_editing import compute_revision

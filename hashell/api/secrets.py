@@ -8,8 +8,8 @@ from pathlib import Path
 
 from lxml import etree
 
-from hashell.api.context import Context
 from hashell.api.results import Change
+from hashell.api.session_context import Context
 from hashell.client.cluster_source import LiveSource
 from hashell.client.diagnostics import Note, UnreadableFile, Warned, failed
 from hashell.client.secrets.input import read_value, validate_value

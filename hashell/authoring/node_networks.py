@@ -12,7 +12,7 @@ from hashell.client.hosts import this_host
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.text_reader import CorosyncText
-from hashell.stack.local_files import read_text
+from hashell.stack.size_limited_reads import read_text
 
 Network = IPv4Network | IPv6Network
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from hashell.client.diagnostics import failed
 from hashell.lightclass import dataclass
 from hashell.settings import NodeSettings, embedded_dir
-from hashell.stack.local_files import read_text
+from hashell.stack.size_limited_reads import read_text
 
 # The suffix of configuration files in crm syntax.
 CRM_SUFFIX = ".crm"

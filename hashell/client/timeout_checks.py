@@ -8,7 +8,7 @@ import subprocess
 from pathlib import Path
 
 from hashell.lightclass import dataclass
-from hashell.model.timing import CMAP_KEYS, RingTiming
+from hashell.model.node_loss_timeouts import CMAP_KEYS, RingTiming
 from hashell.model.timing_checks import NodeTiming, SbdDisk, TimingSettings, UnsafeTiming, find_hazards
 from hashell.model.values.durations import milliseconds
 from hashell.settings import NodeSettings

@@ -13,7 +13,7 @@ from prometheus_client.core import GaugeMetricFamily
 from hashell.client.cluster_source import Source
 from hashell.client.connection import Connection
 from hashell.exporter.cluster_metrics import PREFIX
-from hashell.health.context import Scope
+from hashell.health.cluster_snapshot import Scope
 from hashell.health.results import Check, Report, State
 from hashell.health.runner import check_health
 from hashell.model.diagnostics import HashellError

@@ -58,7 +58,7 @@ def main(argv: list[str]) -> int:
         return int(ExitCode.NOT_INSTALLED)
     from hashell.exporter.collector import ClusterCollector
     from hashell.exporter.health import HealthCollector
-    from hashell.health.context import Scope
+    from hashell.health.cluster_snapshot import Scope
 
     registry = CollectorRegistry(auto_describe=False)
     try:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from hashell.authoring.workspace import Workspace
-from hashell.health.context import Context
+from hashell.authoring.cib_working_copy import Workspace
+from hashell.health.cluster_snapshot import Context
 from hashell.health.results import Check, State, conclude
 from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.model.unresponsive_daemons import EXECUTOR

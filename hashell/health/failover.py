@@ -8,7 +8,7 @@ from copy import deepcopy
 
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nodes import set_node_attribute
-from hashell.health.context import Context
+from hashell.health.cluster_snapshot import Context
 from hashell.health.results import Check, State, conclude
 from hashell.model.values.ids import base_name
 from hashell.stack.pengine.enums import Variant

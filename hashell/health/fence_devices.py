@@ -14,7 +14,7 @@ from hashell.client.connect import open_cluster
 from hashell.client.fencing.coverage import device_users
 from hashell.client.fencing.devices import FenceDevice, NodeFencing, fencing_of_nodes
 from hashell.client.hosts import Host, last_line
-from hashell.health.context import Context
+from hashell.health.cluster_snapshot import Context
 from hashell.health.results import Check, State, conclude
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError, printable

@@ -12,7 +12,7 @@ from shlex import quote
 from lxml import etree
 
 from hashell.client.hosts import Host, last_line
-from hashell.health.context import Context
+from hashell.health.cluster_snapshot import Context
 from hashell.health.host_prerequisites import Requirement, Requirements, list_storage_requirements
 from hashell.health.mounts import list_mount_requirements
 from hashell.health.results import Check, State, conclude

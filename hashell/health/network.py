@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from hashell.client.cluster_source import LiveSource
 from hashell.client.connection import Connection
 from hashell.client.hosts import read_local_conf
-from hashell.health.context import Context
+from hashell.health.cluster_snapshot import Context
 from hashell.health.results import Check, State, conclude
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.text_reader import is_open

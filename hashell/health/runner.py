@@ -8,8 +8,8 @@ from hashell.client.cluster_source import LiveSource
 from hashell.client.connection import Connection
 from hashell.client.voter_detection import nodes_to_ask
 from hashell.deploy.corosync.removed_node_detection import detect_local_removal
-from hashell.health import cib_checks, consistency, failover, fence_devices, fencing, hosts, network
-from hashell.health.context import Context, Scope
+from hashell.health import cib_checks, cross_node_consistency, failover, fence_devices, fencing, hosts, network
+from hashell.health.cluster_snapshot import Context, Scope
 from hashell.health.results import Check, Report, State
 from hashell.model.diagnostics import HashellError
 from hashell.status.membership.errors import translate_errors
@@ -22,14 +22,14 @@ _CHECKS: Mapping[str, Callable[[Context], Iterable[Check]]] = {
     "safeguards": cib_checks.check_safeguards,
     "failover": failover.check_failover,
     "hosts": hosts.check_hosts,
-    "secrets": consistency.check_secrets,
+    "secrets": cross_node_consistency.check_secrets,
     "fence-devices": fence_devices.check_fence_devices,
     "timeouts": fencing.check_timeouts,
     "links": network.check_network,
     "lease": network.check_lease,
-    "keys": consistency.check_keys,
-    "releases": consistency.check_releases,
-    "corosync-conf": consistency.check_corosync_conf,
+    "keys": cross_node_consistency.check_keys,
+    "releases": cross_node_consistency.check_releases,
+    "corosync-conf": cross_node_consistency.check_corosync_conf,
 }
 
 

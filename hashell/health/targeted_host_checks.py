@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 
 from hashell.client.connection import Connection
-from hashell.health.context import Context, Scope
+from hashell.health.cluster_snapshot import Context, Scope
 from hashell.health.hosts import inspect_hosts
 from hashell.health.results import Check, State
 from hashell.model.diagnostics import HashellError

@@ -8,7 +8,7 @@ from math import ceil
 from typing import ClassVar
 
 from hashell.lightclass import dataclass, field
-from hashell.model import timing
+from hashell.model import node_loss_timeouts
 from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.model.options.self_fencing import parse_option
 from hashell.model.query import CibQuery
@@ -70,7 +70,7 @@ class SbdDisk:
 class NodeTiming:
     """A node's fencing-related timeouts that are configured outside the CIB."""
 
-    ring: timing.RingTiming
+    ring: node_loss_timeouts.RingTiming
     two_node: bool = False
     sbd_watchdog: float | None = None  #: the timeout of a running sbd: 0 if it has disks, None if none runs
     disks: Mapping[str, tuple[SbdDisk, ...]] = field(default_factory=dict)  #: by fence device
@@ -145,7 +145,7 @@ def find_hazards(settings: TimingSettings, node: NodeTiming) -> list[UnsafeTimin
         for disk in node.disks.get(device.id, ()):
             found += _check_sbd_disk(device, disk, node.ring)
     for ticket, release in settings.tickets:
-        least = ceil(timing.compute_least_acquire_after(release))
+        least = ceil(node_loss_timeouts.compute_least_acquire_after(release))
         if node.acquire_after.get(ticket, least) < least:
             problem = (
                 f"another site can acquire ticket {ticket} {node.acquire_after[ticket]:g} s after it expires, "
@@ -169,14 +169,14 @@ def _check_watchdog(settings: TimingSettings, node: NodeTiming) -> Iterator[Unsa
             advice="add a third vote, or use an sbd disk or a fence device",
         )
     option = parse_option(settings.watchdog_option, round(1000 * (node.sbd_watchdog or 0))) / 1000
-    own = timing.compute_watchdog_timeout(option)
+    own = node_loss_timeouts.compute_watchdog_timeout(option)
     if node.sbd_watchdog is None and not own:
         yield UnsafeTiming(
             problem=f"stonith-watchdog-timeout={settings.watchdog_option} is too short to arm a watchdog",
             advice="`configure property stonith-watchdog-timeout=10s`",
         )
     watchdog = node.sbd_watchdog or own
-    least = timing.compute_least_watchdog_option(node.ring, watchdog)
+    least = node_loss_timeouts.compute_least_watchdog_option(node.ring, watchdog)
     # hashell's fencer extends its wait by itself, but an option below sbd's timeout is a mistake under any DC.
     if option < least and (settings.pacemaker_dc or option <= watchdog):
         # hashelld's own watchdog takes half of the option, so the other half has to cover the rest.
@@ -188,8 +188,8 @@ def _check_watchdog(settings: TimingSettings, node: NodeTiming) -> Iterator[Unsa
         )
 
 
-def _check_sbd_disk(device: SbdDevice, disk: SbdDisk, ring: timing.RingTiming) -> Iterator[UnsafeTiming]:
-    least = ceil(timing.compute_least_msgwait(ring, disk.watchdog))
+def _check_sbd_disk(device: SbdDevice, disk: SbdDisk, ring: node_loss_timeouts.RingTiming) -> Iterator[UnsafeTiming]:
+    least = ceil(node_loss_timeouts.compute_least_msgwait(ring, disk.watchdog))
     if disk.msgwait < least:
         yield UnsafeTiming(
             problem=f"a node that loses both {disk.path} and its network can run for {least} s, "
@@ -200,5 +200,6 @@ def _check_sbd_disk(device: SbdDevice, disk: SbdDisk, ring: timing.RingTiming) -
         yield UnsafeTiming(
             problem=f"fencing with {device.id} always times out: {device.timeout_name} is {device.timeout:g} s, "
             f"and sbd waits {disk.msgwait} s (msgwait of {disk.path})",
-            advice=f"raise {device.timeout_name} to at least {timing.compute_sbd_agent_timeout(disk.msgwait)}s",
+            advice=f"raise {device.timeout_name} to at least "
+            f"{node_loss_timeouts.compute_sbd_agent_timeout(disk.msgwait)}s",
         )

@@ -21,7 +21,7 @@ from hashell.ra.results import not_installed, process_outcome, start_failure
 from hashell.settings import NodeSettings
 
 if TYPE_CHECKING:
-    from hashell.ra.address.dispatcher import AddressDispatcher
+    from hashell.ra.address.virtual_ip_action_dispatch import AddressDispatcher
     from hashell.ra.orphaned_processes import AgentRecord
     from hashell.ra.process import RunningProcess
 

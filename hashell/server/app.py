@@ -10,9 +10,9 @@ from aiohttp.typedefs import Handler
 
 from hashell.server import limits
 from hashell.server.console.routes import add_routes
-from hashell.server.context import SERVICES, Services, authenticate
 from hashell.server.listener import cancel_deadline
 from hashell.server.openapi import build_document
+from hashell.server.request_context import SERVICES, Services, authenticate
 from hashell.server.responses import HttpError, json_response
 from hashell.server.routes import CHECKS, PUBLIC, ROUTES, Route
 from hashell.server.tokens import READ, WRITE

@@ -9,9 +9,9 @@ from types import NoneType, UnionType
 from typing import Any, get_args, get_origin, get_type_hints
 
 from hashell import api
-from hashell.server.context import COOKIE
 from hashell.server.handlers.checks import REASON_HEADER
 from hashell.server.handlers.events import Heartbeat
+from hashell.server.request_context import COOKIE
 from hashell.server.responses import Error
 from hashell.server.routes import CHECKS, PUBLIC, ROUTES, Route
 

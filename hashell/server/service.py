@@ -13,12 +13,12 @@ from hashell.client.cluster_source import LiveSource
 from hashell.client.diagnostics import failed
 from hashell.server.app import create_app, create_checks_app
 from hashell.server.authentication import Authenticator
-from hashell.server.context import Services
+from hashell.server.cluster_watcher import Watcher
 from hashell.server.listener import listen
 from hashell.server.load_balancer_checks import RoleGate
+from hashell.server.request_context import Services
 from hashell.server.role_monitor import monitor_roles
 from hashell.server.tokens import TokenStore
-from hashell.server.watcher import Watcher
 
 
 async def serve(options: argparse.Namespace, source: LiveSource, store: TokenStore) -> None:

@@ -14,7 +14,7 @@ from functools import cached_property
 from lxml import etree
 
 from hashell import api
-from hashell.api.conversion import convert_board, convert_event
+from hashell.api.result_conversion import convert_board, convert_event
 from hashell.lightclass import replace
 from hashell.model.cib import acl
 from hashell.model.events import Event

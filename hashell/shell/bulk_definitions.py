@@ -54,7 +54,7 @@ def _apply_valid_prefix(session: Session, lines: deque[LogicalLine], *, may_undo
     `may_undo` means that the script may contain an `undo` command. The last UNDO_DEPTH lines are then left for the
     caller to run one by one, so that each can be undone separately.
     """
-    from hashell.authoring.workspace import UNDO_DEPTH
+    from hashell.authoring.cib_working_copy import UNDO_DEPTH
     from hashell.grammar.checks.order_cycles import list_order_cycles
     from hashell.grammar.cib import Cib
     from hashell.grammar.edit.apply import create_in_order

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from hashell.api.context import Context
+from hashell.api.session_context import Context
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import HostChanged, Note, Warned
 from hashell.lightclass import dataclass, field
@@ -20,8 +20,8 @@ from hashell.shell.output import Output
 from hashell.shell.preferences import Preferences
 
 if TYPE_CHECKING:
-    from hashell.api.goals import Goal
-    from hashell.authoring.workspace import Workspace, WorkspaceOptions
+    from hashell.api.requested_states import Goal
+    from hashell.authoring.cib_working_copy import Workspace, WorkspaceOptions
     from hashell.status.history.history_files import Records
     from hashell.status.simulation.editable_status import TrialStatus
 
@@ -93,7 +93,7 @@ class Session(Context):
 
     def _choices(self) -> WorkspaceOptions:
         """Build the options for editing the configuration from the user's preferences and command-line flags."""
-        from hashell.authoring.workspace import WorkspaceOptions
+        from hashell.authoring.cib_working_copy import WorkspaceOptions
 
         return WorkspaceOptions(
             sort=self.preferences.on("core.sort_elements"),
@@ -270,7 +270,7 @@ class Session(Context):
     def workspace(self) -> Workspace:
         """The working copy of the configure level, read on first use."""
         if self._workspace is None:
-            from hashell.authoring.workspace import Workspace
+            from hashell.authoring.cib_working_copy import Workspace
 
             self._workspace = Workspace(self.connection, self, self._choices())
         return self._workspace

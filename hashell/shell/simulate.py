@@ -16,7 +16,7 @@ from hashell.model.query.fencing import has_fence_device
 from hashell.model.text.input_limits import MAX_XML_BYTES, read_stream
 from hashell.model.values.scalars import boolean
 from hashell.shell.simulate_analysis import add_analysis_options, print_analysis, wants_analysis
-from hashell.stack.local_files import read_file
+from hashell.stack.size_limited_reads import read_file
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -21,6 +21,7 @@ from lxml import etree
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.background_tasks import BackgroundTasks
+from hashell.stack.daemon_process_setup import log_level
 from hashell.stack.effects import (
     AckClient,
     CancelTimer,
@@ -33,7 +34,6 @@ from hashell.stack.effects import (
     SetTimer,
 )
 from hashell.stack.internal_errors import guard_core
-from hashell.stack.runtime import log_level
 from hashell.stack.wire.access.permission_rules import Verdict
 from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.ipc.client import IpcError

@@ -273,7 +273,7 @@ def serve(settings: NodeSettings, specs: tuple[DaemonSpec, ...], report: Callabl
 
     `report(exit code, message)` receives the outcome of the start.
     """
-    from hashell.stack.runtime import setup_logging
+    from hashell.stack.daemon_process_setup import setup_logging
     from hashell.stack.supervisor.processes import NodeProcess, set_process_name
 
     os.umask(os.umask(0) | 0o022)  # daemons' files must not be group- or world-writable

@@ -33,7 +33,7 @@ from hashell.tui.panes.header import cluster_summary_text, footer_text, header_t
 from hashell.tui.panes.tabs import COLUMNS, rows_of
 from hashell.tui.rows.status_table_rows import board_columns, board_rows
 from hashell.tui.screens.cluster_list import urgency
-from hashell.tui.screens.details import StoryView
+from hashell.tui.screens.object_details import StoryView
 from hashell.tui.sources.snapshot_feed import Feed
 from hashell.tui.sources.targets import MonitorTarget
 from hashell.tui.themes import THEMES, NoColourFilter, palette, stale_palette, themes_for

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.api.action_edits import Action
+from hashell.api.cib_edits_for_actions import Action
 from hashell.client import peer_fallback
 from hashell.client.cluster_source import LiveSource
 from hashell.client.fencing.history import FencingEvent

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.client.timeout_checks import check_timing, parse_acquire_after
-from hashell.model.timing import CONSENSUS_KEY, TOKEN_KEY
+from hashell.model.node_loss_timeouts import CONSENSUS_KEY, TOKEN_KEY
 from hashell.model.timing_checks import SbdDevice, TimingSettings
 from hashell.stack.watchdog import sbd
 from hashell.stack.wire.corosync.cmap import CmapType

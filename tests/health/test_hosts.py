@@ -14,8 +14,8 @@ from lxml import etree
 from hashell.client.fencing.devices import FenceDevice, NodeFencing
 from hashell.client.hosts import Host
 from hashell.deploy.migration.version_skew import Release
-from hashell.health import consistency, fence_devices, fencing, hosts, network
-from hashell.health.context import Context
+from hashell.health import cross_node_consistency, fence_devices, fencing, hosts, network
+from hashell.health.cluster_snapshot import Context
 from hashell.health.host_prerequisites import Requirement, Requirements, list_storage_requirements
 from hashell.health.mounts import list_mount_requirements
 from hashell.health.results import Check, State
@@ -104,15 +104,15 @@ def test_clock_skew(monkeypatch: pytest.MonkeyPatch, offset: int, count: int) ->
 def test_the_odd_key_is_named_without_its_digest() -> None:
     digests = {"a": b"1111", "b": b"2222", "c": b"2222", "d": b""}
     nodes = {name: Mock(run=Mock(return_value=Mock(stdout=digest))) for name, digest in digests.items()}
-    found = list(consistency.compare_key(nodes, Path("/key")))
+    found = list(cross_node_consistency.compare_key(nodes, Path("/key")))
     assert [check.node for check in found] == ["a", "d"] and "1111" not in str(found)
 
 
 def test_nothing_is_ok_for_all_nodes_while_one_is_unreachable(settle: Settle, monkeypatch: pytest.MonkeyPatch) -> None:
     context = pretend_live(settle(), node1=HOST, node2="no route to host")
-    monkeypatch.setattr(consistency.version_skew, "query_releases", lambda _: [Release("node1", "1.0.1")])
+    monkeypatch.setattr(cross_node_consistency.version_skew, "query_releases", lambda _: [Release("node1", "1.0.1")])
     monkeypatch.setattr(hosts, "evaluate", lambda *_: [])
-    found = [*hosts.check_hosts(context), *consistency.check_releases(context)]
+    found = [*hosts.check_hosts(context), *cross_node_consistency.check_releases(context)]
     assert [(check.state, check.node) for check in found] == [(State.UNKNOWN, "node2")]
 
 

@@ -13,7 +13,7 @@ from hashell.client.cluster_source import FileSource
 from hashell.client.diagnostics import failed
 from hashell.exporter.health import HealthCollector
 from hashell.health import failover
-from hashell.health.context import Context, Scope
+from hashell.health.cluster_snapshot import Context, Scope
 from hashell.health.results import Report, State
 from hashell.health.runner import run_checks
 from hashell.status.dashboard.build import build_board

@@ -6,9 +6,9 @@ import re
 
 import pytest
 
-from hashell.model import timing
+from hashell.model import node_loss_timeouts
+from hashell.model.node_loss_timeouts import RingTiming
 from hashell.model.query import CibQuery
-from hashell.model.timing import RingTiming
 from hashell.model.timing_checks import NodeTiming, SbdDisk, TimingSettings, find_hazards, read_settings
 from tests.client.fencing.test_devices import configured
 
@@ -73,9 +73,9 @@ def test_advised_values_are_safe(token, quorum_device):
 def test_our_fencer_outwaits_every_watchdog_whatever_the_option(token):
     ring = make_ring(token, quorum_device=30)
     for option in (2, 10, 25, 120):
-        for watchdog in (timing.compute_watchdog_timeout(option), 5, 60):
+        for watchdog in (node_loss_timeouts.compute_watchdog_timeout(option), 5, 60):
             reset = ring.token + ring.consensus + 30 + max(4, watchdog / 2) + watchdog
-            assert timing.compute_self_fencing_wait(option, watchdog, ring.detection) > reset
+            assert node_loss_timeouts.compute_self_fencing_wait(option, watchdog, ring.detection) > reset
 
 
 def test_an_sbd_agent_needs_more_time_than_msgwait():

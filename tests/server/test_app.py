@@ -11,13 +11,13 @@ from hashell.client.cluster_source import LiveSource
 from hashell.server import limits
 from hashell.server.app import create_app, create_checks_app
 from hashell.server.authentication import Authenticator
-from hashell.server.context import COOKIE, Services
+from hashell.server.cluster_watcher import Watcher
 from hashell.server.listener import listen
 from hashell.server.load_balancer_checks import RoleGate
+from hashell.server.request_context import COOKIE, Services
 from hashell.server.responses import HttpError
 from hashell.server.routes import ROUTES
 from hashell.server.tokens import TokenStore
-from hashell.server.watcher import Watcher
 from hashell.settings import NodeSettings
 
 

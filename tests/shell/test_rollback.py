@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.api.action_edits import Action
+from hashell.api.cib_edits_for_actions import Action
 from hashell.client.cluster_source import FileSource
 from hashell.model.text.xml_format import parse
 from hashell.tui.changes.executor import ClusterChangeExecutor

@@ -13,7 +13,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 
-from hashell.model.timing import compute_kernel_deadline, compute_report_delay
+from hashell.model.node_loss_timeouts import compute_kernel_deadline, compute_report_delay
 from hashell.stack.effects import Effect
 from hashell.stack.lease.core import Lease
 from hashell.stack.membership.core import RingConfig, RingNode

@@ -73,7 +73,7 @@ def test_what_python_would_tell_a_terminal_is_in_the_log(tmp_path: Path) -> None
     code = f"""
 import warnings
 from pathlib import Path
-from hashell.stack.runtime import run_daemon
+from hashell.stack.daemon_process_setup import run_daemon
 from hashell.settings import NodeSettings
 
 class Broken:

@@ -16,7 +16,7 @@ from textual.pilot import Pilot
 from textual.screen import Screen
 from textual.widgets import Static
 
-from hashell.api.action_edits import Action
+from hashell.api.cib_edits_for_actions import Action
 from hashell.client.diagnostics import Refused
 from hashell.client.fencing.history import FencingEvent
 from hashell.client.undo.change import Change, change_between

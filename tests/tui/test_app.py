@@ -16,10 +16,10 @@ from textual.worker import WorkerFailed
 
 from hashell.client.cluster_source import FileSource
 from hashell.model.text.xml_format import pretty
-from hashell.status.why.details import DetailReport
+from hashell.status.why.resource_node_event_views import DetailReport
 from hashell.tui.actions import view_actions
 from hashell.tui.app import Monitor
-from hashell.tui.screens.details import StoryView
+from hashell.tui.screens.object_details import StoryView
 from hashell.tui.sources.targets import parse_target
 from hashell.tui.startup import build
 from hashell.tui.widgets.grid import Grid

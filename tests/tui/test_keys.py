@@ -11,7 +11,7 @@ import pytest
 from textual.pilot import Pilot
 from textual.widgets import Label
 
-from hashell.api.action_edits import Action
+from hashell.api.cib_edits_for_actions import Action
 from hashell.model.text.xml_format import pretty
 from hashell.status.history.history_files import stored_records
 from hashell.status.history.replay import Replay
@@ -22,8 +22,8 @@ from hashell.tui.editor.screen import Studio
 from hashell.tui.history.history_screen import PastView
 from hashell.tui.keys import COMMANDS, TABS, help_lines, replace_commands_with_keys, with_key
 from hashell.tui.screens.cluster_list import ClusterList
-from hashell.tui.screens.details import StoryView
 from hashell.tui.screens.dialogs import Choose, Confirm, TypeName
+from hashell.tui.screens.object_details import StoryView
 from hashell.tui.screens.text_pages import Help, Page
 from hashell.tui.search.search_dialog import FindBox
 from tests.status.clusters import cluster

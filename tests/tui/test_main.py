@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.api.action_edits import Action
+from hashell.api.cib_edits_for_actions import Action
 from hashell.client.cluster_source import FileSource
 from hashell.client.diagnostics import Refused
 from hashell.model.diagnostics import HashellError

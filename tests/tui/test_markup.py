@@ -10,12 +10,12 @@ import pytest
 from textual.widgets import OptionList
 
 import hashell.tui
-from hashell.api.action_edits import Action
+from hashell.api.cib_edits_for_actions import Action
 from hashell.client.diagnostics import failed
-from hashell.status.why.details import DetailReport
+from hashell.status.why.resource_node_event_views import DetailReport
 from hashell.tui.changes.progress import ProgressCallback
-from hashell.tui.screens.details import StoryView
 from hashell.tui.screens.dialogs import Choose
+from hashell.tui.screens.object_details import StoryView
 from tests.status.clusters import cluster
 from tests.tui.editor.desk import shown
 from tests.tui.stage import Stage, press, until

@@ -10,7 +10,7 @@ from textual.pilot import Pilot
 
 from hashell.tui.app import Monitor
 from hashell.tui.panes.detail_pane import Beside, Lines
-from hashell.tui.screens.details import StoryView
+from hashell.tui.screens.object_details import StoryView
 from hashell.tui.sources.snapshot_feed import Feed
 from tests.status.clusters import cluster
 from tests.tui.stage import Stage, until

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.atomicfile import write_atomically
+from hashell.authoring.cib_working_copy import Workspace, WorkspaceOptions, is_fatal
 from hashell.authoring.deletion_checks import deleted_resources, refuse_deleting_active_nodes
 from hashell.authoring.draft.command_log import (
     COMMIT,
@@ -29,7 +30,6 @@ from hashell.authoring.draft.differences import GONE, differences
 from hashell.authoring.draft.object_replacement import put_statements
 from hashell.authoring.draft.storage import DraftStore, ResumedDraft
 from hashell.authoring.fencing_warnings import check_fencing_loss, check_unused_devices
-from hashell.authoring.workspace import Workspace, WorkspaceOptions, is_fatal
 from hashell.client.diagnostics import UnreadableFile, UnwritableCib, failed
 from hashell.grammar.checks.semantic import check
 from hashell.grammar.cib import object_id
@@ -41,7 +41,7 @@ from hashell.lightclass import dataclass, replace
 from hashell.model.cib.three_way_merge import MergeConflict, merge
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.secrets import SECRET_PARAMETERS
-from hashell.stack.local_files import read_text
+from hashell.stack.size_limited_reads import read_text
 
 if TYPE_CHECKING:
     from hashell.authoring.agents import ClusterAgents

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 
 from lxml import etree
 
-from hashell.authoring.forms.bindings import References
 from hashell.authoring.forms.element_form import ElementForm, Slot, description_slot, free_id, id_slot
 from hashell.authoring.forms.field import Choice, Field
+from hashell.authoring.forms.field_xml_bindings import References
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.parse.parser import CrmParser

@@ -8,8 +8,8 @@ from functools import cached_property
 
 from lxml import etree
 
-from hashell.authoring.forms.bindings import Attribute, FieldBinding
 from hashell.authoring.forms.field import Field
+from hashell.authoring.forms.field_xml_bindings import Attribute, FieldBinding
 from hashell.authoring.forms.form import require_valid_values
 from hashell.grammar.cib import object_error, object_id
 from hashell.grammar.configuration import Configuration

@@ -6,9 +6,9 @@ from collections.abc import Iterable, Iterator
 
 from lxml import etree
 
-from hashell.authoring.forms.bindings import Attribute, ChildAttributes, Members, Pair
 from hashell.authoring.forms.element_form import ElementForm, Slot, description_slot, free_id, id_slot
 from hashell.authoring.forms.field import Choice, Field
+from hashell.authoring.forms.field_xml_bindings import Attribute, ChildAttributes, Members, Pair
 from hashell.authoring.forms.option_fields import option_slots, resource_options
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 from lxml import etree
 
-from hashell.authoring.forms.bindings import Operation
 from hashell.authoring.forms.element_form import Slot
+from hashell.authoring.forms.field_xml_bindings import Operation
 from hashell.authoring.forms.option_fields import option_field
 from hashell.grammar.agents import Action, AgentInfo
 from hashell.lightclass import replace

@@ -6,9 +6,9 @@ from collections.abc import Iterator, Mapping
 
 from lxml import etree
 
-from hashell.authoring.forms.bindings import Pair, own_sets
 from hashell.authoring.forms.element_form import ElementForm, Slot, description_slot, free_id, id_slot
 from hashell.authoring.forms.field import Choice, Field
+from hashell.authoring.forms.field_xml_bindings import Pair, own_sets
 from hashell.authoring.forms.operation_fields import advised_operations, operation_slots
 from hashell.authoring.forms.option_fields import FLAGS, option_field, option_slots, pairs_slot, resource_options
 from hashell.grammar.agents import AgentDirectory, AgentInfo, Parameter, resolve_agent_name

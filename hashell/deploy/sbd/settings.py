@@ -8,7 +8,7 @@ from dataclasses import asdict
 
 from hashell.client.diagnostics import failed
 from hashell.lightclass import dataclass, replace
-from hashell.model.timing import compute_sbd_agent_timeout
+from hashell.model.node_loss_timeouts import compute_sbd_agent_timeout
 from hashell.stack.watchdog.sbd_config_file import split_devices
 
 MAX_DEVICES = 3

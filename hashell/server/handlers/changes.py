@@ -11,8 +11,8 @@ from aiohttp import web
 
 from hashell import api
 from hashell.server import request_bodies
-from hashell.server.context import authenticate, call_api, find_client_address
 from hashell.server.request_bodies import read_body, refuse_request
+from hashell.server.request_context import authenticate, call_api, find_client_address
 from hashell.server.responses import convert_error, json_response
 
 _LOGGED_CHARACTERS = 200

@@ -5,7 +5,7 @@ from __future__ import annotations
 from aiohttp import web
 
 from hashell.server.clock import read_clock
-from hashell.server.context import SERVICES
+from hashell.server.request_context import SERVICES
 
 REASON_HEADER = "Hashell-Reason"
 

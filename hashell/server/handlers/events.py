@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from aiohttp import web
 
 from hashell.server import limits
-from hashell.server.context import SERVICES, authenticate
 from hashell.server.request_bodies import refuse_request
+from hashell.server.request_context import SERVICES, authenticate
 from hashell.server.responses import HttpError, encode_json
 from hashell.server.user_views import View
 

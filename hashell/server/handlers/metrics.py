@@ -14,7 +14,7 @@ from hashell.client.cluster_source import LiveSource
 from hashell.exporter.cluster_metrics import pacemaker_families
 from hashell.exporter.collector import ClusterCollector
 from hashell.model.secrets import HIDDEN, is_secret, redact_url_password
-from hashell.server.context import SERVICES, current_view, run_blocking
+from hashell.server.request_context import SERVICES, current_view, run_blocking
 from hashell.server.responses import HttpError
 from hashell.server.user_views import View
 from hashell.status.crm_mon.report_input import facts_of

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from aiohttp import web
 
-from hashell.server.context import call_api, current_view
 from hashell.server.request_bodies import check_text
+from hashell.server.request_context import call_api, current_view
 from hashell.server.responses import HttpError, json_response
 
 

@@ -9,8 +9,8 @@ from aiohttp import web
 
 from hashell.server import limits
 from hashell.server.authentication import Caller
-from hashell.server.context import COOKIE, SERVICES, Services, authenticate, find_client_address
 from hashell.server.request_bodies import Login, read_body
+from hashell.server.request_context import COOKIE, SERVICES, Services, authenticate, find_client_address
 from hashell.server.responses import json_response
 from hashell.server.tokens import PLAN
 

@@ -15,7 +15,7 @@ from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.text_reader import CorosyncText
-from hashell.stack.local_files import read_text
+from hashell.stack.size_limited_reads import read_text
 
 if TYPE_CHECKING:
     from hashell.status.membership.ring_status import RingView

@@ -23,8 +23,8 @@ from hashell.stack.cib.disk_writer import DiskWriter, report
 from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, WriteDisk
 from hashell.stack.cib.storage import CibDirectory, CibStorage
 from hashell.stack.daemon_base import Daemon
+from hashell.stack.daemon_process_setup import log_level
 from hashell.stack.effects import ReplyClient
-from hashell.stack.runtime import log_level
 from hashell.stack.watchdog import self_fencing_status
 from hashell.stack.wire.access.permission_rules import Verdict
 from hashell.stack.wire.access.request_authorization import Gate

@@ -29,7 +29,6 @@ from hashell.model.values.scalars import integer_of
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd.compat.inherited_resources import INHERITANCE_TIMER
 from hashell.stack.crmd.compat.rejoin_after_fencing import REJOIN_TIMER
-from hashell.stack.crmd.context import CIB_TIMER, CibCallback
 from hashell.stack.crmd.dc_role import QUORUM_TIMER
 from hashell.stack.crmd.effects import AttrdRefresh
 from hashell.stack.crmd.election import Member
@@ -47,6 +46,7 @@ from hashell.stack.crmd.messages import HOLD_TIMER
 from hashell.stack.crmd.remote.connection import TIMER as REMOTE_TIMER
 from hashell.stack.crmd.remote.connection import Connection
 from hashell.stack.crmd.scheduler.invocation import RETRY_TIMER
+from hashell.stack.crmd.shared_controller_state import CIB_TIMER, CibCallback
 from hashell.stack.crmd.state_machine import SHUTDOWN_REQUEST_TIMER, StateMachine
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.abort_detection import (

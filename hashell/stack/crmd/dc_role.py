@@ -9,11 +9,11 @@ from lxml import etree
 from hashell.model.cib.document import CallOption
 from hashell.model.events import EventId
 from hashell.model.options.self_fencing import read_watchdog_option_ms
-from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.fencing.requests import Fencing
 from hashell.stack.crmd.join.dc import DcJoin
 from hashell.stack.crmd.membership.peers import OURS, JoinPhase
 from hashell.stack.crmd.scheduler.invocation import Scheduling
+from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.effects import CancelTimer
 

@@ -14,7 +14,6 @@ from hashell.model.cib.acl import SUPERUSERS
 from hashell.model.dc_wait_reasons import WAITS, Wait, encode_waits
 from hashell.model.exit_codes import ExitCode
 from hashell.stack.crmd.compat.inherited_resources import InheritedResources
-from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdUpdate
 from hashell.stack.crmd.failover.lease_recovery import LeaseRecovery
 from hashell.stack.crmd.failover.planner import TASK
@@ -24,6 +23,7 @@ from hashell.stack.crmd.membership.peers import MAKE, OURS, update_peer_from_mes
 from hashell.stack.crmd.membership.remote_nodes import LOST, MEMBER
 from hashell.stack.crmd.membership.remote_nodes import TASK as REMOTE_STATE
 from hashell.stack.crmd.remote.core import MAINTENANCE, RemoteNodeManager
+from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.graph import Completion
 from hashell.stack.crmd.transition.operation_results import Results

@@ -16,7 +16,6 @@ from hashell.model.dc_wait_reasons import Wait
 from hashell.model.events import EventId
 from hashell.model.text.xml_format import xpath_literal
 from hashell.stack.crmd.compat.rejoin_after_fencing import RejoinAfterFencing
-from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.dc_role import DcRole
 from hashell.stack.crmd.election import Member, Membership
 from hashell.stack.crmd.executor.local import LocalExecutor
@@ -33,6 +32,7 @@ from hashell.stack.crmd.messages import Router
 from hashell.stack.crmd.node_state import NodeStates
 from hashell.stack.crmd.remote.core import RemoteNodeManager
 from hashell.stack.crmd.scheduler.invocation import Decision, Scheduling
+from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.startup import Startup
 from hashell.stack.crmd.state_tables import STARTUP_ACTIONS, State, step
 from hashell.stack.crmd.transition.engine import TransitionEngine

@@ -6,7 +6,7 @@ import asyncio
 import logging
 
 from hashell.model.diagnostics import HashellError
-from hashell.ra.address.dispatcher import AddressDispatcher
+from hashell.ra.address.virtual_ip_action_dispatch import AddressDispatcher
 from hashell.ra.agent_class_interface import AgentClass
 from hashell.ra.ocf import OcfClass
 from hashell.ra.stonith import StonithClass

@@ -12,7 +12,7 @@ from typing import Any, Protocol
 
 from hashell.model.events import EventId
 from hashell.stack.effects import Effect, LogLine, SetTimer
-from hashell.stack.membership import early_hold
+from hashell.stack.membership import idle_token_hold
 from hashell.stack.membership.cfg.core import Cfg
 from hashell.stack.membership.cmap.core import Cmap
 from hashell.stack.membership.cpg.core import Cpg
@@ -393,7 +393,7 @@ class RingNode:
         for message in held:
             self.packer.put(GROUP_SERVICES, message)
         if self.config.totem.may_hold_early:
-            self.packer.put(GROUP_SERVICES, early_hold.encode_announcement(self.node_id))
+            self.packer.put(GROUP_SERVICES, idle_token_hold.encode_announcement(self.node_id))
         self._out.append(SyncState(False))
         self.totem.want_token()
 
@@ -416,7 +416,7 @@ class RingNode:
             message = kind.decode(body)
         except CodecError:
             return
-        if early_hold.is_announcement(message):
+        if idle_token_hold.is_announcement(message):
             self._early_holders.add(nodeid)
             self.totem.is_early_hold_agreed = self._early_holders.issuperset(self.totem.memb_list)
         else:

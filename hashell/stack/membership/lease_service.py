@@ -9,7 +9,7 @@ import os
 from collections.abc import Callable
 from pathlib import Path
 
-from hashell.model.timing import compute_report_delay
+from hashell.model.node_loss_timeouts import compute_report_delay
 from hashell.stack.effects import Effect
 from hashell.stack.lease.blocked_addresses import BlockedAddresses
 from hashell.stack.lease.clocks import deadline_for, not_before_now, steady_time

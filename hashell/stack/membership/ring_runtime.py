@@ -16,6 +16,7 @@ from hashell.settings import NodeSettings
 from hashell.stack import effects as common
 from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.corosyncconf.non_reloadable_options import is_restart_only
+from hashell.stack.daemon_process_setup import log_level
 from hashell.stack.effects import Effect
 from hashell.stack.internal_errors import internal_error, is_refused
 from hashell.stack.lease.clocks import not_after_now, steady_time
@@ -32,7 +33,6 @@ from hashell.stack.membership.timers import LazyTimers
 from hashell.stack.membership.totem.packets import PacketError
 from hashell.stack.membership.transport.knet.transport import KnetTransport
 from hashell.stack.membership.transport.udpu import UdpuTransport
-from hashell.stack.runtime import log_level
 from hashell.stack.wire.corosync.cmap import CmapType, CmapValue, number, text
 
 MAX_LOGGED_REJECTIONS = 1000

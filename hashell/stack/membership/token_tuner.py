@@ -7,7 +7,7 @@ import logging
 import os
 import time
 
-from hashell.model.timing import CONSENSUS_KEY, TOKEN_KEY
+from hashell.model.node_loss_timeouts import CONSENSUS_KEY, TOKEN_KEY
 from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.effects import Effect
 from hashell.stack.membership.autotoken.core import CommonToken

@@ -15,11 +15,11 @@ from hashell.model.exit_codes import ExitCode
 from hashell.ra.process import RunningProcess
 from hashell.settings import NodeSettings
 from hashell.stack.daemon_base import Daemon
+from hashell.stack.daemon_process_setup import log_level
 from hashell.stack.qdevice.certificates import FOLDER, tls_context
 from hashell.stack.qdevice.core import CastVote, Close, Connect, Qdevice, QdeviceConfig, RunHeuristics, Send, StartTls
 from hashell.stack.qdevice.diagnostics import BadDevice
 from hashell.stack.qdevice.messages import ALGORITHMS
-from hashell.stack.runtime import log_level
 from hashell.stack.wire.corosync import cmap, votequorum
 from hashell.stack.wire.corosync.binary_codec import Event
 from hashell.stack.wire.corosync.clients import CfgClient, CmapClient, CorosyncError, VotequorumClient

@@ -8,9 +8,9 @@ from pathlib import Path
 
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
+from hashell.stack.daemon_process_setup import run_daemon
 from hashell.stack.python_invocation import sanitize_path
 from hashell.stack.remoted import daemon
-from hashell.stack.runtime import run_daemon
 from hashell.stack.supervisor.directories import make_remote_directories
 from hashell.stack.supervisor.settings_file import read_settings
 from hashell.stack.wire.ipc.connection_files import remove_stale_dirs

@@ -23,7 +23,7 @@ from lxml import etree
 from hashell.model.agent_metadata import AgentMetadata
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.diagnostics import quote_for_log
-from hashell.model.timing import RingTiming
+from hashell.model.node_loss_timeouts import RingTiming
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent import AgentId, FenceResult
 from hashell.stack.effects import AckClient, Effect, LogLine, ReplyClient, SendPeer

@@ -19,7 +19,7 @@ from hashell.stack.stonithd.client_requests import Call, Callers, timeout_events
 from hashell.stack.stonithd.coordinator_state import TIMEOUT_SHARE, TIMERS, OwnedOperation, end
 from hashell.stack.stonithd.device_queues import RunQueue
 from hashell.stack.stonithd.device_registry import DeviceTable
-from hashell.stack.stonithd.execution import DEFAULT_TIMEOUT, Execution
+from hashell.stack.stonithd.fence_action_execution import DEFAULT_TIMEOUT, Execution
 from hashell.stack.stonithd.history import History
 from hashell.stack.stonithd.membership_view import MembershipView
 from hashell.stack.stonithd.node_ids import NodeIds

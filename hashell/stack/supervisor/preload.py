@@ -10,7 +10,7 @@ import gc
 import importlib
 from collections.abc import Iterable
 
-from hashell.stack.heap import release_unused_memory
+from hashell.stack.memory_trimming import release_unused_memory
 
 
 def import_daemons(modules: Iterable[str]) -> None:

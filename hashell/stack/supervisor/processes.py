@@ -27,9 +27,9 @@ from typing import NoReturn
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
+from hashell.stack.daemon_process_setup import allow_many_files, log_level, run_daemon
 from hashell.stack.effects import CancelTimer, Effect, Exit, LogLine, SetTimer
 from hashell.stack.internal_errors import CrashingInputs
-from hashell.stack.runtime import allow_many_files, log_level, run_daemon
 from hashell.stack.supervisor import core
 from hashell.stack.supervisor.core import PACEMAKERD
 from hashell.stack.supervisor.hang_detection import PERIOD

@@ -10,7 +10,7 @@ again in time.
 
 from __future__ import annotations
 
-from hashell.model.timing import WATCHDOG_CHECK_SHARE
+from hashell.model.node_loss_timeouts import WATCHDOG_CHECK_SHARE
 
 CHECKS_PER_TIMEOUT = 5  # health checks per watchdog timeout
 

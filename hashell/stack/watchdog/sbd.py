@@ -10,7 +10,7 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
-from hashell.stack.local_files import read_text
+from hashell.stack.size_limited_reads import read_text
 from hashell.stack.sysconfig_files import find_settings
 from hashell.stack.watchdog.device import is_watchdog, read_attribute
 from hashell.stack.watchdog.sbd_config_file import Variables

@@ -10,7 +10,7 @@ from pathlib import Path
 from hashell.atomicfile import write_atomically
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.text_reader import CorosyncText
-from hashell.stack.local_files import read_text
+from hashell.stack.size_limited_reads import read_text
 from hashell.stack.watchdog import sbd
 
 # Environment variable (from /etc/default/pacemaker) with the watchdog that hashelld may use, or `no`.

@@ -17,9 +17,9 @@ from typing import Any, TextIO
 from hashell.client.fencing.history import FencingEvent
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import parse
-from hashell.status.timeline.comparison import State, compare_states, state_at
-from hashell.status.timeline.details import explain_entry
+from hashell.status.timeline.entry_details import explain_entry
 from hashell.status.timeline.loader import TimelineLoader, open_timeline
+from hashell.status.timeline.point_in_time_comparison import State, compare_states, state_at
 from hashell.status.timeline.timeline_entries import Kind, TimelineEntry
 
 # Low priority, so as not to take CPU time from the cluster daemons.

@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable
 
 from textual.app import SuspendNotSupported
 
-from hashell.api.action_edits import Action, check_possible, shell_command_for
+from hashell.api.cib_edits_for_actions import Action, check_possible, shell_command_for
 from hashell.authoring.draft.command_log import ROLLBACK, redact_command
 from hashell.client.cluster_source import LiveSource
 from hashell.client.commit_confirm import UnconfirmedChange, confirm_change, list_unconfirmed
@@ -20,7 +20,7 @@ from hashell.model.command_traits import CommandTraits
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import redact_configuration
 from hashell.status.dashboard.status_model import NodeView, ResourceView
-from hashell.tui.actions.base import MonitorBase
+from hashell.tui.actions.key_handler_state import MonitorBase
 from hashell.tui.changes import allowlist
 from hashell.tui.changes.executor import ChangeExecutor
 from hashell.tui.changes.preview import PlannedChange, planned_action, planned_command, planned_undo, preview_change

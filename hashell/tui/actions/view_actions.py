@@ -14,13 +14,13 @@ from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.membership.lease import expected_lease
 from hashell.status.simulation.what_if import WhatIfResult, fail_resource, lose_node
-from hashell.status.why.details import DetailReport
+from hashell.status.why.resource_node_event_views import DetailReport
 from hashell.tui.actions.cluster_actions import ClusterActions
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.keys import GLOSSARY, help_lines, with_key
 from hashell.tui.rows.row_details import explain_row, failed_since_change, is_all_nodes_row
-from hashell.tui.screens.details import StoryView
 from hashell.tui.screens.dialogs import Choose
+from hashell.tui.screens.object_details import StoryView
 from hashell.tui.screens.text_pages import Help, Page
 from hashell.tui.widgets.grid import Row
 

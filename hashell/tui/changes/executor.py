@@ -10,7 +10,7 @@ from typing import Protocol
 
 from lxml import etree
 
-from hashell.api.action_edits import Action, cib_edit_for, clear_overriding_attribute, rollback_edit
+from hashell.api.cib_edits_for_actions import Action, cib_edit_for, clear_overriding_attribute, rollback_edit
 from hashell.authoring.draft.command_log import redact_command
 from hashell.client.cluster import Cluster
 from hashell.client.cluster_source import LiveSource, Source

@@ -9,7 +9,7 @@ from copy import deepcopy
 from functools import partial
 from typing import TYPE_CHECKING
 
-from hashell.api.action_edits import Action, cib_edit_for, rollback_edit
+from hashell.api.cib_edits_for_actions import Action, cib_edit_for, rollback_edit
 from hashell.client.cluster_source import Source
 from hashell.client.tickets import put_ticket, ticket_attributes
 from hashell.client.undo.change import Change
@@ -31,8 +31,8 @@ from hashell.status.simulation.outage_prediction import describe_partition_risk,
 from hashell.status.simulation.status_recorder import as_if_down, as_if_up
 from hashell.status.time_formats import host_now
 from hashell.status.why.explain import explain_resource
-from hashell.tui.changes.lockout import CibPrediction, predict_lockout
 from hashell.tui.changes.shell_command import dry_run_command
+from hashell.tui.changes.user_lockout_detection import CibPrediction, predict_lockout
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING
 
-from hashell.api.action_edits import Action, cib_edit_for
+from hashell.api.cib_edits_for_actions import Action, cib_edit_for
 from hashell.client.diagnostics import failed
 from hashell.client.transition_progress import DEFAULT_SECONDS, follow_transition
 from hashell.model.diagnostics import HashellError

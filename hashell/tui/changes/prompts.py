@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from hashell.api.action_edits import Action
+from hashell.api.cib_edits_for_actions import Action
 from hashell.authoring.draft.draft import DRAFT_COMMIT_COMMAND
 from hashell.client.undo.change import Change
 from hashell.model.command_traits import CommandTraits

@@ -11,8 +11,8 @@ from lxml import etree
 from hashell.authoring.constraint_forms.constraint_sentence import Sentence, load_sentence, new_sentence
 from hashell.authoring.draft.config_tree import RULES, SERVICES, Entry
 from hashell.authoring.draft.draft import Draft
-from hashell.authoring.forms.bindings import Members
 from hashell.authoring.forms.factory import form_of
+from hashell.authoring.forms.field_xml_bindings import Members
 from hashell.authoring.forms.group_clone_bundle_forms import sort_by_start_order
 from hashell.client.cluster_source import LiveSource
 from hashell.client.fence_probe import probe_device_in_cluster
@@ -22,8 +22,8 @@ from hashell.grammar.constraint_text.dependencies import sentences_in
 from hashell.grammar.parse.parser import CrmParser
 from hashell.model.diagnostics import HashellError
 from hashell.tui.editor.add_dialog import AddBox, agents_of
-from hashell.tui.editor.base import StudioBase
 from hashell.tui.editor.constraint_editor import RuleView
+from hashell.tui.editor.editor_layout import StudioBase
 from hashell.tui.editor.fencing_page import FencingPage
 from hashell.tui.editor.form_builder import build_form
 from hashell.tui.editor.form_view import FormView

@@ -28,7 +28,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.status.fencing_reasons import FencingWatch
 from hashell.status.membership.lease import read_expired_leases
 from hashell.status.simulation.forecast import Forecast
-from hashell.tui.changes.lockout import Lockout, describe_lockout, fenced_local_node, ssh_server_address
+from hashell.tui.changes.user_lockout_detection import Lockout, describe_lockout, fenced_local_node, ssh_server_address
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.editor.commit_progress import new_problems, wait_for_commit
 from hashell.tui.editor.conflict_dialog import OverlapBox

@@ -19,10 +19,10 @@ from hashell.model.diagnostics import HashellError
 from hashell.status.simulation.change_effects import format_name_list
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.editor.add_dialog import AddBox, agents_of
-from hashell.tui.editor.base import FOLLOW_SECONDS
 from hashell.tui.editor.conflict_dialog import OverlapBox
 from hashell.tui.editor.constraint_actions import RuleActions
 from hashell.tui.editor.draft_worker import DraftWorker
+from hashell.tui.editor.editor_layout import FOLLOW_SECONDS
 from hashell.tui.editor.file_dialog import FileBox, saved_message
 from hashell.tui.editor.form_builder import build_form
 from hashell.tui.editor.form_view import FormView

@@ -18,7 +18,7 @@ from hashell.model.events import Event
 from hashell.model.values.dates import format_local_time
 from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.history.history_files import Records
-from hashell.status.why.details import (
+from hashell.status.why.resource_node_event_views import (
     DetailReport,
     build_element_details,
     build_fencing_details,

@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator
 from functools import partial
 from typing import TYPE_CHECKING
 
-from hashell.api.action_edits import Action, check_possible, shell_command_for
+from hashell.api.cib_edits_for_actions import Action, check_possible, shell_command_for
 from hashell.authoring.draft.command_log import ROLLBACK, redact_command
 from hashell.client.user_identity import describe_user
 from hashell.model.diagnostics import HashellError
@@ -20,7 +20,7 @@ from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.membership.lease import expected_lease
 from hashell.status.simulation.what_if import WhatIfResult, fail_resource, lose_node
-from hashell.status.why.details import DetailReport, build_node_details, build_resource_details
+from hashell.status.why.resource_node_event_views import DetailReport, build_node_details, build_resource_details
 from hashell.tui.changes.preview import PlannedChange, planned_action, planned_command, planned_undo, preview_change
 from hashell.tui.changes.prompts import change_label, command_warning, describe_rollback, prompt_for
 from hashell.tui.changes.shell_command import classify_command

@@ -11,7 +11,7 @@ from hashell.model.values.ids import base_name
 from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.dashboard.status_model import Board
 from hashell.status.history.replay import Replay
-from hashell.status.why.details import (
+from hashell.status.why.resource_node_event_views import (
     DetailReport,
     build_element_details,
     build_event_details,

@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from hashell.model.operation import OperationResult
-from hashell.ra.address.dispatcher import AddressDispatcher
+from hashell.ra.address.virtual_ip_action_dispatch import AddressDispatcher
 from hashell.ra.agent import AgentId, AgentJob
 from hashell.ra.environment import daemon_environment
 from hashell.ra.ocf import OcfClass

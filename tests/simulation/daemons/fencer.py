@@ -6,7 +6,7 @@ from lxml import etree
 
 from hashell.model.agent_metadata import parse_metadata
 from hashell.model.exit_codes import ExitCode
-from hashell.model.timing import RingTiming
+from hashell.model.node_loss_timeouts import RingTiming
 from hashell.ra.agent import FenceResult
 from hashell.stack.effects import FetchMetadata, KillRun, RunAgent
 from hashell.stack.stonithd import process_identity

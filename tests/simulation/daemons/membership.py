@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.model.timing import compute_report_delay
+from hashell.model.node_loss_timeouts import compute_report_delay
 from hashell.stack.effects import Effect
 from hashell.stack.lease.blocked_addresses import BlockedAddresses
 from hashell.stack.lease.core import Lease

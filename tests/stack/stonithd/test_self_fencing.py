@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 from lxml import etree
 
-from hashell.model.timing import RingTiming
+from hashell.model.node_loss_timeouts import RingTiming
 from hashell.stack.stonithd.configuration import FencingConfiguration, read_configuration
 from hashell.stack.stonithd.core import Fencer
 from hashell.stack.stonithd.process_identity import Process

@@ -18,9 +18,9 @@ from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.snapshot import snapshot_of
 from hashell.status.dashboard.status_model import Board
 from hashell.status.live.events import add_start_times, events_between
-from hashell.status.why.details import build_resource_details
 from hashell.status.why.explain import explain_resource
 from hashell.status.why.node_explanation import explain_node
+from hashell.status.why.resource_node_event_views import build_resource_details
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.panes.header import header_text
 from hashell.tui.rows.status_table_rows import Folds, board_columns, board_rows

@@ -21,8 +21,8 @@ from hashell.status.dashboard.snapshot import snapshot_of
 from hashell.status.dashboard.status_model import Board, NodeView
 from hashell.status.listing.display_options import Display
 from hashell.status.live.events import add_start_times
-from hashell.status.why.details import build_resource_details
 from hashell.status.why.node_explanation import explain_node
+from hashell.status.why.resource_node_event_views import build_resource_details
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.panes.header import cluster_summary_text, header_text
 from hashell.tui.plain.formatting import summary

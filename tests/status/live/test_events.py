@@ -14,7 +14,7 @@ from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.snapshot import snapshot_of
 from hashell.status.dashboard.status_model import Board
 from hashell.status.live.events import add_start_times, events_between, events_of
-from hashell.status.why.details import build_fencing_details
+from hashell.status.why.resource_node_event_views import build_fencing_details
 from tests.stack.pengine.cibs import cib, clone, entry, primitive, ran, state
 from tests.status.clusters import cluster
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.status.timeline.comparison import compare_states, state_at
-from hashell.status.timeline.details import explain_entry
+from hashell.status.timeline.entry_details import explain_entry
 from hashell.status.timeline.loader import TimelineLoader, open_timeline
+from hashell.status.timeline.point_in_time_comparison import compare_states, state_at
 from hashell.status.timeline.timeline_entries import Kind, TimelineEntry
 from tests.tui.pastfolder import AGO, past_folder
 

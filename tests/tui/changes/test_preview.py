@@ -8,12 +8,12 @@ from dataclasses import replace
 import pytest
 from lxml import etree
 
-from hashell.api.action_edits import Action
+from hashell.api.cib_edits_for_actions import Action
 from hashell.client.undo.change import change_between
 from hashell.grammar.edit.nodes import set_transient
 from hashell.shell.command_classification import classify_command
 from hashell.status.dashboard.snapshot import snapshot_of
-from hashell.status.why.details import build_node_details
+from hashell.status.why.resource_node_event_views import build_node_details
 from hashell.tui.changes.preview import forecast, forecast_command, forecast_undo
 from tests.stack.pengine.cibs import cib, options, primitive, ran, state
 from tests.status.why.situations import location

@@ -7,7 +7,7 @@ from collections.abc import Callable
 import pytest
 from lxml import etree
 
-from hashell.api.action_edits import Action
+from hashell.api.cib_edits_for_actions import Action
 from hashell.client import transition_progress
 from hashell.client.cluster_source import LiveSource
 from hashell.model.diagnostics import HashellError

@@ -11,7 +11,7 @@ import pytest
 from lxml import etree
 from textual.widgets import Label
 
-from hashell.api.action_edits import Action, cib_edit_for
+from hashell.api.cib_edits_for_actions import Action, cib_edit_for
 from hashell.authoring.draft.command_log import format_script
 from hashell.authoring.draft.draft import DRAFT_COMMIT_COMMAND
 from hashell.client.cluster_source import LiveSource
@@ -28,8 +28,8 @@ from hashell.tui.changes.prompts import KEYS, prompt_for
 from hashell.tui.plain.commands import PROMPT_COMMANDS
 from hashell.tui.screens import commit_confirm
 from hashell.tui.screens.commit_confirm import TOO_LATE
-from hashell.tui.screens.details import StoryView
 from hashell.tui.screens.dialogs import Choose, Confirm, TypeName
+from hashell.tui.screens.object_details import StoryView
 from tests.status.clusters import cluster
 from tests.tui.stage import NOW, Stage, header, press, rows, text_of, until
 

@@ -19,7 +19,7 @@ from hashell.tui.editor.form_view import FormView
 from hashell.tui.editor.object_status import describe_current_state, object_status_lines
 from hashell.tui.editor.review_text import deferred_effects_warning
 from hashell.tui.editor.screen import Studio
-from hashell.tui.screens.details import StoryView
+from hashell.tui.screens.object_details import StoryView
 from tests.authoring.forms.desk import configured
 from tests.stack.pengine.cibs import cib, options, primitive, ran, state
 from tests.status.clusters import cluster

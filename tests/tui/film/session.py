@@ -12,7 +12,7 @@ from hashell.tui.editor.constraint_editor import RuleView
 from hashell.tui.editor.form_view import FieldInput, FormView
 from hashell.tui.editor.review import Review
 from hashell.tui.editor.screen import Studio
-from hashell.tui.screens.details import StoryView
+from hashell.tui.screens.object_details import StoryView
 from hashell.tui.screens.pick_list import PickList
 from hashell.tui.sources.targets import target_for_source
 from tests.tui.editor.desk import said, shown

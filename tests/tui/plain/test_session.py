@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.api.action_edits import Action
+from hashell.api.cib_edits_for_actions import Action
 from hashell.client.cluster_source import FileSource
 from hashell.lightclass import replace
 from hashell.status.dashboard.problem import Problem

@@ -7,7 +7,7 @@ from typing import Any, TypeVar
 
 from lxml import etree
 
-from hashell.api.waiting import wait_for_startup
+from hashell.api.cluster_idle_wait import wait_for_startup
 from hashell.client.cluster import Cluster
 from hashell.client.hosts import read_local_node_name
 from hashell.grammar.edit.apply import Mode

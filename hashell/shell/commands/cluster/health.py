@@ -7,7 +7,7 @@ import json
 from lxml import etree
 
 from hashell.client.diagnostics import failed
-from hashell.health.context import Scope
+from hashell.health.cluster_snapshot import Scope
 from hashell.health.fence_devices import query_device
 from hashell.health.results import Report, State
 from hashell.health.runner import check_health

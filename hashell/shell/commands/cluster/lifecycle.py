@@ -8,7 +8,7 @@ from collections.abc import Coroutine
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from hashell.api.waiting import take_baseline, wait_for_startup, wait_for_transition
+from hashell.api.cluster_idle_wait import take_baseline, wait_for_startup, wait_for_transition
 from hashell.client.cluster_source import LiveSource, is_running
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import all_hosts, chosen_hosts, read_local_conf, read_local_node_name

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from hashell.api.goals import Goal, State
-from hashell.api.waiting import take_baseline, wait_for_transition
+from hashell.api.cluster_idle_wait import take_baseline, wait_for_transition
+from hashell.api.requested_states import Goal, State
 from hashell.client.diagnostics import Warned
 from hashell.health.wait_for_all_override import plan_unblock
 from hashell.health.wait_for_all_override import unblock as carry_out

@@ -236,7 +236,7 @@ def _write_cluster_state(session: Session, top: Path, options: ReportOptions) ->
 
 def _health(session: Session) -> str:
     """Return the results of `cluster health` as text, without querying fence devices."""
-    from hashell.health.context import Scope
+    from hashell.health.cluster_snapshot import Scope
     from hashell.health.runner import check_health
 
     try:

@@ -7,7 +7,7 @@ import shlex
 import time
 from contextlib import suppress
 
-from hashell.api.goals import Goal, State
+from hashell.api.requested_states import Goal, State
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.resource_history import check_nothing_left
 from hashell.client.transient_attributes import clear_transient, clear_transient_if_false

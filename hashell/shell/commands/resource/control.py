@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from fnmatch import fnmatchcase
 
-from hashell.api.goals import Goal, State
-from hashell.api.names import require_known
+from hashell.api.name_validation import require_known
+from hashell.api.requested_states import Goal, State
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.fencing.coverage import fencing_gap_warnings_for_edit
 from hashell.grammar.cib import Cib

@@ -9,9 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from hashell.api.goals import Goal, State
+from hashell.api.cluster_idle_wait import take_baseline, wait_for_transition
 from hashell.api.moves import move_and_wait, prepare_move
-from hashell.api.waiting import take_baseline, wait_for_transition
+from hashell.api.requested_states import Goal, State
 from hashell.client.diagnostics import failed
 from hashell.deploy.interrupt_handling import all_or_nothing, uninterrupted
 from hashell.grammar.cib import Cib, unknown_node_error

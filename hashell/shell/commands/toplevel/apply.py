@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from dataclasses import asdict, replace
 
 from hashell import api
-from hashell.api.caller import Caller
 from hashell.api.convergence import check_disruption_names
 from hashell.api.errors import with_exit_code
+from hashell.api.noninteractive_context import Caller
 from hashell.api.plans import authorize
 from hashell.authoring.desired.runtime_settings import DAEMON_PROPERTIES
 from hashell.authoring.input_files import read_source

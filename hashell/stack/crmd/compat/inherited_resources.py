@@ -22,9 +22,9 @@ from hashell.model.cib.document import CallOption, shallow_copy
 from hashell.model.operation.history import was_active
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scalars import is_true
-from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.history import ExecutorState
 from hashell.stack.crmd.membership.peers import THEIRS
+from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.effects import SetTimer
 

@@ -11,8 +11,8 @@ from collections.abc import Callable
 from lxml import etree
 
 from hashell.model.cib.document import CallOption
-from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.membership.peers import OURS
+from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.effects import SetTimer
 

@@ -13,10 +13,10 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass
 
 from hashell.model.operation import Operation, TransitionKey
-from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.history import ExecutorState
 from hashell.stack.crmd.executor.operations import Requester
 from hashell.stack.crmd.membership.peers import THEIRS
+from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.effects import SetTimer
 
 REFUSAL_TIMER = "refusal"

@@ -31,10 +31,10 @@ from hashell.model.operation.timeouts import Timeouts
 from hashell.model.query import Agent
 from hashell.model.values.dates import from_epoch
 from hashell.ra.agent import AgentId
-from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.history import Resource
 from hashell.stack.crmd.executor.local import LocalExecutor
 from hashell.stack.crmd.join.client import Joiner
+from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.effects import SetTimer
 

@@ -12,7 +12,6 @@ from dataclasses import dataclass
 from lxml import etree
 
 from hashell.model.cib.document import move_to_new_document
-from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import InvokeScheduler
 from hashell.stack.crmd.failover.planner import TASK
 from hashell.stack.crmd.failover.plans import Basis, FailoverPlans, Plan, extract_planned_starts
@@ -25,10 +24,11 @@ from hashell.stack.crmd.failover.scheduler_input import (
     is_worth_planning,
     simulate_node_loss,
 )
+from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import GraphError, unpack
-from hashell.stack.crmd.transition.in_flight import SentAction
+from hashell.stack.crmd.transition.in_flight_actions import SentAction
 from hashell.stack.effects import SetTimer
 
 BELATED_TIMER = "belated"

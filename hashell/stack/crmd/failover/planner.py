@@ -16,7 +16,6 @@ from lxml import etree
 
 from hashell.model.cib.document import move_to_new_document
 from hashell.model.cib.version import CibVersion
-from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import InvokeScheduler
 from hashell.stack.crmd.failover.plans import Basis, FailoverPlans, Plan, extract_planned_starts, has_expired
 from hashell.stack.crmd.failover.scheduler_input import (
@@ -28,6 +27,7 @@ from hashell.stack.crmd.failover.scheduler_input import (
     is_worth_planning,
     simulate_node_loss,
 )
+from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import GraphError, unpack

@@ -13,13 +13,13 @@ from lxml import etree
 
 from hashell.model.events import EventId
 from hashell.model.operation import Operation
-from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.local import LocalExecutor
 from hashell.stack.crmd.failover.plans import LOSS_WINDOW, Basis, FailoverPlans, Plan, PlannedStart, has_expired
 from hashell.stack.crmd.failover.unconfirmed_resource_starts import PresumedStarts
+from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.graph import Transition
-from hashell.stack.crmd.transition.in_flight import InFlightTable
+from hashell.stack.crmd.transition.in_flight_actions import InFlightTable
 from hashell.stack.wire.pacemaker.envelope import payload
 
 _BARRED = frozenset({State.STA, State.REC, State.REL, State.STO, State.TER, State.HLT})

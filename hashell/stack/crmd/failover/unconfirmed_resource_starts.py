@@ -14,11 +14,11 @@ from math import inf
 
 from lxml import etree
 
-from hashell.stack.crmd.context import Context, Period
 from hashell.stack.crmd.failover.plans import LOSS_WINDOW, PlannedStart
 from hashell.stack.crmd.failover.scheduler_input import find_active_nodes, mark_started
+from hashell.stack.crmd.shared_controller_state import Context, Period
 from hashell.stack.crmd.transition.graph import Action, Transition
-from hashell.stack.crmd.transition.in_flight import InFlight, InFlightTable
+from hashell.stack.crmd.transition.in_flight_actions import InFlight, InFlightTable
 
 # Seconds for which a new DC presumes a start. The node reports it by then, unless it joins late.
 _JOINING = 5.0

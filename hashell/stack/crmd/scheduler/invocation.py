@@ -11,7 +11,6 @@ from lxml import etree
 
 from hashell.model.cib.document import move_to_new_document
 from hashell.model.dc_wait_reasons import WaitReason
-from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import InvokeScheduler
 from hashell.stack.crmd.failover.runner import FailoverRunner
 from hashell.stack.crmd.fencing.requests import Fencing
@@ -26,6 +25,7 @@ from hashell.stack.crmd.scheduler.input_corrections import (
     record_takeovers,
 )
 from hashell.stack.crmd.scheduler.orphan_bundles import Bundles
+from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import Completion, GraphError, Transition, unpack

@@ -16,15 +16,15 @@ from hashell.model.operation import Operation, OperationResult, TransitionKey
 from hashell.model.operation.history import AgentTraits, node_history, record
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scores import INFINITY
-from hashell.stack.crmd.context import Context, Period
 from hashell.stack.crmd.executor.history import Resource, agent_of
 from hashell.stack.crmd.membership.peers import TARGET_MARK, JoinPhase, Peer
+from hashell.stack.crmd.shared_controller_state import Context, Period
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.backoff import Backoff
 from hashell.stack.crmd.transition.fail_counts import PendingFailCounts
 from hashell.stack.crmd.transition.graph import Action, Completion, Transition
-from hashell.stack.crmd.transition.in_flight import InFlightTable, SentAction
-from hashell.stack.crmd.transition.interlocks import Interlocks
+from hashell.stack.crmd.transition.in_flight_actions import InFlightTable, SentAction
+from hashell.stack.crmd.transition.node_join_interlocks import Interlocks
 from hashell.stack.crmd.transition.remote_batching import RemoteBatch
 from hashell.stack.crmd.transition.remote_probes import relax_probe_ordering
 from hashell.stack.crmd.transition.slow_remote_connections import SlowRemotes

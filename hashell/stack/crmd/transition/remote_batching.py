@@ -6,7 +6,7 @@ remaining connections is limited, because a node may be down.
 
 from __future__ import annotations
 
-from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.transition.graph import Action, Transition
 from hashell.stack.effects import SetTimer
 

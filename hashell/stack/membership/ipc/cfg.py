@@ -8,7 +8,7 @@ from typing import Any
 from hashell.stack.effects import Effect
 from hashell.stack.log_file import LogFile
 from hashell.stack.membership.effects import AskShutdown, Refused, ShutdownReply
-from hashell.stack.membership.ipc.service import Service
+from hashell.stack.membership.ipc.service_base import Service
 from hashell.stack.wire.corosync import cfg
 from hashell.stack.wire.corosync.binary_codec import CsError
 from hashell.stack.wire.ipc.server import Connection

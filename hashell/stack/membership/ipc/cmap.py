@@ -8,7 +8,7 @@ from hashell.stack.effects import Effect
 from hashell.stack.membership.effects import KeyChanged, Refused
 from hashell.stack.membership.ipc.client_authorization import Callers
 from hashell.stack.membership.ipc.iterators import Iterators
-from hashell.stack.membership.ipc.service import Service
+from hashell.stack.membership.ipc.service_base import Service
 from hashell.stack.membership.ipc.statistics import SERVICE_PREFIX, service_counters, statistics
 from hashell.stack.membership.ring_runtime import RingHost
 from hashell.stack.wire.corosync import cmap

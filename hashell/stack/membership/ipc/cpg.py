@@ -8,7 +8,7 @@ from hashell.stack.effects import Effect
 from hashell.stack.membership.effects import CpgConfchg, CpgTotemConfchg, DeliverCpg, Refused, SyncState
 from hashell.stack.membership.ipc.client_authorization import Callers
 from hashell.stack.membership.ipc.iterators import Iterators
-from hashell.stack.membership.ipc.service import Service
+from hashell.stack.membership.ipc.service_base import Service
 from hashell.stack.membership.ring_runtime import RingHost
 from hashell.stack.wire.corosync import cpg
 from hashell.stack.wire.corosync.binary_codec import CsError, Request

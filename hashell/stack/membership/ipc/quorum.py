@@ -9,7 +9,7 @@ from hashell.stack.effects import Effect
 from hashell.stack.membership.effects import NodelistChanged, QuorumChanged, Refused
 from hashell.stack.membership.ipc.client_authorization import Callers
 from hashell.stack.membership.ipc.dlm_event_order import LockspaceGate
-from hashell.stack.membership.ipc.service import Service
+from hashell.stack.membership.ipc.service_base import Service
 from hashell.stack.membership.ring_runtime import RingHost
 from hashell.stack.wire.corosync import quorum
 from hashell.stack.wire.corosync.binary_codec import CsError, Message

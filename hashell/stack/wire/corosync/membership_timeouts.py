@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.model.timing import CMAP_KEYS, RingTiming
+from hashell.model.node_loss_timeouts import CMAP_KEYS, RingTiming
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync.clients import CmapClient
 from hashell.stack.wire.corosync.cmap import TRACK_ADD, TRACK_DELETE, TRACK_MODIFY, CmapValue, Notify

@@ -8,10 +8,10 @@ from hashell.model.cib.document import copy_tree
 from hashell.model.lease_policy import SchedulerInputPreparer
 from hashell.model.lease_policy.dependency_chains import find_reachable
 from hashell.model.operation.in_flight_operations import find_unfinished_operations
-from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.transition.graph import unpack
-from hashell.stack.crmd.transition.in_flight import InFlightTable
-from hashell.stack.crmd.transition.interlocks import Interlocks
+from hashell.stack.crmd.transition.in_flight_actions import InFlightTable
+from hashell.stack.crmd.transition.node_join_interlocks import Interlocks
 from tests.simulation.policy import decide
 from tests.stack.crmd.transition.test_dependent_actions import (
     BESIDE,

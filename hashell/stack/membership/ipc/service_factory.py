@@ -8,7 +8,7 @@ from hashell.stack.membership.ipc.cmap import CmapService
 from hashell.stack.membership.ipc.cpg import CpgService
 from hashell.stack.membership.ipc.dlm_event_order import LockspaceGate
 from hashell.stack.membership.ipc.quorum import QuorumService
-from hashell.stack.membership.ipc.service import Service
+from hashell.stack.membership.ipc.service_base import Service
 from hashell.stack.membership.ipc.votequorum import VoteQuorumService
 from hashell.stack.membership.ring_runtime import RingHost
 

@@ -7,8 +7,8 @@ from dataclasses import replace
 
 from lxml import etree
 
-from hashell.api.context import Context
 from hashell.api.results import Step
+from hashell.api.session_context import Context
 from hashell.client.diagnostics import failed
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_primitives

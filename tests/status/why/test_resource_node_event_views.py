@@ -8,7 +8,11 @@ from lxml import etree
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.status.dashboard.snapshot import snapshot_of
-from hashell.status.why.details import build_element_details, build_node_details, build_resource_details
+from hashell.status.why.resource_node_event_views import (
+    build_element_details,
+    build_node_details,
+    build_resource_details,
+)
 from tests.stack.pengine.cibs import cib, primitive, ran, state
 from tests.status.clusters import cluster
 

@@ -22,9 +22,9 @@ from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack import journal
 from hashell.stack.duplicate_log_filter import RepeatFilter
-from hashell.stack.heap import IdleTrimmer
 from hashell.stack.internal_errors import BLAMED, blocklist_keys
 from hashell.stack.log_file import LineFormatter, LogFile
+from hashell.stack.memory_trimming import IdleTrimmer
 
 NOTICE = 25
 _FILES = 65536

@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.api.action_edits import Action
+from hashell.api.cib_edits_for_actions import Action
 from hashell.client.cluster_source import LiveSource
 from hashell.model.operation.digest import parameters_digest
 from hashell.settings import NodeSettings
-from hashell.tui.changes.lockout import Lockout, describe_lockout, fenced_local_node, predict_lockout
 from hashell.tui.changes.preview import after_action
+from hashell.tui.changes.user_lockout_detection import Lockout, describe_lockout, fenced_local_node, predict_lockout
 from tests.stack.pengine.cibs import cib, options, primitive, ran, state
 from tests.status.simulation.forecasts import predict
 

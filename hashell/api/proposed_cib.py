@@ -9,19 +9,19 @@ from pathlib import Path
 
 from lxml import etree
 
-from hashell.api.caller import Caller, deny
+from hashell.api.config_text_parsing import parse_files, refuse_secret_aliases, refuse_secret_values
 from hashell.api.deletions import refuse_deleting_unclean
 from hashell.api.errors import with_exit_code
+from hashell.api.noninteractive_context import Caller, deny
 from hashell.api.plans import Risk, build_plan, list_changes
+from hashell.api.predicted_actions import find_risks, join_transitions, predict_steps
 from hashell.api.results import Plan, Step
 from hashell.api.secrets import SecretSync, read_secret_directory
-from hashell.api.statements import parse_files, refuse_secret_aliases, refuse_secret_values
-from hashell.api.steps import find_risks, join_transitions, predict_steps
+from hashell.authoring.cib_working_copy import Workspace, downgrade_to_warning
 from hashell.authoring.deletion_checks import resources_of
 from hashell.authoring.desired.config_text_editing import apply_edited, compute_revision, render_editable
 from hashell.authoring.desired.reconciliation import Leftovers, reconcile
 from hashell.authoring.desired.runtime_settings import find_lost_constraints
-from hashell.authoring.workspace import Workspace, downgrade_to_warning
 from hashell.client.diagnostics import Warned, failed
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.constraint_references import list_references

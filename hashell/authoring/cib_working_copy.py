@@ -450,7 +450,7 @@ class Workspace:
 
         with self._connection.deferring_caveats(to_outer=True):  # a change that is in effect keeps its secrets
             if cluster.live and has_secrets(self.config.root):
-                from hashell.client.secrets.pre_commit_delivery import SecretDelivery
+                from hashell.client.secrets.node_sync_before_commit import SecretDelivery
 
                 old, new, forced = self.present(), self.outcome(replace=replace), force or self._choices.forced
                 SecretDelivery(self._connection, old, new, self._dialogue.tell, force=forced).commit(

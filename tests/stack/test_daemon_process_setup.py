@@ -10,7 +10,7 @@ from pathlib import Path
 SCRIPT = """
 import asyncio, sys, threading, time
 from pathlib import Path
-from hashell.stack import runtime
+from hashell.stack import daemon_process_setup as runtime
 from hashell.settings import NodeSettings
 
 start, scarce = threading.Thread.start, [False, True, False, True]

@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 from lxml import etree
 
-from hashell.api.goals import Goal, State
-from hashell.api.waiting import Baseline, wait_for_transition
+from hashell.api.cluster_idle_wait import Baseline, wait_for_transition
+from hashell.api.requested_states import Goal, State
 from hashell.client.fencing.history import FencingEvent
 from hashell.grammar.cib import Cib
 from hashell.lightclass import replace

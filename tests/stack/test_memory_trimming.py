@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.stack.heap import IdleTrimmer
+from hashell.stack.memory_trimming import IdleTrimmer
 
 
 def test_memory_is_released_once_after_each_burst_even_if_that_is_slow() -> None:

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
+from hashell.authoring.cib_working_copy import Workspace, WorkspaceOptions
 from hashell.authoring.diagnostics import NotCommitted
-from hashell.authoring.workspace import Workspace, WorkspaceOptions
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import Conflict
 from hashell.grammar.edit.apply import Mode

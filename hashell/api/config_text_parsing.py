@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 
 from lxml import etree
 
-from hashell.api.caller import deny
 from hashell.api.deletions import refuse_empty_input
+from hashell.api.noninteractive_context import deny
 from hashell.authoring.desired.comparison import Key, identify
 from hashell.authoring.desired.secret_masking import mask_attribute
 from hashell.client.diagnostics import failed

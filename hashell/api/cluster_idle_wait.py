@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
-from hashell.api.context import Context
-from hashell.api.goals import Goal, derive_goals, find_unmet_goals
+from hashell.api.requested_states import Goal, derive_goals, find_unmet_goals
+from hashell.api.session_context import Context
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.transition_progress import DEFAULT_SECONDS, follow_transition
 from hashell.grammar.checks.order_cycles import list_order_cycles

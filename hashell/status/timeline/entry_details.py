@@ -14,8 +14,8 @@ from hashell.status.history.history_files import PeInput, Records, read_input
 from hashell.status.history.log_parser import nearest_lines
 from hashell.status.history.transition_log import TransitionLog, is_step
 from hashell.status.simulation.transition_preview import plan_of
-from hashell.status.timeline.comparison import diff_configurations
 from hashell.status.timeline.loader import TimelineLoader
+from hashell.status.timeline.point_in_time_comparison import diff_configurations
 from hashell.status.timeline.timeline_entries import Kind, TimelineEntry, mention_pattern
 from hashell.status.why.fencing import describe_fencing, headline
 

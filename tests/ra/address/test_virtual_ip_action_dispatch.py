@@ -10,8 +10,8 @@ import pytest
 
 from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.operation import Operation, OperationResult
-from hashell.ra.address.dispatcher import AddressDispatcher
 from hashell.ra.address.fencing_lease_guard import NotCovered
+from hashell.ra.address.virtual_ip_action_dispatch import AddressDispatcher
 from hashell.ra.agent import AgentId, AgentJob
 from hashell.stack.crmd.connections.executor import add_start_timestamp
 from hashell.stack.crmd.effects import ExecuteOperation

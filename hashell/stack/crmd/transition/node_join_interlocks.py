@@ -16,14 +16,14 @@ from hashell.model.operation.in_flight_operations import find_unfinished_operati
 from hashell.model.operation.timeouts import Timeouts
 from hashell.model.values.dates import from_epoch
 from hashell.model.values.ids import base_name
-from hashell.stack.crmd.context import Context, Period
+from hashell.stack.crmd.shared_controller_state import Context, Period
 from hashell.stack.crmd.transition.dependent_actions import (
     build_input_without,
     find_missing_actions,
     find_possible_dependents,
 )
 from hashell.stack.crmd.transition.graph import Action, Transition
-from hashell.stack.crmd.transition.in_flight import InFlightTable, InheritedOperation
+from hashell.stack.crmd.transition.in_flight_actions import InFlightTable, InheritedOperation
 from hashell.stack.crmd.transition.premature_stops import find_failed_resources, find_premature_stops
 from hashell.stack.crmd.transition.promotion_safety import (
     PendingNode,

@@ -11,7 +11,7 @@ from collections.abc import Callable, Collection, Hashable
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
-from hashell.stack.crmd.context import Period
+from hashell.stack.crmd.shared_controller_state import Period
 from hashell.stack.crmd.transition.graph import Action
 
 

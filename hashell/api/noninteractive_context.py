@@ -7,12 +7,12 @@ import pwd
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext, suppress
 
-from hashell.api.context import Context
-from hashell.api.conversion import convert_diagnostics
+from hashell.api.cluster_idle_wait import Baseline, wait_for_transition
 from hashell.api.errors import Incomplete, Refused, with_exit_code
-from hashell.api.goals import Goal
+from hashell.api.requested_states import Goal
+from hashell.api.result_conversion import convert_diagnostics
 from hashell.api.results import Plan, Result
-from hashell.api.waiting import Baseline, wait_for_transition
+from hashell.api.session_context import Context
 from hashell.client.cib_commands import is_acl_filtered
 from hashell.client.cluster_source import LiveSource, Source
 from hashell.client.connection import Connection

@@ -53,6 +53,21 @@ def _join(mixture: Mixture) -> None:
     for host in others:
         mixture.boot(host)
     wait_for("all nodes online", mixture.online, 120, 0.5)
+    # A Pacemaker DC can pause for a second when joins overlap, and the last node then starts an election.
+    if mixture.dc() != first:
+        _restore_dc(mixture)
+
+
+def _restore_dc(mixture: Mixture) -> None:
+    """Make the first node the DC again by restarting the others, with one join at a time."""
+    first, *others = mixture.hosts
+    for host in others:
+        mixture.stop(host)
+    wait_for("the first node as DC", lambda: mixture.dc() == first, 90, 0.5)
+    for host in others:
+        mixture.start(host)
+        wait_for(f"the join of {host.name}", lambda host=host: mixture.dc(host) == first, 90, 0.5)
+    wait_for("all nodes online", mixture.online, 120, 0.5)
 
 
 def _configure(mixture: Mixture) -> None:

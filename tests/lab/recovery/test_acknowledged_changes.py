@@ -77,7 +77,8 @@ def is_running(host: Host) -> bool:
 
 def fill_disk(host: Host) -> None:
     mount = f"cp -a {CIB_DIR} /root/cib && mount -t tmpfs -o size=1m none {CIB_DIR} && cp -a /root/cib/. {CIB_DIR}"
-    host.run("sh", "-c", f"{mount} && ! cat /dev/zero >{CIB_DIR}/filler", check=True)
+    drop_backups = f"rm -f {CIB_DIR}/cib-*.raw*"  # otherwise the next rotation could free space by deleting one
+    host.run("sh", "-c", f"{mount} && {drop_backups} && ! cat /dev/zero >{CIB_DIR}/filler", check=True)
 
 
 @pytest.mark.parametrize("cluster", [OURS, NEW, "released"], indirect=True)
@@ -155,7 +156,9 @@ def test_commit_is_acknowledged_only_from_disk(cluster: Cluster) -> None:
     start = first.run("hashell", "resource", "start", "db")
     assert start.returncode == ExitCode.CANTCREAT and "No space left" in start.stderr
     wait_for("db runs nevertheless", lambda: is_running(first), 60, 1)
-    wait_for("the report of the last node", lambda: "node3 cannot store" in first.run("hashell", "status").stdout, 30)
+    for host in cluster.hosts:
+        report = f"{host.name} cannot store"
+        wait_for(report, lambda report=report: report in first.run("hashell", "status").stdout, 30)
     assert "node2 cannot store" in cluster.hosts[2].run("hashell", "-y", "cluster", "stop", timeout=120).stderr
     first.run("rm", f"{CIB_DIR}/filler", check=True)
     wait_for("the retry", lambda: "Started" in first.read(f"{CIB_DIR}/cib.xml"), 30)

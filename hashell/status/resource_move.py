@@ -114,7 +114,7 @@ class Move:
             place = f"{'promoted on' if self._is_led else 'on'} {' '.join(nodes) or 'no node'}"
             goal = "there" if self._node else "elsewhere"
             raise failed(
-                f"{self._name} did not move {goal}: it is {place}; the constraint was removed",
+                f"{self._name} did not move {goal}: it is {place}; the move constraint was removed",
                 f"`why {self._name}{' ' + self._node if self._node else ''}` shows the reason",
                 reason="resource-not-moved",
             )
@@ -125,7 +125,8 @@ class Move:
         if plan_of(without.root) != plan_of(cib.root):
             stays = Warned(
                 message=f"without its move constraint, {self._name} would move again, so {_describe_remaining(made)}",
-                hint=f"resource clear {self._name}; rsc_defaults resource-stickiness=100 keeps resources in place",
+                hint="to keep resources in place, set resource-stickiness=100 in rsc_defaults; "
+                f"then run `resource clear {self._name}`",
             )
             self.holds = True
             return [

@@ -219,7 +219,8 @@ class LeaseHolder:
         )
         if self._stale and not known:
             log.warning(
-                "this node was excluded from the membership; traffic from %s stays blocked until the resource restarts",
+                "this node was excluded from the membership; "
+                "traffic from %s stays blocked until each address's resource restarts",
                 ", ".join(self._stale),
             )
 

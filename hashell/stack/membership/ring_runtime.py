@@ -262,7 +262,7 @@ class RingHost:
 
     def _log_flush(self, count: int) -> None:
         if count:
-            log.info("discarded %d queued Totem packets", count)
+            log.info("discarded %d Totem packets that were queued while this daemon was paused", count)
 
     # ---------------------------------------------------------- configuration
 
@@ -335,10 +335,10 @@ class RingHost:
             try:
                 changed = transport.reconfigure(knet)
             except HashellError as error:
-                log.error("cannot use a knet link of the reloaded corosync.conf: %s", error)
+                log.error("corosync.conf was only partly reloaded: cannot open a knet link: %s", error)
                 return
             if changed:
-                log.info("the cluster authkey has changed")
+                log.info("the cluster authkey has changed (or the cipher or hash); switching to the new settings")
                 self.node.cfg.change_key()
 
     def _change_key(self, phase: int) -> None:

@@ -69,7 +69,8 @@ class TokenTuner:
     def _record_false_alarm(self, token: float) -> None:
         if self._need:
             log.warning(
-                "this node was wrongly declared lost and has rejoined; requesting a longer token timeout for one day"
+                "this node was wrongly declared lost and has rejoined; "
+                "requesting a longer token timeout for the next 24 hours to prevent a repeat"
             )
             self._need.false_alarm(token, time.time())
 

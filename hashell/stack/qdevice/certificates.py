@@ -36,8 +36,8 @@ def tls_context(folder: Path) -> ssl.SSLContext:
     pem = folder / PEM_FOLDER
     if not (pem / "ca.pem").exists():
         raise FileNotFoundError(
-            f"no quorum device certificates: neither {bundle} (made by corosync-qdevice-net-certutil -M on one "
-            f"node, copied to the others) nor {pem / 'ca.pem'} exists"
+            f"no quorum device certificates: neither {bundle} nor {pem / 'ca.pem'} exists; "
+            f"create {BUNDLE} with `corosync-qdevice-net-certutil -M` on one node and copy it to the other nodes"
         )
     context = _context(cafile=str(pem / "ca.pem"))
     if (pem / "node.pem").exists():

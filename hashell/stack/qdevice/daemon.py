@@ -168,7 +168,7 @@ class QdeviceDaemon(Daemon[Qdevice]):
         for client in (self._cmap, self._votes, cfg):
             await client.connect(_WAIT)
         if await self._cmap.get(_MODEL) is None:
-            self.log.log(log_level("notice"), "there is no quorum device in corosync.conf any more")
+            self.log.log(log_level("notice"), "there is no quorum device in corosync.conf any more; exiting")
             self.end(ExitCode.OK)
             return
         self._config = await read_config(self._cmap, await cfg.local_nodeid())

@@ -96,8 +96,8 @@ class RemoteNodeDaemon(ExecutorBase):
         await super().start()
         await self._endpoints.start()
         await self._listen(tls)
-        log.info("listening for the cluster on port %d", self.port)
-        self._service.ready(f"listening for the cluster on port {self.port}")
+        log.info("listening for connections from cluster nodes on port %d", self.port)
+        self._service.ready(f"listening for connections from cluster nodes on port {self.port}")
 
     async def _listen(self, tls: Tls) -> None:
         text = self._environment.get("PCMK_remote_port") or str(PORT)

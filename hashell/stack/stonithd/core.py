@@ -224,7 +224,7 @@ class Fencer(Operations):
             op.state = State.DUPLICATE
             self._duplicates.setdefault(twin.id, []).append(op.id)
             log = LogLine(
-                "notice", f"action '{action}' on {target} is already in progress; merging the duplicate request"
+                "notice", f"fencing action '{action}' on {target} is already in progress; merging the duplicate request"
             )
             return [log, *self._extend_duplicates(twin.id, [op.id])]
         return self._carry_out(op, call)
@@ -370,7 +370,9 @@ class Fencer(Operations):
         if target.lower() != sender.lower() or action not in FENCING_ACTIONS or not relay:
             return [
                 LogLine(
-                    "warning", f"refused {action} of {target!r} from {sender}: a node may delegate only its own fencing"
+                    "warning",
+                    f"refused the request of {sender} to coordinate fencing ({action}) of {target!r}: "
+                    "a node may delegate only its own fencing",
                 )
             ]
         op = FenceOp.from_request(element, at.fresh, target, action, self.local, at.wall)

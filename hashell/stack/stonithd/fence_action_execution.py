@@ -142,7 +142,9 @@ class Execution:
             if not result.ok and rest and not (action == "on" and device.unfences):
                 log.append(
                     LogLine(
-                        "warning", f"action '{action}' on {target} with device {device.id} failed, trying {rest[0].id}"
+                        "warning",
+                        f"action '{action}' on {target} with device {device.id} failed, "
+                        f"trying fence device {rest[0].id}",
                     )
                 )
                 return log + self._try_devices(command, op, rest, then, send)

@@ -82,9 +82,12 @@ async def _run_sync(settings: NodeSettings) -> None:
     try:
         result = await (await RunningProcess.begin(command, env=env, cwd=Path("/"))).wait(_SYNC_SECONDS)
     except OSError as error:
-        log.error("cannot synchronize secrets: %s", error)
+        log.error("cannot synchronize secret resource parameters between nodes: %s", error)
         return
     if result.returncode == 0:
-        log.info("synchronized secrets: %s", "; ".join(result.stdout.splitlines()))
+        log.info("synchronized secret resource parameters between nodes: %s", "; ".join(result.stdout.splitlines()))
     else:
-        log.error("cannot synchronize all secrets: %s", "; ".join(result.stderr.splitlines()) or "timed out")
+        log.error(
+            "cannot synchronize some secret resource parameters between nodes: %s",
+            "; ".join(result.stderr.splitlines()) or "timed out",
+        )

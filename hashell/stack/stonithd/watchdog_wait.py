@@ -62,7 +62,9 @@ def handle_target_return(drive: OwnedOperation, *, resumed: bool) -> list[Effect
         return []
     if resumed:
         log = LogLine(
-            "notice", f"{drive.op.target} rejoined, possibly without a reboot; repeating the watchdog reset request"
+            "notice",
+            f"{drive.op.target} rejoined during watchdog fencing, possibly without a reboot; "
+            "asking the node again to reset itself",
         )
         return [log, *begin(drive)]
     if drive.peer and drive.mark:

@@ -200,7 +200,7 @@ class Supervisor:
         if self.phase is Phase.STOPPING:
             self.children[name].connecting = False
             return [
-                LogLine("error", f"cannot start {name}, which is needed to stop the node: {reason}"),
+                LogLine("error", f"cannot start {name}, which is needed to stop cluster services gracefully: {reason}"),
                 *self._stop_next(),
             ]
         self.children[name].waiting = True
@@ -257,7 +257,10 @@ class Supervisor:
             return effects
         if name == MEMBERSHIP and code == ExitCode.OK:
             # A requested shutdown (corosync-cfgtool -H); a failure would have another code.
-            return [*effects, LogLine("notice", "the membership daemon was shut down; stopping the node")] + self.stop()
+            return [
+                *effects,
+                LogLine("notice", "the membership daemon was shut down; stopping cluster services on this node"),
+            ] + self.stop()
         if name == QDEVICE.name and code == ExitCode.OK and not self.ring_lost:
             # The device was removed from the configuration. A new one takes effect at the next start.
             return effects
@@ -267,7 +270,7 @@ class Supervisor:
         quick = now - child.started < QUICK_DEATH_SECONDS
         child.quick_deaths = child.quick_deaths + 1 if quick else 0
         if child.quick_deaths > RESPAWN_LIMIT:
-            effects.append(LogLine("critical", f"{name} keeps exiting; stopping the node"))
+            effects.append(LogLine("critical", f"{name} keeps exiting; stopping cluster services on this node"))
             return effects + self.stop(exit_code=ExitCode.FATAL)
         if name == MEMBERSHIP and not self.ring_lost:
             self.ring_lost = True
@@ -354,7 +357,9 @@ class Supervisor:
         if code not in (ExitCode.FATAL, ExitCode.PANIC) and (controller := self._controller_for_stop()):
             return effects + controller
         warning = LogLine(
-            "error", "the node is stopping without a controller: its resources may keep running until it is fenced"
+            "error",
+            "cluster services are stopping without a controller to stop the resources: "
+            "they may keep running until this node is fenced",
         )
         return [*effects, warning, *self._stop_next()]
 

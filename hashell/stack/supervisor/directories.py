@@ -88,7 +88,7 @@ def _make(path: Path, mode: int, owner: tuple[int, int]) -> None:
     finally:
         os.close(folder)
     if not os.access(path, os.W_OK | os.X_OK):
-        raise PermissionError(13, "it is not writable")
+        raise PermissionError(13, "the directory is not writable")
 
 
 def _is_trusted_link(path: Path) -> bool:

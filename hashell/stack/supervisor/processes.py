@@ -168,7 +168,7 @@ class NodeProcess:
         try:
             self._lock.keep()
         except (HashellError, OSError, KeyError) as error:
-            log.error("cannot recreate this node's removed directories or lock file: %s", error)
+            log.error("the lock file or directories of hashelld were deleted and cannot be recreated: %s", error)
 
     def _ask_daemons(self, now: float, late: float) -> None:
         self._timers[_ASK] = now + PERIOD
@@ -266,7 +266,7 @@ class NodeProcess:
         if note.get("waiting"):
             self._apply(self._core.extend_stop(PACEMAKERD))
         if note.get("quit"):
-            log.info("a client requested a shutdown of the node")
+            log.info("a client requested a shutdown of cluster services on this node")
             self._apply(self._core.stop())
 
     # -- effects ------------------------------------------------------------------------------------------

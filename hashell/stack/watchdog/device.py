@@ -125,8 +125,8 @@ class Watchdog:
         start_feeder(self.path, self._fd)
         self._has_feeder = True
         log.warning(
-            "cannot stop watchdog %s: its driver refuses (nowayout); hashell-watchdog-feeder feeds it until the "
-            "cluster uses it again, and killing that process resets this host",
+            "cannot stop watchdog %s: its driver refuses (nowayout). The process hashell-watchdog-feeder now feeds "
+            "the watchdog until the cluster takes over again; killing that process resets this host",
             self.path,
         )
 

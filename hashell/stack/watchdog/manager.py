@@ -180,7 +180,7 @@ class WatchdogManager:
             self._refusal, seconds = "", watchdog.resets_in
             self._keeper.seconds = seconds
             log.info(
-                "watchdog %s is armed: this host is reset if it hangs or has no majority for %d s",
+                "watchdog %s is armed: this host is reset if it hangs or is cut off from the cluster majority for %d s",
                 watchdog.path,
                 seconds,
             )

@@ -59,7 +59,7 @@ class ShutdownVote:
                 if not logged:
                     log.info(
                         "delaying shutdown while other nodes stop: without this node's vote, "
-                        "their watchdogs would reset them"
+                        "they would lose quorum and their watchdogs would reset them"
                     )
                     logged = True
                 heartbeat()

@@ -24,7 +24,7 @@ def report_fencing_disabled(board: Board) -> Problem:
     """
     what = "fencing is disabled: a lost node's resources may run twice and corrupt data, or not be recovered"
     if any(is_fence_agent(resource.agent) for resource in board.resources):
-        return Problem(what, "configure property stonith-enabled=true", "; {} enables it", grave=False)
+        return Problem(what, "configure property stonith-enabled=true", "; {} enables fencing", grave=False)
     return Problem(what, "help Fencing", "; {} explains how to set it up", grave=False)
 
 
@@ -43,7 +43,7 @@ def report_unfenceable_nodes(board: Board) -> Iterator[Problem]:
                 f"no fencing device covers {abbreviate_names(names)}: if the node is lost, its resources may never "
                 "fail over"
             )
-            yield Problem(what, "help Fencing", "; {} explains how to set it up")
+            yield Problem(what, "help Fencing", "; {} explains how to set up fencing")
         elif lack.barred:
             what = f"{abbreviate_names(names)} cannot be fenced, as {lack}: {FENCING_GAP_EFFECT}"
             yield Problem(what, f"resource constraints {device}", _WHERE, "resource", device)
@@ -60,7 +60,7 @@ def _describe_cause(lack: FencingGap, nodes: list[str]) -> Problem:
     return Problem(
         f"{abbreviate_names(nodes)} cannot be fenced, as {lack}: {FENCING_GAP_EFFECT}",
         "help Fencing",
-        "; {} explains how to set it up",
+        "; {} explains how to set up fencing",
     )
 
 

@@ -84,7 +84,7 @@ def _tickets(board: Board) -> Iterator[Problem]:
             f"{_describe_waiting(names)} for it"
         )
         remedy = f"site ticket {'activate' if rests else 'grant'} {ticket}"
-        yield Problem(what, remedy, "; {} makes the ticket available", "resource", names[0], down=True)
+        yield Problem(what, remedy, "; {} lets this site use the ticket", "resource", names[0], down=True)
 
 
 def _stopped_notices(board: Board) -> Iterator[Problem]:
@@ -98,7 +98,7 @@ def _stopped_notices(board: Board) -> Iterator[Problem]:
         yield Problem(
             f"stopped on purpose: {abbreviate_names(names)}",
             f"resource start {names[0]}",
-            "; {} starts the first of them",
+            "; {} starts the first resource listed",
             "resource",
             names[0],
             down=True,

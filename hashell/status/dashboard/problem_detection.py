@@ -173,7 +173,9 @@ def _not_running_problems(board: Board) -> Iterator[Problem]:
     """
     if board.stop_all:
         remedy = "configure property stop-all-resources=false"
-        yield Problem("stop-all-resources keeps all resources stopped", remedy, "; {} lets them run", down=True)
+        yield Problem(
+            "stop-all-resources=true keeps all resources stopped", remedy, "; {} lets resources start", down=True
+        )
     waiting: list[str] = []
     confined = {one.resource: one for one in board.confined}
     for name in _find_inactive(board):

@@ -21,10 +21,12 @@ def describe_rolling_step(board: Board, turn: RollingMarker) -> Problem:
     lost = any(node.name == turn.by and node.state in ("offline", "UNCLEAN") for node in board.nodes)
     if turn.node and turn.node != turn.by and lost:
         what = f"{turn.node} is left in standby: {turn.by} was lost while running {work}"
-        return Problem(what, turn.command, f"; {{}}{there} resumes it", "node", turn.node, turn.node)
+        return Problem(what, turn.command, f"; {{}}{there} resumes the procedure", "node", turn.node, turn.node)
     what = f"{work} of {turn.node} is in progress" if turn.node else f"resources are unmanaged during {work}"
     begun = f", started on {turn.by}" if turn.by else ""
-    return Problem(what + begun, turn.command, f"; {{}}{there} resumes it if it was interrupted", grave=False)
+    return Problem(
+        what + begun, turn.command, f"; {{}}{there} resumes the procedure if it was interrupted", grave=False
+    )
 
 
 def find_mixed_cluster_problems(board: Board) -> Iterator[Problem]:
@@ -35,10 +37,14 @@ def find_mixed_cluster_problems(board: Board) -> Iterator[Problem]:
     """
     if board.kept:
         what = f"the feature set is held at {board.kept} so that nodes with an older release can rejoin"
-        yield Problem(what, "cluster migrate --finish", "; {} raises the feature set", grave=False)
+        yield Problem(
+            what, "cluster migrate --finish", "; {} raises the feature set, which locks such nodes out", grave=False
+        )
     if board.foreign_dc:
         remedy, advice = (
             "configure property dc-preference=hashell",
             "; {} makes the next election choose a hashell node",
         )
-        yield Problem(f"the DC {board.dc} runs Pacemaker", remedy, advice, grave=False)
+        yield Problem(
+            f"the DC {board.dc} runs Pacemaker, so hashell does not schedule the resources", remedy, advice, grave=False
+        )

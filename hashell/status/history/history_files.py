@@ -110,7 +110,7 @@ class Records:
             back = 1 + int(word[1:] or 0)
             if back > len(inputs):
                 raise failed(
-                    f"there are only {len(inputs)} transitions in {self.source}",
+                    f"cannot go back that far: there are only {len(inputs)} transitions in {self.source}",
                     self.suggest_wider_search(),
                     reason="no-such-transition",
                 )
@@ -131,7 +131,7 @@ class Records:
             )
         raise failed(
             f"there is no transition {word} in {self.source}",
-            "`history peinputs` lists them",
+            "`history peinputs` lists the saved transitions",
             reason="no-such-transition",
         )
 
@@ -147,7 +147,7 @@ class Records:
         if not found:
             raise failed(
                 f"there are no transitions in the range {word} in {self.source}",
-                "`history peinputs` lists them",
+                "`history peinputs` lists the saved transitions",
                 reason="no-such-transition",
             )
         return found

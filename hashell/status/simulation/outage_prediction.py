@@ -144,7 +144,7 @@ def check_leaves_nothing(cib: Element, node: str) -> None:
     if kept := find_unmanaged_on(cib, [node]):
         raise failed(
             f"{' '.join(kept)} would keep running on {node} and also be started elsewhere",
-            "make them managed first: `status` shows how",
+            "let the cluster manage these resources first: `status` shows how",
             reason="resource-unmanaged",
         )
 

@@ -120,7 +120,7 @@ def _blocker(case: SchedulerDecisions, action: Action, cause: Action, colocation
             id=id,
             because=tuple(deeper[:1]),
             remedy=lift,
-            text=f"{first.display_id()} has to be {state} first, which is not possible",
+            text=f"{first.display_id()} has to be {state} first, but cannot be {state}",
         )
     ]
 
@@ -196,14 +196,14 @@ def restart_causes(case: SchedulerDecisions, rsc: Resource) -> list[Cause]:
                     kind="ordering",
                     id=id,
                     remedy=lift,
-                    text=f"{what}, and there is an ordering dependency between the two",
+                    text=f"{what}, which affects {rsc.display_id()} through an ordering dependency",
                 )
             )
     if found:
         return shortest_first(found)
     for action in required(rsc, "stop", "start", "demote", "promote"):
         if action.reason:
-            found.append(Cause(kind="action", text=f"its {action.task} is due to {action.reason}"))
+            found.append(Cause(kind="action", text=f"a {action.task} action is scheduled due to {action.reason}"))
     change = case.changes.get(rsc.id)
     if not found and change is not None and change.reason:
         found.append(Cause(kind="action", text=f"it is {change.reason}"))
@@ -236,5 +236,6 @@ def multiple_active_cause(rsc: Resource) -> Cause:
     where = ", ".join(node.name for node in rsc.active_nodes)
     policy = rsc.multiply_active_policy
     return Cause(
-        kind=Kind.MULTIPLE, text=f"{rsc.display_id()} runs on several nodes at once ({where}), multiple-active={policy}"
+        kind=Kind.MULTIPLE,
+        text=f"{rsc.display_id()} runs on several nodes at once ({where}), so multiple-active={policy} applies",
     )

@@ -256,7 +256,7 @@ def _dependent(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node
             node=node.name,
             because=deeper,
             remedy="" if _has_remedy(deeper) or not id else constraint_remedy(case, id, rsc),
-            text=f"{other.id} has to run with it and cannot run on {node.name}",
+            text=f"{other.id} has to run with {rsc.display_id()} and cannot run on {node.name}",
         )
     ]
 
@@ -320,7 +320,7 @@ def _capacity(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node,
             kind=entry.kind,
             id=id,
             node=node.name,
-            text=f"{node.name} lacks the capacity for it{by}: {said}",
+            text=f"{node.name} lacks the capacity{by} for {rsc.display_id()}: {said}",
             remedy=f"node utilization {node.name} set {name} {total}",
         )
     ]
@@ -374,14 +374,18 @@ def _ordering(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node,
             kind=entry.kind,
             id=case.ordering(first, rsc),
             because=deeper,
-            text=f"an instance of {first.id} must start on the same node first, and none will",
+            text=f"an instance of {first.id} must start on the same node first, but no instance will start there",
         )
     ]
 
 
 def _connection(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
     return [
-        Cause(kind=entry.kind, node=node.name, text=f"it cannot run on a guest or remote node, and {node.name} is one")
+        Cause(
+            kind=entry.kind,
+            node=node.name,
+            text=f"{node.name} is a guest or remote node, and {rsc.display_id()} cannot run on such nodes",
+        )
     ]
 
 

@@ -320,7 +320,10 @@ def explain_unmatched_rules(case: SchedulerDecisions, rsc: Resource, node: Node 
             if node is not None and not over:
                 said = f"does not match on {node.name}"
             cause = Cause(
-                kind=kind, id=id, text=f"its rule {said}: {text}", remedy=f"configure delete {id}" if over else ""
+                kind=kind,
+                id=id,
+                text=f"the constraint's rule {said}: {text}",
+                remedy=f"configure delete {id}" if over else "",
             )
             answers.append(
                 Answer(question="rule", text=f"a location constraint of {each.id} has no effect", causes=(cause,))

@@ -96,7 +96,9 @@ def explain_voter(name: str, *, here: bool) -> Explanation:
     `here` is true if the node is currently a member of the cluster.
     """
     text = f"{name} is {'online' if here else 'offline'}; it only votes, and runs no resources"
-    missed = Cause(kind="offline", node=name, text="its quorum vote is missing", remedy=f"cluster start {name}")
+    missed = Cause(
+        kind="offline", node=name, text="the cluster is missing this node's quorum vote", remedy=f"cluster start {name}"
+    )
     answer = Answer(question="state", text=text, causes=() if here else (missed,))
     return Explanation(resource="", node=name, answers=(answer,))
 

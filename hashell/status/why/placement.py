@@ -128,7 +128,12 @@ def not_there_causes(case: SchedulerDecisions, rsc: Resource, node: Node) -> lis
     own = score_on(rsc, node)
     if own < 0:
         return negative_contributions(case, rsc, node) or [
-            Cause(kind="score", node=node.name, value=own, text=f"its score there is {score_text(own)}")
+            Cause(
+                kind="score",
+                node=node.name,
+                value=own,
+                text=f"its score on {node.name} is negative ({score_text(own)})",
+            )
         ]
     chosen = rsc.assigned_node.node if rsc.assigned_node is not None else None
     if chosen is None:
@@ -157,7 +162,7 @@ def not_there_causes(case: SchedulerDecisions, rsc: Resource, node: Node) -> lis
                 node=chosen.name,
                 value=sticky.value,
                 remedy=remedy,
-                text=f"it stays on {chosen.name}, where it runs: resource-stickiness makes its score "
+                text=f"it stays on {chosen.name}, where it runs: with resource-stickiness, its score is "
                 f"{score_text(better)} there and only {score_text(own)} on {node.name}",
                 because=tuple(wish[:2]),
             )

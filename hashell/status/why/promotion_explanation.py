@@ -128,7 +128,7 @@ def _scores(case: SchedulerDecisions, rsc: Resource, instance: Resource) -> list
                     node=node.name,
                     value=written.value,
                     text=f"{'+' if written.value > 0 else ''}{score_text(clip(written.value))} for the "
-                    f"promoted role, because {written.other.id} is on {where}",
+                    f"promoted role, from a colocation with {written.other.id}, which is on {where}",
                 )
             )
     return found

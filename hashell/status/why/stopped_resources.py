@@ -55,7 +55,7 @@ def unmanaged_causes(case: SchedulerDecisions, rsc: Resource) -> list[Cause]:
                 found.append(
                     Cause(
                         kind=cause.kind,
-                        text=f"{cause.text}: stop it manually on all but one node, then clean up",
+                        text=f"{cause.text}: stop the service manually on all but one node, then refresh the resource",
                         remedy=f"resource refresh {name_of(each)}",
                     )
                 )

@@ -91,7 +91,9 @@ def _unclean(case: SchedulerDecisions, node: Node) -> Cause:
         return Cause(kind="unclean", node=node.name, text=f"{said}; it cannot be fenced: {lack}", remedy=remedy)
     bare = lack is not None and not lack.device
     if fencing is not None and not fencing.optional and fencing.runnable and not bare:
-        return Cause(kind="unclean", node=node.name, text=f"{said}; it is being fenced (`status` shows if that fails)")
+        return Cause(
+            kind="unclean", node=node.name, text=f"{said}; it is being fenced (`status` shows any fencing failure)"
+        )
     if not case.ws.fencing_enabled:
         why, id = "; it cannot be fenced: fencing is disabled", case.option("stonith-enabled")
     elif not case.ws.have_fencing:
@@ -109,7 +111,7 @@ def _unclean(case: SchedulerDecisions, node: Node) -> Cause:
         node=node.name,
         id=id,
         remedy=confirm,
-        text=f"{said}{why} (make sure it is powered off before clearing its state)",
+        text=f"{said}{why} (make sure the node is powered off before clearing its state)",
     )
 
 

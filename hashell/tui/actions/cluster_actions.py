@@ -50,9 +50,9 @@ class ClusterActions(MonitorBase):
     def may_change(self) -> bool:
         """Return whether the user may change the cluster from the current view; if not, show the reason."""
         if self.read_only or self.view.watched.operator is None:
-            self.warn("this view is read-only")
+            self.warn("cannot change the cluster: this view is read-only")
         elif not self.view.is_present:
-            self.warn("this is not the live state; press l to return to it")
+            self.warn("cannot change the cluster from this view; press l to return to the live state")
         else:
             return True
         return False
@@ -222,11 +222,11 @@ class ClusterActions(MonitorBase):
             with self.suspend():
                 failed = subprocess.run(words, env=environment).returncode != 0
         except SuspendNotSupported:
-            self.warn(f"cannot open an editor here; run in a terminal: hashell {command}")
+            self.warn(f"cannot open an editor in this session; run in a terminal: hashell {command}")
         else:
             self.view.note(command, began, failed=failed)
             if failed:  # the board has already covered its output
-                self.warn("editing failed: run the command in a shell to see why, or press e to use a form")
+                self.warn(f"editing failed: run `hashell {command}` in a shell to see why, or press e to use a form")
         self.feeds[self.current].request_refresh()
 
     # -- resources ----------------------------------------------------------------------------------------------

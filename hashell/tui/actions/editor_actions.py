@@ -125,7 +125,7 @@ class EditorActions(ViewActions):
             studio = Studio(still, view, can_edit=False, can_save=can_save, wanted=wanted, begin=begin)
             self.push_screen(studio, lambda _: still.close())
         else:
-            self.warn("no cluster data yet; try again once the monitor has connected")
+            self.warn("no cluster data yet; try again once the cluster is connected")
 
     def _selected_names(self) -> tuple[str, ...]:
         """Return the ids under the cursor: the row's resource or constraint, and the column's node."""
@@ -155,7 +155,7 @@ class EditorActions(ViewActions):
             for desk in self._desks.values():
                 await desk.keep()
         except HashellError as error:
-            self.warn(f"{error}\npress 0 to open the draft: W saves it to another file, X discards it")
+            self.warn(f"{error}\npress 0 to open the draft, then W to save it to another file or X to discard it")
         else:
             await leave()
 

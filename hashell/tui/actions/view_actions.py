@@ -68,7 +68,7 @@ class ViewActions(ClusterActions):
     async def _show_details(self, row: Row) -> None:
         view, tab, column = self.view, self.tab, self.selected_node()
         if view.shown.cib is None:
-            self.warn("no cluster data yet; try again once the monitor has connected")
+            self.warn("no cluster data yet; try again once the cluster is connected")
             return
         work = partial(self._details_loader, view, row, column.name if column is not None else "", tab)
         asked_at = self._cursor_context()
@@ -144,14 +144,14 @@ class ViewActions(ClusterActions):
     def action_what_if(self) -> None:
         node, resource, shot = self.selected_node(), self.selected_resource(), self.view.shown
         if shot.cib is None:
-            self.warn("no cluster data yet; try again once the monitor has connected")
+            self.warn("no cluster data yet; try again once the cluster is connected")
             return
         cib = shot.cib
         choices: list[tuple[str, str]] = []
         if resource is not None and resource.kind == "primitive":
             choices += [(f"fail {resource.id} {at}", f"{resource.id} fails on {at}") for at in resource.nodes]
         if node is not None and node.state == "offline":
-            self.warn(f"{node.name} is already offline")
+            self.warn(f"cannot simulate a node failure: {node.name} is already offline")
             return
         nodes = [node] if node is not None else shot.board.nodes
         names = [n.name for n in nodes if n is node or (n.kind != "guest" and n.state != "offline")]
@@ -201,7 +201,7 @@ class ViewActions(ClusterActions):
     def action_step(self, step: int) -> None:
         view = self.view
         if view.watched.replay is None:
-            self.warn("the monitored cluster or file has no saved scheduler inputs")
+            self.warn("cannot show past states: this cluster or file has no saved scheduler inputs")
             return
         view.watched.replay.refresh()
         count = len(view.watched.replay.inputs)
@@ -213,7 +213,7 @@ class ViewActions(ClusterActions):
                 self.warn("there is no later state" if count else "no earlier states are saved here")
             return
         if position + step < 0:
-            self.warn("there is no earlier state among the saved scheduler inputs")
+            self.warn("there is no earlier state: this is the oldest saved scheduler input")
             return
         self.run_worker(self._show_saved_input(position + step), group="travel", exclusive=True)
 

@@ -44,7 +44,7 @@ async def wait_for_action(cluster: Cluster, action: Action, tell: ProgressCallba
     if not await wait_until_idle(cluster, tell, is_over):
         raise failed(
             f"{action} did not complete within {DEFAULT_SECONDS:.0f} s",
-            "the cluster is still working on it",
+            "the cluster is still working on the change",
             reason="timed-out",
         )
     problem = await asyncio.to_thread(explain_action_failure, action, await cluster.newest())

@@ -424,7 +424,7 @@ class Review(ConfirmationMixin, Screen[None]):
         await self._disarm_rollback()  # left over from an attempt that got no reply
         if self._back is not None:
             raise failed(
-                "the previous commit attempt is being rolled back",
+                "cannot commit yet: the previous commit attempt is being rolled back",
                 "try again when the rollback has finished",
                 reason="operation-in-progress",
             )
@@ -486,6 +486,6 @@ class Review(ConfirmationMixin, Screen[None]):
 
     def action_leave(self) -> None:
         if (self._busy and not self._committed) or self._back is not None:
-            self.notify("the change is still in progress", severity="warning")
+            self.notify("cannot close the review: the change is still in progress", severity="warning")
             return
         self.dismiss()

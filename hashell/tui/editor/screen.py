@@ -100,9 +100,9 @@ class Studio(RuleActions):
     def may_edit(self) -> bool:
         """Return whether an edit can be started; if not, show the reason."""
         if not self.can_edit:
-            self.notify("this view is read-only", severity="warning")
+            self.notify("cannot change the configuration: this view is read-only", severity="warning")
         elif self.editor is not None:
-            self.notify("first accept (Enter) or cancel (Esc) the open editor", severity="warning")
+            self.notify("another edit is open: first accept it (Enter) or cancel it (Esc)", severity="warning")
         return self.can_edit and self.editor is None
 
     def on_configuration_tree_moved(self) -> None:
@@ -366,7 +366,7 @@ class Studio(RuleActions):
             self.run_worker(self._save(path))
 
         if not self._can_save:
-            self.notify("this view is read-only", severity="warning")
+            self.notify("cannot save to a file: this view is read-only", severity="warning")
             return
         question = "Save the whole configuration as text, to load it elsewhere:"
         self.app.push_screen(FileBox(question, self._file(), "Save"), named)

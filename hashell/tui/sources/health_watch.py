@@ -47,7 +47,13 @@ class HealthWatch:
         try:
             checks = [Check.from_dict(fields) for fields in json.loads(await self._read_output())["checks"]]
         except (OSError, ValueError, KeyError):
-            checks = [Check("hosts", State.UNKNOWN, "the health checks did not complete")]
+            checks = [
+                Check(
+                    "hosts",
+                    State.UNKNOWN,
+                    "the health checks did not complete, so problems on the nodes may go unreported",
+                )
+            ]
         problems = [
             _convert(check)
             for check in checks

@@ -91,7 +91,7 @@ def test_the_option_that_stops_everything_is_named_instead() -> None:
     cib = without(cluster())
     options = cib.find(".//cluster_property_set")
     etree.SubElement(options, "nvpair", id="sa", name="stop-all-resources", value="true")
-    assert [p.what for p in problems(cib) if p.down] == ["stop-all-resources keeps all resources stopped"]
+    assert [p.what for p in problems(cib) if p.down] == ["stop-all-resources=true keeps all resources stopped"]
 
 
 def test_what_failed_to_start_is_told_once_with_its_failure() -> None:

@@ -178,8 +178,8 @@ def _is_told(cib: _Element, resource: str, scores: dict[int, str], *, symmetric:
 
 
 _TO_HASHELL, _UPGRADE = "`cluster migrate --to hashell`", "`cluster upgrade` on node3"
-_HAS = "{1} of {0} is in progress, started on {2}; {3} resumes it if it was interrupted"
-_LEFT = "node2 is left in standby: node3 was lost while running {}; {} resumes it"
+_HAS = "{1} of {0} is in progress, started on {2}; {3} resumes the procedure if it was interrupted"
+_LEFT = "node2 is left in standby: node3 was lost while running {}; {} resumes the procedure"
 
 
 @pytest.mark.parametrize(

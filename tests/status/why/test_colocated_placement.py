@@ -46,7 +46,7 @@ def test_a_node_on_which_a_companion_fails_is_told_with_its_reason() -> None:
     said = why(cib(SITE, bans, nodes=3, states=ON_N2), "ip")
     assert said[1] == "- n2 is the only node that can run it and its colocated resources now:"
     assert said[2:4] == [
-        "- web has to run with it and cannot run on n1:",
+        "- web has to run with ip and cannot run on n1:",
         "- a location constraint keeps it off n1  [a]",
     ]
 

@@ -17,7 +17,7 @@ DEVICE = """<primitive id="power" class="stonith" type="fence_x"><instance_attri
     ("listed", "quorum", "said", "remedy"),
     [
         ("n1", "1", "it is being fenced", ""),
-        ("n2", "1", "no fencing device covers it (make sure it is powered off", "node clearstate n1"),
+        ("n2", "1", "no fencing device covers it (make sure the node is powered off", "node clearstate n1"),
         ("n1", "0", "the cluster does not fence it without quorum", "corosync status"),
     ],
 )

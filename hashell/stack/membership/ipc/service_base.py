@@ -94,7 +94,7 @@ class Service:
         assert isinstance(client, int)
         try:
             if is_refused(self.host.settings, data):
-                raise CodecError("refused a Corosync IPC request that crashed this daemon before")
+                raise CodecError("refused a Corosync IPC request because the same request crashed this daemon before")
             request = self.codec.requests.decode(data)
         except CodecError as error:
             connection.warn(str(error))

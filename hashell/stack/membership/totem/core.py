@@ -145,7 +145,7 @@ class Totem(Recovery):
         if self.state is State.OPERATIONAL and nodeid in self.memb_list:
             self._log(
                 "notice",
-                f"the port of node {nodeid} is unreachable, forming new configuration",
+                f"the Corosync UDP port of node {nodeid} is unreachable, forming new configuration",
                 EventId.TOKEN_LOST.create(elapsed_ms=0),
             )
             merge_into(self.failed_list, [nodeid])

@@ -191,7 +191,10 @@ class Ordering(RingState):
             self._ignore("old-token")
             return
         if (token.seq - self.last_released) & MASK >= QUEUE_SLOTS:
-            self._log("warning", f"ignored a Totem token with sequence number {token.seq}, too far from the local one")
+            self._log(
+                "warning",
+                f"ignored a Totem token whose sequence number {token.seq} is outside this node's receive window",
+            )
             self._ignore("impossible-token")
             return
         self.rotations += 1

@@ -82,7 +82,7 @@ def next_ring(known: Sequence[int]) -> int:
         new = (number + 4) & RING_MASK
         if not any(new == other or is_older_ring(new, other) for other in known):
             return new
-    raise AssertionError("cannot choose a ring sequence number above those of all peers")
+    raise AssertionError("cannot form a membership: no ring sequence number is newer than those of all peers")
 
 
 class UpperLayer(Protocol):

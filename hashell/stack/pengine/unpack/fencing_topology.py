@@ -19,4 +19,6 @@ def check_fencing_levels(ws: WorkingSet) -> None:
     for id, level in iter_children_with_id(ws, find_unique_element(ws.cib, "fencing-topology"), "fencing-level"):
         index, _ = scan_integer(level.get("index"))
         if index is None or not 1 <= index <= _MAX_INDEX:
-            config_error(ws, "fencing-level", level, id=id, value=f"its index must be a number from 1 to {_MAX_INDEX}")
+            config_error(
+                ws, "fencing-level", level, id=id, value=f"the level's index must be a number from 1 to {_MAX_INDEX}"
+            )

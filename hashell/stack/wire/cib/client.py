@@ -110,7 +110,7 @@ class CibClient:
         answer = await self._ipc.request(registration(self.name))
         self.client_id = answer.get("cib_clientid", "")
         if answer.get("cib_op") != "register" or not self.client_id:
-            raise IpcError(errno.EPROTO, "the CIB manager did not register this client")
+            raise IpcError(errno.EPROTO, "cannot connect: the CIB manager did not register this client (invalid reply)")
 
     async def subscribe(self) -> etree._Element:
         """Subscribe to CIB changes, then load and return a local copy of the CIB.

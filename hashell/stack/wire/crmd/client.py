@@ -238,7 +238,7 @@ def _ack_matcher(resource: str) -> _Match:
 def _parse_ping_reply(answer: etree._Element) -> ControllerState:
     ping = next(answer.iter("ping_response"), None)
     if ping is None:
-        raise IpcError(errno.EPROTO, "the controller's answer to a ping has no state")
+        raise IpcError(errno.EPROTO, "cannot read the controller's state: its reply has no ping_response element")
     is_ours = ping.get("make") == HASHELL_MARKER
     return ControllerState(
         ping.get("crm_subsystem") or "", ping.get("crmd_state") or "", answer.get("src") or "", is_ours

@@ -123,7 +123,7 @@ def _remove_files(folder: Path, ipc_prefix: str) -> None:
         ours = os.getuid() in (0, os.fstat(handle).st_uid)
         # An empty directory may belong to another server that is about to create its files.
         if not ours or not files or not all(_has_ipc_prefix(file, ipc_prefix) for file in files):
-            raise PermissionError(errno.EPERM, "the IPC socket directory does not belong to this node")
+            raise PermissionError(errno.EPERM, "not removing an IPC socket directory that may belong to another server")
         for file in files:
             os.unlink(file, dir_fd=handle)
     finally:

@@ -174,7 +174,7 @@ class LrmdClient(ExecutorCalls):
         await self._ipc.connect(wait)
         answer = await self.request(registration(self._name))
         if integer_of(answer, "lrmd_rc"):
-            raise LrmdError("registration with the executor", integer_of(answer, "lrmd_rc"))
+            raise LrmdError("cannot register with the executor", integer_of(answer, "lrmd_rc"))
         self.node_start_state = answer.get("node_start_state") or ""
 
     async def close(self) -> None:

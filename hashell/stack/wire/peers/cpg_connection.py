@@ -248,7 +248,11 @@ class ClusterLink:
             log.warning("dropped a CPG message from node %d with invalid XML: %s", nodeid, error)
             return
         if is_refused(self._settings, element):
-            log.warning("refused a CPG message from node %d that crashed this daemon before: %s", nodeid, element.tag)
+            log.warning(
+                "refused a CPG message from node %d because the same message crashed this daemon before: %s",
+                nodeid,
+                element.tag,
+            )
             return
         if is_too_deep(element, MESSAGE_LEVELS):  # other nodes cannot parse it, so accepting it would diverge from them
             log.warning(
@@ -260,7 +264,7 @@ class ClusterLink:
         if not self.peers.learn_name(nodeid, message.sender_name) and nodeid not in self._misnamed:
             self._misnamed.add(nodeid)
             log.warning(
-                "node %d is named %s, but sent a CPG message under the name %r",
+                "node %d is named %s, but sent a CPG message under the name %r; ignoring that name",
                 nodeid,
                 sender.name,
                 message.sender_name,

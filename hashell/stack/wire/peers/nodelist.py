@@ -87,7 +87,7 @@ class NodeList:
                 self._stale = False
                 listed = await read_nodes(self._cmap)
         except (HashellError, IpcError, CorosyncError, CodecError, TimeoutError) as error:
-            log.warning("the changed nodelist of corosync.conf cannot be used: %s", error)
+            log.warning("cannot read the changed nodelist of corosync.conf, keeping the previous nodelist: %s", error)
             return
         finally:
             self._reading = False

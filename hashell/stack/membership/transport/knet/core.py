@@ -223,7 +223,10 @@ class KnetCore:
         peer = self._peer(frame.node, source)
         link = peer.links.get(frame.link if isinstance(frame, (Ping, Pmtud)) else number)
         if link is None or (self.config.block_unlisted and link.target[0] != source[0]):
-            raise KnetError("source", f"a knet packet from node {frame.node} has the wrong source address")
+            raise KnetError(
+                "source",
+                f"a knet packet from node {frame.node} has a source address or link that does not match corosync.conf",
+            )
         link.counters.rx += 1
         link.counters.rx_bytes += len(data)
         if isinstance(frame, Pmtud):
@@ -247,7 +250,9 @@ class KnetCore:
         peer = self._peer(node, source)
         link = peer.sources.get(source)
         if link is None:
-            raise KnetError("source", f"knet data from node {node} has the wrong source address or port")
+            raise KnetError(
+                "source", f"knet data from node {node} has a source address or port that does not match corosync.conf"
+            )
         if not frag_num or frag_seq > frag_num or (frag_num > 1 and not frag_seq) or channel:
             raise KnetError("knet-fragment", f"invalid knet fragment {frag_seq} of {frag_num} on channel {channel}")
         link.counters.rx += 1
@@ -314,7 +319,9 @@ class KnetCore:
             if link.has_timed_out(now, peer.has_spare(link)):  # a spare link must take over before the token times out
                 self._down(peer, link)
             elif link.shun_if_behind(peer.links.values(), now):
-                self._log("info", f"link: host: {peer.node} link: {link.number} loses packets")
+                self._log(
+                    "info", f"link: host: {peer.node} link: {link.number} loses packets; preferring other links for now"
+                )
                 self._select_links(peer)
             elif link.is_overdue(now):
                 self._ping(link, now, repeated=True)
@@ -336,7 +343,9 @@ class KnetCore:
             if path.probe and now - path.sent_at > max(2 * TICK, 4 * link.counters.latency):
                 if path.lost():
                     self._log(
-                        "warning", f"pmtud: no packet of a usable size reaches host {peer.node} by link {link.number}"
+                        "warning",
+                        f"pmtud: no packet of a usable size reaches host {peer.node} by link {link.number}; "
+                        "check the MTU of that network",
                     )
                 self._probe(link, now)
         elif now - path.last_search >= self.config.pmtud_interval:

@@ -53,7 +53,7 @@ def unpack_colocation(ws: WorkingSet, element: _Element) -> None:
             "constraint",
             element,
             id=element.get("id") or "",
-            value="a constraint cannot relate two tags or templates",
+            value="rsc and with-rsc cannot both be tags or templates",
         )
         return
     expanded = expand_tags(ws, element, _SIDES)

@@ -152,7 +152,13 @@ def _implicit_clone(
         if launch.control_port is None:
             return False
         if rsc.bundle.nreplicas_per_host > 1:
-            config_error(ws, "resource", rsc.xml, id=rsc.id, value="replicas-per-host needs ip-range-start")
+            config_error(
+                ws,
+                "resource",
+                rsc.xml,
+                id=rsc.id,
+                value="replicas-per-host above 1 needs ip-range-start; using 1 instead",
+            )
             rsc.bundle.nreplicas_per_host = 1
     suffix = "master" if launch.promoted_max > 0 else "clone"
     xml = etree.Element("clone", id=f"{launch.prefix}-{suffix}")

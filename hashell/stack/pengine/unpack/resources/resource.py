@@ -62,7 +62,11 @@ def unpack_resource(ws: WorkingSet, element: _Element, parent: Resource | None) 
     apply_target_role(ws, rsc)
     if not _unpack_variant(ws, rsc):
         config_error(
-            ws, "resource", element, id=rsc.id, value="the resource's child elements are missing or unsupported"
+            ws,
+            "resource",
+            element,
+            id=rsc.id,
+            value="a required child element is missing or invalid, or a promotable clone uses a non-OCF agent",
         )
         return None
     if ws.symmetric_cluster or (rsc.is_remote_connection and "container" in rsc.meta):

@@ -61,7 +61,7 @@ def build_audit_hook(folder: Path) -> Callable[[str, tuple[Any, ...]], None]:
         else:
             allowed = event not in _FORBIDDEN_EVENTS
         if not allowed:
-            raise PermissionError(f"{event}: not allowed in a dry run")
+            raise PermissionError(f"{event}: not allowed in a dry run, because the call could change the system")
 
     return check
 

@@ -34,7 +34,8 @@ class Preference:
             if len(names) not in (5, 6) or any(name not in COLOURS for name in names):
                 raise failed(
                     f"'{value}' is not a colour scheme",
-                    f"expected five of {', '.join(COLOURS)}, joined by commas",
+                    f"expected five comma-separated colours (for keywords, ids, names, values and references), "
+                    f"chosen from {', '.join(COLOURS)}",
                     reason="invalid-value",
                 )
             return ",".join(names[:5])
@@ -146,7 +147,9 @@ class Preferences:
         except (configparser.Error, OSError, UnicodeDecodeError) as error:
             reason = str(error).splitlines()[0]
             message = f"cannot read {preferences_file()}: {reason}"
-            self.problems.append(Warned(message=message, hint="correct the file"))
+            self.problems.append(
+                Warned(message=message, hint="the saved options are ignored until you correct the file")
+            )
             return
         for section in parser.sections():
             for name, value in parser.items(section):

@@ -54,7 +54,9 @@ def open_log(path: Path) -> int:
             os.rename(path, path.with_name(path.name + ".not-ours"))
         with contextlib.suppress(FileExistsError):
             return _make(path, (folder.st_uid, folder.st_gid) if as_root else None)
-    raise FileExistsError(errno.EEXIST, "another process keeps creating and removing the log file", str(path))
+    raise FileExistsError(
+        errno.EEXIST, "gave up opening the log file: another process keeps creating and removing the file", str(path)
+    )
 
 
 def _open_existing(path: Path, wanted: int) -> int:

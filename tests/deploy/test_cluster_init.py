@@ -221,10 +221,10 @@ def test_an_address_is_that_of_one_link_of_one_node() -> None:
         {"node1": "198.51.100.11", "node2": "192.0.2.12"},
         {"node1": "198.51.100.11", "node2": "198.51.100.11"},
     ):
-        with pytest.raises(HashellError, match="would be the address of two links or nodes"):
+        with pytest.raises(HashellError, match="would be used by two links or nodes"):
             conf_text([TWO, link], Options())
     text = CorosyncEditor(conf_text([TWO, {"node1": "198.51.100.11", "node2": "198.51.100.12"}], Options()))
-    with pytest.raises(HashellError, match=r"192\.0\.2\.13 would be the address of two links"):
+    with pytest.raises(HashellError, match=r"192\.0\.2\.13 would be used by two links"):
         text.add_node("node3", "192.0.2.13", ["192.0.2.13"])
     text.update_link(1, {"node1": "198.51.100.12", "node2": "198.51.100.11"}, {})
     assert text.links()[1] == {"node1": "198.51.100.12", "node2": "198.51.100.11"}

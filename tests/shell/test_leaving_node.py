@@ -29,7 +29,8 @@ def test_what_is_only_about_the_node_goes_with_it(hashell: Hashell) -> None:
         assert gone not in rest, rest
     assert "fencing_topology" in rest and "node2:" not in rest
     for left in ("power-all", "not-there", "by-day"):
-        assert left in rest and f"{left} still refers to node2 (hashell configure edit {left})" in told.err
+        assert left in rest and f"{left} still refers to node2" in told.err
+        assert f"hashell configure edit {left})" in told.err
     assert "other" in rest and "other still" not in told.err
 
 

@@ -139,7 +139,7 @@ def test_an_interrupted_move_gets_there() -> None:
     ("line", "word", "remedy"),
     [
         ("node clearstate node1", "really down", "use -y"),
-        ("node fence node1", "cuts it off", "use -y"),
+        ("node fence node1", "isolates the node", "use -y"),
         ("cluster crash_test --kill-controld", "real fault", "use -y"),
         ("cluster destroy", "Delete the embedded", "use -y"),
         ("configure erase", "is running", "erase --force"),

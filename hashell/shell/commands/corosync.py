@@ -31,7 +31,7 @@ def own_host(session: Session) -> Host:
     if not named and not local:
         raise failed(
             "this host is not a node of the cluster",
-            f"nodes: {' '.join(h.name for h in hosts)}",
+            f"use -N NODE to select which node's corosync.conf to use; nodes: {' '.join(h.name for h in hosts)}",
             reason="not-in-cluster",
         )
     return (named or local)[0]
@@ -215,5 +215,5 @@ def reload(session: Session, words: list[str]) -> None:
     with suppress(OSError):
         text = read_text(settings.corosync_conf)
         if waiting := restart_hint(find_pending_restart_keys(running, text)):
-            session.tell(Warned(message=f"some settings are not in effect yet: {waiting}"))
+            session.tell(Warned(message=f"some corosync.conf settings are not in effect yet: {waiting}"))
     warn_of_unsafe_timing(session)

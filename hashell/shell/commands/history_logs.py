@@ -101,7 +101,7 @@ def note_session_only(session: Session) -> None:
     """Print a note that a history setting will be lost, if the shell exits after this one command."""
     if session.one_line:
         session.note(
-            "this setting is discarded when the command ends; "
+            "the history setting you just changed is discarded when the command ends; "
             "to use it for several commands, open the interactive shell: hashell history"
         )
 

@@ -55,7 +55,10 @@ def action(session: Session, words: list[str]) -> ExitCode:
         )
     if not session.options.force and what not in ("monitor", "validate-all") and not _in_maintenance(session, element):
         raise failed(
-            "not in maintenance mode", f"maintenance on {name}; or force it with -F", reason="maintenance-required"
+            "not in maintenance mode",
+            f"the cluster still manages {name} and could react to a manual {what}; "
+            f"first run `maintenance on {name}`, or force the action with -F",
+            reason="maintenance-required",
         )
     job = build_local_job(element, what, 60.0)
     result = session.run(session.workspace.agents.registry.run(job))

@@ -39,7 +39,9 @@ def ticket(session: Session, words: list[str]) -> None:
     if verb == "delete":
         if state is not None and is_true(state.get("granted")) and not session.options.force:
             raise failed(
-                f"ticket {name} is granted", f"revoke it first: site ticket revoke {name}", reason="ticket-granted"
+                f"ticket {name} is granted, so it cannot be deleted",
+                f"revoke it first: site ticket revoke {name}",
+                reason="ticket-granted",
             )
         session.connection.approve_change()
         session.run(session.cluster().set_ticket(name, None))
@@ -55,8 +57,8 @@ def ticket(session: Session, words: list[str]) -> None:
         return
     if verb == "grant" and not session.is_file:
         session.confirm(
-            f"hashell cannot check whether {name} is granted at another site too; if it is, its resources will run "
-            "twice. Grant it here"
+            f"hashell cannot check whether {name} is granted at another site too; if so, the ticket's resources "
+            "will run at both sites. Grant the ticket at this site"
         )
     session.connection.approve_change()
     session.run(session.cluster().set_ticket(name, ticket_attributes(verb, time.time())))
@@ -72,7 +74,11 @@ def _ticket_hint(cib: etree._Element) -> str:
 
 def _print_ticket(session: Session, verb: str, name: str, state: etree._Element | None) -> None:
     if state is None:
-        raise failed(f"ticket {name} was never granted here", f"site ticket grant {name}", reason="ticket-not-granted")
+        raise failed(
+            f"ticket {name} was never granted here, so this site has no ticket state to show",
+            f"to grant the ticket: site ticket grant {name}",
+            reason="ticket-not-granted",
+        )
     when = state.get("last-granted", "")
     shown = format_local_time(int(when)) if when.isdigit() else "never"
     if verb == "time":

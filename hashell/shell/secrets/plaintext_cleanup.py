@@ -86,7 +86,9 @@ def _clean_draft(exposure: Exposure, path: Path) -> None:
     text = compact(change_to_xml(draft))
     write_atomically(path, text, mode=0o600)
     if exposure.occurs_in(text):
-        raise ValueError("another object in the saved draft still contains the secret's value")
+        raise ValueError(
+            "cannot erase the secret from the saved uncommitted changes: another object has the same value"
+        )
 
 
 def _clean_history(exposure: Exposure, path: Path) -> None:

@@ -179,7 +179,10 @@ class AttrdCore:
             values = (v for a in self.table for v in a.values.values() if v.node_id == wanted)
             host = host or next((value.host for value in values), None)
             if host is None:
-                return [ack, LogLine("info", f"not purging node {wanted}: it has no known attributes")]
+                return [
+                    ack,
+                    LogLine("info", f"ignored a request to remove the attributes of node id {wanted}: none are known"),
+                ]
             element.set("attr_host", host)
         return [ack, self._send(element)]
 

@@ -104,7 +104,9 @@ class AttrdDaemon(Daemon[AttrdCore]):
                 return
             except CibError as error:
                 if error.rc != Rc.ENXIO:
-                    log.warning("cannot recover or clear this node's old transient attributes: %s", error)
+                    log.warning(
+                        "cannot read or clear the CIB's transient attributes from this node's previous run: %s", error
+                    )
                 if not (self.settings.resumes and (tries := tries - 1)):
                     return
                 await asyncio.sleep(restart_recovery.PAUSE)

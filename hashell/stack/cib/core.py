@@ -576,7 +576,13 @@ class CibCore:
             return []
         if admin_epoch_increments.is_increment(element):
             self.meetings.taken(after, before)  # otherwise a late greeting would set the version back
-            return [LogLine("info", f"the CIB's admin_epoch was automatically raised to {after.admin_epoch}")]
+            return [
+                LogLine(
+                    "info",
+                    f"the CIB's admin_epoch was automatically raised to {after.admin_epoch}, "
+                    f"so that this partition's CIB takes precedence when partitions merge",
+                )
+            ]
         self._commits.partition.base_term = after.admin_epoch
         if element.get("cib_update") != "true":
             self._user_admin_epoch = after.admin_epoch
@@ -657,7 +663,9 @@ class CibCore:
             return []
         self.meetings.mark_newer(sender, theirs)
         self._transfers.record_newer_version(theirs)
-        effects: list[Effect] = [LogLine("info", f"the CIB of {sender} is newer: {theirs} there, {ours} here")]
+        effects: list[Effect] = [
+            LogLine("info", f"the CIB of {sender} is newer (version {theirs}) than the local CIB (version {ours})")
+        ]
         now = CibVersion.of(self.document)
         if now[:2] >= theirs[:2]:  # by changes that came before this message
             self.document = messages.with_version(self.snapshot(), ours)

@@ -126,7 +126,7 @@ class CibDaemon(Daemon[CibCore]):
                 super().request(client, request)
                 return
             self.log.warning(
-                "%r: refused an XPath expression from user %s that takes too long: %s",
+                "%r: refused an XPath expression from user %s because evaluating it takes too long: %s",
                 client,
                 client.user,
                 quote_for_log(expressions[0]),

@@ -76,7 +76,11 @@ class LegacyResyncs:
         if not renewal.attempts:
             self.forget(peer)
             return [
-                LogLine("warning", f"cannot synchronize the CIB to {peer}: it keeps rejecting the local copy as older")
+                LogLine(
+                    "warning",
+                    f"cannot synchronize the CIB to {peer}: "
+                    f"the peer keeps rejecting this node's CIB as older than its own, so the two CIBs may differ",
+                )
             ]
         patch = patchset.create(shallow_copy(cib), messages.with_version(shallow_copy(cib), renewal.above))
         request = messages.command("cib_apply_diff", data=patch)

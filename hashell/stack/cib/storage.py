@@ -194,15 +194,15 @@ class ReadOnlyCibDirectory:
         return os.stat(self._folder / name).st_ctime
 
     def write_new(self, name: str, data: bytes, mode: int) -> None:
-        raise OSError(errno.EROFS, "the CIB directory was opened read-only")
+        raise OSError(errno.EROFS, "cannot change CIB files: the CIB directory was opened read-only")
 
     def link(self, old: str, new: str) -> None:
-        raise OSError(errno.EROFS, "the CIB directory was opened read-only")
+        raise OSError(errno.EROFS, "cannot change CIB files: the CIB directory was opened read-only")
 
     rename = link
 
     def remove(self, name: str) -> None:
-        raise OSError(errno.EROFS, "the CIB directory was opened read-only")
+        raise OSError(errno.EROFS, "cannot change CIB files: the CIB directory was opened read-only")
 
     def sync(self) -> None:
         return

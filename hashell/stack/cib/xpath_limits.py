@@ -56,7 +56,10 @@ async def is_affordable(cib: etree._Element, expressions: list[str]) -> bool:
     try:
         pid = os.fork()
     except OSError as error:
-        log.warning("cannot fork to check an unprivileged client's XPath expression: %s", error.strerror)
+        log.warning(
+            "refusing an unprivileged client's request: cannot fork to check the CPU cost of its XPath expression: %s",
+            error.strerror,
+        )
         return False
     if pid == 0:
         code = 1

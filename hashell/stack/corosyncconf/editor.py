@@ -176,7 +176,8 @@ class CorosyncEditor(CorosyncText):
         """Add a quorum device with the options of its server, and its heuristics. Raises HashellError."""
         if self.of("quorum.device"):
             raise change_refused_error(
-                "there is a quorum device in corosync.conf already", "remove it with cluster remove --qdevice"
+                "there is a quorum device in corosync.conf already",
+                "remove the existing device first: cluster remove --qdevice",
             )
         self._add_section("quorum", "device", {"model": "net"})
         self._add_section("quorum.device", "net", net)
@@ -257,7 +258,8 @@ class CorosyncEditor(CorosyncText):
     @staticmethod
     def _duplicate_address_error(address: str) -> HashellError:
         return change_refused_error(
-            f"{address} would be the address of two links or nodes", "each link needs its own address on each node"
+            f"duplicate address: {address} would be used by two links or nodes",
+            "each link needs its own address on each node",
         )
 
     def _check(self, addresses: Mapping[str, str], options: Mapping[str, str]) -> None:

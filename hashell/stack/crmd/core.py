@@ -223,7 +223,11 @@ class Controller(StateMachine):
         if self.ctx.is_dc and (
             renewed and self._status_replaced(notification, diff) or self._removes_joined_node(diff)
         ):
-            self.ctx.log("notice", "node entries or states in the CIB were replaced or removed; all nodes must rejoin")
+            self.ctx.log(
+                "notice",
+                "node entries or states in the CIB were replaced or removed; "
+                "starting a DC election so that all nodes report their state again",
+            )
             self.ctx.raise_input("ELECTION")
         return self._finish()
 
@@ -370,7 +374,9 @@ class Controller(StateMachine):
         if self.ctx.state not in (State.STA, State.STO, State.TER):
             level = "warning" if seconds >= _LONG_PAUSE else "debug"
             self.ctx.log(
-                level, f"controller paused for {seconds:.1f} s; delaying actions until membership is confirmed"
+                level,
+                f"controller paused for {seconds:.1f} s (the process was stalled or suspended); "
+                f"delaying actions until this node's membership is confirmed",
             )
             self.ctx.extend_deadlines(seconds)
             self.router.hold()

@@ -280,7 +280,11 @@ class Router:
     def retry_membership_check(self) -> None:
         """Resend the message that confirms this node's membership after a process pause, if it is unanswered."""
         if self.ctx.held:
-            self.ctx.log("warning", f"this node's membership was not confirmed within {_HOLD_AGAIN:.0f} s; retrying")
+            self.ctx.log(
+                "warning",
+                f"this node's membership was not confirmed within {_HOLD_AGAIN:.0f} s after a controller stall; "
+                f"actions stay delayed while the check is repeated",
+            )
             self._send_membership_check(self.ctx.held)  # any copy that comes back will do
 
     def _release(self) -> None:

@@ -59,7 +59,10 @@ def _mark(marker: str) -> None:
     before, _, rest = environment.partition(f"{NODE_VARIABLE}=".encode())
     old = rest.partition(b"\0")[0]
     if len(old) != len(marker):
-        raise ValueError(f"cannot replace {NODE_VARIABLE}={old.decode()} with {marker}: the lengths differ")
+        raise ValueError(
+            f"cannot replace {NODE_VARIABLE}={old.decode()} with {marker} in the process environment: "
+            f"the old and new values must have the same length"
+        )
     start = int(Path("/proc/self/stat").read_text().rpartition(")")[2].split()[_ENVIRONMENT])
     ctypes.memmove(start + len(before) + len(NODE_VARIABLE) + 1, marker.encode(), len(marker))
     os.environ[NODE_VARIABLE] = marker

@@ -104,7 +104,8 @@ class LeaseGuard:
             (self._notes / address).write_text(f"{card}\n{resource}")
         except OSError as error:
             log.warning(
-                "cannot record virtual IP %s: %s; a fencing lease enabled later covers it only after its next start",
+                "cannot record virtual IP %s: %s; if the fencing lease is enabled later, "
+                "the address is not protected until its resource restarts",
                 address,
                 error,
             )

@@ -47,7 +47,11 @@ def check_clock() -> None:
     except FileNotFoundError:
         return  # a kernel without time namespaces
     if any(int(number) for line in offsets.splitlines() for number in line.split()[1:]):
-        raise OSError(errno.ENOTSUP, "hashelld runs in a time namespace, so its clock differs from the kernel's")
+        raise OSError(
+            errno.ENOTSUP,
+            "hashelld runs in a time namespace, so its clock differs from the kernel's "
+            "and the fencing lease would expire at the wrong time",
+        )
 
 
 def address_key(address: str) -> bytes:
@@ -97,7 +101,9 @@ class Filter:
         if found._words[_LAYOUT_PLACE] != _LAYOUT:
             found.close()
             raise OSError(
-                errno.EPROTO, "an incompatible release left its lease filter in the kernel; a reboot removes it"
+                errno.EPROTO,
+                "an incompatible release of hashell left its fencing lease filter in the kernel; "
+                "reboot this node to remove the filter",
             )
         return found
 

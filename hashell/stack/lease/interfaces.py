@@ -142,8 +142,8 @@ def put_filter(card: int, program: int) -> None:
             raise OSError(errno.ENODEV, "the network interface was removed") from None
         raise OSError(
             errno.EBUSY,
-            f"{name} has an ingress qdisc, which excludes egress filters before Linux 6.6; "
-            f"run `tc qdisc del dev {name} ingress` and attach its filters to a clsact qdisc",
+            f"{name} has an ingress qdisc, so the fencing lease's egress filter cannot be attached before Linux 6.6; "
+            f"run `tc qdisc del dev {name} ingress` and move any ingress filters to a clsact qdisc",
         )
 
 

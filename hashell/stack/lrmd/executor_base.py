@@ -72,7 +72,10 @@ class ExecutorBase(Daemon[Executor]):
         if request.wants_response:
             super().request(client, request)
         else:
-            log.warning("dropped an executor request from %r: its IPC flags do not ask for a response", client)
+            log.warning(
+                "dropped an executor request from %r: the request lacks the required IPC flag that asks for a response",
+                client,
+            )
 
     def refused(self, client: Client, request: Request, verdict: Verdict) -> None:
         self.perform(self.core.refuse(client.id, request.id, denied=verdict is Verdict.DENIED))

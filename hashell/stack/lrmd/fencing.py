@@ -46,7 +46,10 @@ class FenceResources:
             await self._client.close()
 
     def _lost(self) -> None:
-        log.warning("connection to the fencer lost: %d fence devices have to be started again", len(self._running))
+        log.warning(
+            "connection to the fencer lost: %d fence devices count as stopped until the cluster starts them again",
+            len(self._running),
+        )
         if self._running:
             self._running.clear()
             self._on_lost()

@@ -35,7 +35,9 @@ async def serve_tools(settings: NodeSettings) -> None:
                     await _wait_for_call(listener)
                     failure = await _run_server(listener)
             log.warning(
-                "the agent tool server failed; calls such as crm_attribute will be slower for a while: %s", failure
+                "the agent tool server failed; resource agents' calls to tools such as crm_attribute "
+                "will be slower until the server restarts automatically: %s",
+                failure,
             )
             await asyncio.sleep(_PAUSE_SECONDS)
     except OSError as error:

@@ -134,7 +134,7 @@ def upgrade(session: Session, words: list[str]) -> None:
     if words != ["force"] and not session.options.force:
         raise failed(
             "configure.upgrade: the word 'force' is required",
-            "an upgrade cannot be undone: upgrade force",
+            "a schema upgrade cannot be undone; to proceed, run `configure upgrade force`",
             reason="force-required",
         )
     newest = schema_names()[-1]
@@ -372,7 +372,12 @@ def ptest(session: Session, words: list[str]) -> None:
     cib = with_trial_status(session, session.workspace.outcome())
     plan = plan_after_cleanup(cib, read_expired_node_ids(session, cib))
     if "actions" in words and not any(plan):
-        session.tell(Warned(message="no actions found", hint="nothing would change"))
+        session.tell(
+            Warned(
+                message="no actions found",
+                hint="with this configuration, the cluster would not start, stop or move any resource",
+            )
+        )
     for line in plan.lines():
         session.out(line)
     if {"scores", "utilization"} & set(words):

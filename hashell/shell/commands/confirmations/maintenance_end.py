@@ -94,13 +94,13 @@ def confirm_maintenance_end(session: Session, before: etree._Element, after: etr
     elif fenced := freed.fenced:
         level = "cluster" if Cib(before).remote_node(fenced[0]) is None else "resource"
         session.confirm(
-            f"{' '.join(fenced)} would be fenced{later}, as services were left running there; run `{level} start "
-            f"{fenced[0]}` first to avoid that. Continue anyway"
+            f"{' '.join(fenced)} would be fenced{later}, as services were left running there during maintenance; "
+            f"run `{level} start {fenced[0]}` first to avoid the fencing. Continue anyway"
         )
     elif freed.doubled:
         session.confirm(
             f"{' '.join(freed.doubled)} would be started{later}, and may still run on an absent node that has not "
-            "been fenced. Continue anyway"
+            "been fenced; two running copies can corrupt data. Continue anyway"
         )
 
 

@@ -119,8 +119,8 @@ def confirm_voter_start(session: Session, names: Sequence[str]) -> None:
     away = [node.name for node in ring.nodes if node.state != "member" and node.name in unclean]
     if left_out := [name for name in away if name not in names]:
         session.confirm(
-            f"With quorum restored, {' '.join(left_out)} would be fenced; `cluster start --all` avoids that "
-            "for nodes that are only stopped. Continue anyway"
+            f"With quorum restored, {' '.join(left_out)} would be fenced; `cluster start --all` avoids the fencing "
+            "of nodes that are reachable but have their cluster services stopped. Continue anyway"
         )
 
 

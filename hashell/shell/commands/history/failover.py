@@ -25,8 +25,8 @@ def failover(session: Session, words: list[str]) -> None:
     name = wanted[0] if wanted else ""
     if configuration is not None and name in {node.name for node in remote_nodes(configuration)}:
         raise failed(
-            f"{name} is not a cluster member, and failover timelines cover only members",
-            f"history node {name}",
+            f"{name} is a Pacemaker Remote node, not a cluster member, and failover timelines cover only members",
+            f"to see the node's events: history node {name}",
             reason="wrong-node-type",
         )
     loss, resources = _find_loss(found, names, name)

@@ -95,7 +95,7 @@ def report(session: Session, words: Arguments) -> None:
         ) from None
     finally:
         shutil.rmtree(work, ignore_errors=True)
-    session.note(f"the report is {options.path}; inspect it with: history source {options.path}")
+    session.note(f"the report was saved as {options.path}; inspect it with: history source {options.path}")
 
 
 def _hosts(session: Session, options: ReportOptions) -> list[Host]:
@@ -131,7 +131,7 @@ def _check_destination(options: ReportOptions) -> None:
         and not (any(path.glob("*/collected.json")) or (path / "members.txt").is_file())
     ):
         raise failed(
-            f"{path} is a directory that is not a report, so -Z does not overwrite it",
+            f"cannot overwrite {path}: the directory is not a report, and -Z would delete the unrelated files in it",
             "choose another path",
             reason="file-exists",
         )

@@ -130,7 +130,9 @@ def _load(path: Path) -> Records:
         found.exclude, found.detail = [str(e) for e in values["exclude"]], int(values.get("detail", 0))
     except (OSError, ValueError, KeyError, TypeError) as error:
         raise failed(
-            f"{path} is not a session: {error}", f"history session delete {path.name}", reason="invalid-file"
+            f"{path} is not a session that can be loaded: {error}",
+            f"to delete the saved session: history session delete {path.name}",
+            reason="invalid-file",
         ) from None
     found.view = path.name
     return found
@@ -145,7 +147,7 @@ def _pack(session_: Session, path: Path) -> None:
             tar.add(path, path.name)
     except OSError as error:
         raise failed(f"cannot write {target}: {error.strerror}", reason="cannot-write") from None
-    session_.note(f"session {path.name} is in {target}; inspect it with: history source {target}")
+    session_.note(f"session {path.name} was packed into {target}; inspect it with: history source {target}")
 
 
 def setnodes(session_: Session, words: list[str]) -> None:
@@ -170,7 +172,7 @@ def setnodes(session_: Session, words: list[str]) -> None:
     found.places = [place for place in found.places if place[0] in words]
     session_.note(
         f"the history is restricted to {', '.join(found.nodes()) or 'no node'}; "
-        "set `history source` again to include all nodes"
+        "to include all nodes again, run `history source live` or `history source REPORT`"
     )
 
 

@@ -87,7 +87,7 @@ def transition(session: Session, words: list[str]) -> None:
     if len(names) > 1:
         raise failed(
             f"unexpected argument '{names[1]}'",
-            f"expected one transition, and any of {', '.join(_WORDS)}",
+            f"expected one transition name or number, optionally with the keywords {', '.join(_WORDS)}",
             reason="unexpected-argument",
         )
     _show_transition(session, found, found.choose(names[0] if names else ""), words)
@@ -117,7 +117,7 @@ def _save(session: Session, one: PeInput, name: str) -> None:
     if path.exists() and not session.options.force and pretty(read_input(path)) != pretty(read_input(one.path)):
         raise failed(
             f"a different shadow CIB {name} already exists",
-            "name another, or overwrite it with -F",
+            "choose another name, or overwrite the existing shadow CIB with -F",
             reason="shadow-exists",
         )
     import_shadow(session, one.path, name)

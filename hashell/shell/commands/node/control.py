@@ -94,7 +94,7 @@ def standby(session: Session, words: Arguments) -> None:
     if until_reboot:
         for name in names:
             session.run(session.cluster().set_attribute(name, "standby", "on"))
-            session.note(f"standby node {name} until it restarts")
+            session.note(f"standby node {name} (standby ends when the node restarts)")
         return
     for name in _set(session, Arguments(names), "standby", "on"):
         session.note(f"standby node {name}")
@@ -157,7 +157,7 @@ def _refuse_guest_node(session: Session, name: str, what: str) -> None:
     if remote is not None and remote.kind is not NodeKind.REMOTE:
         raise failed(
             f"{name} is a {remote.words}, which {what}",
-            f"restart it: resource restart {remote.resource}",
+            f"to restart the node: resource restart {remote.resource}",
             reason="wrong-node-type",
         )
 
@@ -174,7 +174,10 @@ def fence(session: Session, words: list[str]) -> None:
         )
     asked = None if answered else time.time()  # without a prompt, no earlier fencing can satisfy the request
     if not session.is_file:
-        session.confirm(f"Fencing {words[0]} cuts it off or restarts it{describe_outage(session, words[:1])}. Continue")
+        session.confirm(
+            f"Fencing {words[0]} reboots, powers off or isolates the node"
+            f"{describe_outage(session, words[:1])}. Continue"
+        )
     session.run(session.cluster().fence(words[0], asked=asked))
     session.note(f"{words[0]} was fenced")
 
@@ -227,7 +230,12 @@ def delete(session: Session, words: Arguments) -> None:
         session.run(session.cluster().forget_node(name))
     session.note(f"node {name} deleted" + (f", and with it {' '.join(gone)}" if gone else ""))
     for left in [*find_exclusive_references(cib, name), *find_shared_references(cib, name)]:
-        session.tell(Warned(message=f"{left} still refers to {name}", hint=f"configure edit {left}"))
+        session.tell(
+            Warned(
+                message=f"{left} still refers to {name}, the deleted node",
+                hint=f"remove the reference: configure edit {left}",
+            )
+        )
 
 
 def _refuse_resource_node(remote: RemoteNode | None) -> None:
@@ -242,7 +250,7 @@ def _refuse_resource_node(remote: RemoteNode | None) -> None:
         NodeKind.GUEST: f"resource meta {remote.resource} delete remote-node",
     }
     raise failed(
-        f"node {remote.name} is defined by resource {remote.resource}",
+        f"node {remote.name} is defined by resource {remote.resource}, so `node delete` cannot remove the node",
         ways.get(remote.kind, f"configure delete {remote.resource}"),
         reason="wrong-node-type",
     )
@@ -299,14 +307,17 @@ def _warn_if_ineffective(session: Session, cib: Cib, name: str, attribute: str, 
         session.tell(
             Warned(
                 message=f"{attribute}={value} counts as off, because the value is not a boolean",
-                hint=f"`node {attribute} {name}` turns it on",
+                hint=f"`node {attribute} {name}` turns {attribute} mode on",
             )
         )
     other = next((pair.get("value", "") for pair in nodes.find_transient_pairs(cib.root, name, attribute)), value)
     if other != value and (boolean(value) is None or boolean(other) != boolean(value)):
-        message = f"this has no effect yet: the status attribute {attribute}={other} overrides it until {name} restarts"
+        message = (
+            f"the new value has no effect yet: "
+            f"the status attribute {attribute}={other} overrides it until {name} restarts"
+        )
         command = shlex.join(("node", "status-attr", name, "delete", attribute))
-        session.tell(Warned(message=message, hint=f"`{command}` removes the status attribute"))
+        session.tell(Warned(message=message, hint=f"`{command}` removes the overriding status attribute"))
 
 
 def attribute(session: Session, words: list[str]) -> None:

@@ -140,7 +140,9 @@ def trace(session: Session, words: list[str]) -> None:
     operation, interval = (*(words[1:-1] if folder else words[1:]), "", "")[:2]
     apply_edit(session, lambda cib: tracing.trace(cib, words[0], operation, interval, folder))
     if operation in ("start", "stop"):
-        session.note(f"the next {operation} will be traced: `resource restart {words[0]}` triggers one")
+        session.note(
+            f"the next {operation} will be traced; to trigger a {operation} now, run `resource restart {words[0]}`"
+        )
 
 
 def untrace(session: Session, words: list[str]) -> None:
@@ -335,7 +337,7 @@ def meta(session: Session, words: list[str]) -> None:
     resource, verb, typed, *value = words
     name = resolve_meta_name(Cib(session.connection.read_cib()), resource, typed) if typed in RENAMED_META else typed
     if name != typed and verb != "show":
-        session.note(f"{resource}: the meta attribute {typed} is converted to {name}")
+        session.note(f"{resource}: the deprecated meta attribute {typed} is converted to {name}")
     _attribute(session, "meta_attributes", "meta", [resource, verb, name, *value])
 
 

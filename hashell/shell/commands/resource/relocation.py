@@ -42,7 +42,10 @@ class MoveArguments:
             elif word[:1] in "Pp" and any(c.isdigit() for c in word):
                 self.lifetime = word
             else:
-                raise unknown_node_error(word, f"a lifetime looks like PT10M; {unknown_node_hint(word, nodes)}")
+                raise unknown_node_error(
+                    word,
+                    f"if you meant a lifetime, use a form like PT10M (ten minutes); {unknown_node_hint(word, nodes)}",
+                )
 
     @property
     def stays(self) -> bool:
@@ -62,7 +65,10 @@ def move(session: Session, words: Arguments) -> None:
     if session.is_file or target.stays or not request.origins:
         apply_edit(session, request.edit)
         if not session.is_file and not target.stays:
-            session.note(f"{words[0]} is not running, so the move constraint stays until `resource clear {words[0]}`")
+            session.note(
+                f"{words[0]} is not running, so the move constraint stays to control where the resource starts; "
+                f"remove the constraint with `resource clear {words[0]}`"
+            )
         return
     move_and_wait(session, request, SECONDS)
 

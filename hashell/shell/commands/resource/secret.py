@@ -128,13 +128,18 @@ def _store(session: Session, secrets: ClusterSecrets, cib: etree._Element, param
         warn(session.tell, f"cannot erase the secret's value from {path}", "inspect the file, and delete it")
     if replaced - {value}:
         session.note(
-            "agents get the new value with their next operation; `resource cleanup` retries a failed operation"
+            "agents get the new value with their next operation; "
+            "if an operation failed with the old value, `resource cleanup` retries the operation"
         )
     if exposed:
         _report_exposure(session, now, parameter, exposed)
     owner = find_owner(now, parameter.owner)
     if owner is not None and owner.xpath("ancestor-or-self::bundle"):
-        warn(session.tell, "a bundle reads secrets inside its containers", "map the secrets directory into the bundle")
+        warn(
+            session.tell,
+            "the resource is in a bundle, so its secrets are read inside the containers, not on the host",
+            "map the secrets directory into the bundle with a storage mapping",
+        )
 
 
 def _report_exposure(session: Session, cib: etree._Element, parameter: Parameter, values: Collection[str]) -> None:
@@ -143,14 +148,20 @@ def _report_exposure(session: Session, cib: etree._Element, parameter: Parameter
     assert isinstance(source, LiveSource)
     warn(
         session.tell,
-        f"the plaintext remains on each node in the CIB archives ({source.settings.cib_dir}) and scheduler inputs "
-        f"({source.settings.pengine_dir}), and may remain in logs, shadow CIBs, backups, your login shell's history, "
-        "and hashell's history of other users and hosts",
-        f"change it on the device or service, then: {parameter.secret.command('set')}",
+        f"the value of {parameter} is still exposed: the plaintext remains on each node in the CIB archives "
+        f"({source.settings.cib_dir}) and scheduler inputs ({source.settings.pengine_dir}). "
+        f"Logs, shadow CIBs and backups may also contain the value. "
+        "So may command histories: your login shell's, and hashell's for other users or on other hosts",
+        f"change the password or key on the device or service, then store the new value: "
+        f"{parameter.secret.command('set')}",
     )
     pairs = (pair for pair in cib.iterfind("configuration//nvpair") if pair.get("value") in values)
     if others := [pair.get("id", "") for pair in pairs]:
-        warn(session.tell, f"the CIB still has the same value in {', '.join(others)}", "stash those parameters, too")
+        warn(
+            session.tell,
+            f"the CIB still has the secret's value as plaintext in {', '.join(others)}",
+            "make those parameters secrets too: resource secret RESOURCE stash PARAMETER",
+        )
 
 
 def _check(session: Session, secrets: ClusterSecrets, cib: etree._Element, parameter: Parameter | None) -> ExitCode:

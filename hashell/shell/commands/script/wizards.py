@@ -65,8 +65,8 @@ _IGNORED_PARAMETERS = ("nodes", "node", "user", "sudo", "port", "timeout", "stat
 def _run(session: Session, words: list[str], *, commit: bool) -> ExitCode:
     if session.pending:
         raise failed(
-            "there are uncommitted changes in the configure level",
-            "commit or refresh there first",
+            "cannot run the wizard: there are uncommitted changes in the configure level",
+            "apply the changes with `configure commit`, or discard them with `configure refresh`",
             reason="uncommitted-changes",
         )
     wizard = load_wizard(words[0])

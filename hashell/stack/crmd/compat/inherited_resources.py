@@ -115,7 +115,8 @@ class InheritedResources:
             if self._executor.has_unprobed() or left:
                 self.ctx.log(
                     "notice",
-                    "delaying shutdown until the DC has probed resources inherited from the previous controller",
+                    "delaying shutdown until the DC has probed resources "
+                    "that may still be running from before this controller restarted",
                 )
                 self._looks = _MAX_POLLS
                 self.ctx.emit(SetTimer(INHERITANCE_TIMER, _POLL_INTERVAL))

@@ -53,5 +53,9 @@ class RejoinAfterFencing:
             self._announce()
 
     def _announce(self) -> None:
-        self._ctx.log("notice", f"DC {self._ctx.dc} may consider this node fenced; rejoining")
+        self._ctx.log(
+            "notice",
+            f"DC {self._ctx.dc} may consider this node fenced although the node is running; "
+            f"rejoining so that the DC learns the node's state",
+        )
         self._send_announcement()

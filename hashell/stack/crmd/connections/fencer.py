@@ -82,7 +82,11 @@ class FencerConnection:
                 if not ok:
                     log.warning("cannot fence %s: %s", asked.target, outcome.why)
         except FAILURES as error:
-            log.warning("no result for the fencing of %s: %s", asked.target, str(error) or "no answer from the fencer")
+            log.warning(
+                "no result for the fencing of %s, so the attempt counts as failed: %s",
+                asked.target,
+                str(error) or "no answer from the fencer",
+            )
         self._on_result(asked.token, ok, has_device)
 
     def _handle_notification(self, kind: str, element: etree._Element) -> None:

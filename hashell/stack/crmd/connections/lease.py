@@ -75,7 +75,7 @@ class LeaseConnection:
                 await cmap.set(_FENCED, CmapType.U8, 1)
         except (*FAILURES, CorosyncError, CodecError) as error:
             log.warning(
-                "cannot block virtual IPs; they stay active until the membership daemon exits: %s",
+                "cannot block this node's virtual IPs; the addresses stay active until the membership daemon exits: %s",
                 str(error) or "no answer in time",
             )
 

@@ -38,7 +38,7 @@ class Worker:
             except FAILURES as error:
                 log.warning("request to another cluster daemon failed: %s", error)
             except Exception as error:
-                internal_error(error, "a request to another daemon failed")
+                internal_error(error, "a request from the controller to another local cluster daemon failed")
             finally:
                 self._queue.task_done()
 

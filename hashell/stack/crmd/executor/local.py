@@ -121,7 +121,11 @@ class LocalExecutor(NodeExecutor):
         last = resource.last
         if last is None or last.failed or not is_done(last):
             return False
-        self.ctx.log("info", f"operation {op.key} completed before the DC requested it; reporting that result")
+        self.ctx.log(
+            "info",
+            f"operation {op.key} completed before the DC requested it; "
+            f"reporting the existing result instead of repeating the operation",
+        )
         resource.last = replace(last, transition_key=op.transition_key)
         self._write(resource, resource.last, "controld_update_resource_history")
         return True

@@ -132,7 +132,11 @@ class LeaseRecovery:
             probed = done.action == "monitor" and not done.interval_ms and done.result.rc == OcfCode.OK
             if probed and token is not None and resource is not None:
                 if done.resource in self._taken:
-                    self.ctx.log("notice", f"stopping {done.resource}: it was started before the fencing lease expired")
+                    self.ctx.log(
+                        "notice",
+                        f"stopping {done.resource}: the resource was started before the fencing lease expired, "
+                        f"and another node may have taken it over",
+                    )
                     self._found[done.resource] = done
                     self._stop_resource(resource, self.lrm.state.running[token])
                     return
@@ -160,7 +164,9 @@ class LeaseRecovery:
                 self.lrm.mark_failed(resource, _BLOCKED_REASON)
         if rc:
             self.ctx.log(
-                "error", f"cannot determine which resources the fencing lease covers (CIB error {rc}); not stopping any"
+                "error",
+                f"cannot determine which resources the fencing lease covers (CIB error {rc}); "
+                f"no further resources are stopped for the expired lease",
             )
         if self._waiting:
             self.ctx.log("notice", f"fencing lease expired: stopping {', '.join(self._waiting)}")

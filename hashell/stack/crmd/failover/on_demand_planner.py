@@ -113,7 +113,10 @@ class LatePlanner:
         try:
             graph = unpack(element)
         except GraphError as error:
-            self.ctx.log("error", f"unusable transition graph for the loss of node {asked.lost}: {error}")
+            self.ctx.log(
+                "error",
+                f"cannot compute a failover plan for the loss of node {asked.lost}: unusable transition graph: {error}",
+            )
             return True
         busy = {sent.resource for sent in self.te.in_flight[SentAction].values()}
         if orders := extract_planned_starts(graph, asked.running - busy, asked.barred):

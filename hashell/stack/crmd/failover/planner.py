@@ -121,7 +121,11 @@ class FailoverPlanner:
             return
         self.ctx.questions.analyse_configuration(root)
         if (size := count_histories(root)) > MAX_HISTORIES:
-            self.ctx.log("info", f"not precomputing failover plans: too many resource histories ({size})")
+            self.ctx.log(
+                "info",
+                f"not precomputing failover plans: the cluster is too large "
+                f"({size} resource histories in the CIB, limit {MAX_HISTORIES})",
+            )
             self._rested = self.ctx.now + _LATER
             return
         cib = move_to_new_document(root)
@@ -170,7 +174,10 @@ class FailoverPlanner:
         try:
             graph = unpack(element)
         except GraphError as error:
-            self.ctx.log("error", f"unusable transition graph for the loss of node {lost}: {error}")
+            self.ctx.log(
+                "error",
+                f"cannot precompute a failover plan for the loss of node {lost}: unusable transition graph: {error}",
+            )
             self._round = None
             return True
         if graph.recheck_by:

@@ -95,7 +95,8 @@ class FailoverRunner:
         if self._loss and self._known and self._known.basis.version != version:
             self.ctx.log(
                 "info",
-                f"failover plans are outdated: computed for CIB version {self._known.basis.version}, not {version}",
+                f"the precomputed failover plans are outdated: they are for CIB version {self._known.basis.version}, "
+                f"but the CIB is at version {version}",
             )
         self.look()
 

@@ -146,7 +146,9 @@ class Fencing:
             return
         if action.removes_node and self._lost_again(action.node, since):
             self.ctx.log(
-                "warning", f"not recording the fencing of {action.node}: it has since rejoined and been lost again"
+                "warning",
+                f"not recording the fencing of {action.node}: the node has since rejoined and been lost again, "
+                f"so the earlier fencing does not prove that the node is down",
             )
         elif action.removes_node:
             self._record(action.node, since, action.node_id)
@@ -257,7 +259,8 @@ class Fencing:
         if taken_back or (younger and not self._active()):
             self.ctx.log(
                 "info",
-                f"ignoring this node's fencing ({action}) by {origin}: it was requested before the node rejoined",
+                f"ignoring a notification of this node's fencing ({action}) by {origin}: "
+                f"the fencing was requested before the node rejoined",
             )
             return
         self.ctx.log("critical", f"this node was fenced ({action}) by {origin}")
@@ -289,7 +292,7 @@ class Fencing:
         """
         peer = self.ctx.peers.get(target)
         if self._is_back(target, since):
-            self.ctx.log("info", f"node {target} has already rejoined after being fenced")
+            self.ctx.log("info", f"node {target} has already rejoined after being fenced, so it is not marked as down")
             return
         self.te.fenced(target)
         self._expect_down(target)

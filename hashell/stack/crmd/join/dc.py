@@ -197,7 +197,8 @@ class DcJoin:
             # Only the nodes joining in this round upload their histories, and those of the others were overwritten.
             self.ctx.log(
                 "notice",
-                f"join round {self.join_id}: the CIB of {spread_by} may lack resource history; all nodes must rejoin",
+                f"join round {self.join_id}: the CIB adopted from {spread_by} may lack other nodes' resource history; "
+                f"repeating the join so that all nodes report their history again",
             )
             self.ctx.raise_input("ELECTION_DC")
             return

@@ -259,8 +259,8 @@ class Connection:
             if busy or op.action == "migrate_from":
                 self.ctx.log(
                     "warning",
-                    f"remote node {self.name} still has resources at its old address {last}; "
-                    f"stopping them before connecting to {self.place}",
+                    f"remote node {self.name} has a new address, but may still run resources at {last}; "
+                    f"stopping those resources before connecting to {self.place}",
                 )
                 self._former = True
                 address, _, port = last.rpartition(" port ")
@@ -310,7 +310,11 @@ class Connection:
             return
         known, taken_over = self.ctx.remote(self.name), self._current.operation.action == "migrate_from"
         if taken_over and known is not None and known.has_restarted(uptime, self.ctx.now):
-            self.ctx.log("warning", f"remote node {self.name} restarted unnoticed; probing its resources again")
+            self.ctx.log(
+                "warning",
+                f"remote node {self.name} restarted since the cluster last connected to it; "
+                f"probing its resources again",
+            )
             taken_over = False
         self.phase, self._may_move = Phase.UP, False
         self.since = known.came if taken_over and known is not None else self.ctx.now
@@ -466,7 +470,10 @@ class Connection:
 
     def _disconnect_in_maintenance(self, reason: str) -> None:
         """Handle a disconnect in maintenance mode without recording a failure."""
-        self.ctx.log("notice", f"remote node {self.name} is disconnected in maintenance mode: {reason}")
+        self.ctx.log(
+            "notice",
+            f"remote node {self.name} is disconnected in maintenance mode, so no failure is recorded: {reason}",
+        )
         self.phase = Phase.DOWN
         asked = self._current
         for token in list(self._monitors):

@@ -125,7 +125,8 @@ class TransitionEngine:
             if sent.task == "stop" and sent.node in joining and sent.action.may_outlive_transition:
                 self.ctx.log(
                     "info",
-                    f"not waiting for {sent.action.key} on {sent.node}: the node reports the result when it joins",
+                    f"not waiting for {sent.action.key} on {sent.node}: "
+                    f"the node is rejoining the DC and will report the result as part of the join",
                 )
                 sent.awaited = False
         self.advance()

@@ -59,7 +59,9 @@ class SlowRemotes:
                 start.awaited = False
             names = " ".join(start.resource for start in starts)
             self._ctx.log(
-                "notice", f"no longer waiting for remote nodes {names}; connection attempts continue in the background"
+                "notice",
+                f"the transition is no longer waiting for remote nodes {names}, which are slow to connect; "
+                f"connection attempts continue in the background",
             )
             return True
         if starts:

@@ -115,7 +115,14 @@ class CommonToken:
         token = max(needed, default=file)
         if token != node.timing.token:
             change = f"token timeout {token * 1000:.0f} ms instead of {node.timing.token * 1000:.0f} ms"
-            self.perform([LogLine("notice", f"{change}, adjusted automatically for the current members")])
+            self.perform(
+                [
+                    LogLine(
+                        "notice",
+                        f"now using {change}, adjusted automatically to the longest timeout that a member needs",
+                    )
+                ]
+            )
             node.choose_token(token)
 
 

@@ -442,7 +442,7 @@ def test_a_large_cluster_has_no_orders(monkeypatch: pytest.MonkeyPatch) -> None:
     """Making them would keep its controller from hearing anything else."""
     monkeypatch.setattr(planner, "MAX_HISTORIES", 5)
     world = cluster()
-    assert told(world) == 0 and logged(world, "too many resource histories") == ["n3"]
+    assert told(world) == 0 and logged(world, "the cluster is too large") == ["n3"]
 
 
 def test_a_scheduler_that_is_busy_is_asked_again() -> None:

@@ -43,8 +43,8 @@ def archive_cib_directory(host: Host) -> None:
     result = host.run(f'test -z "$(ls -A {cib} 2>/dev/null)" || mv -- {cib} {cib}-{_stamp()}')
     if result.returncode:
         raise failed(
-            f"{host.name}: cannot rename {host.settings.cib_dir}: {last_line(result.stderr)}",
-            "rename it by hand",
+            f"{host.name}: cannot rename the old CIB directory {host.settings.cib_dir}: {last_line(result.stderr)}",
+            "rename the directory by hand, so that the old CIB cannot replace the new cluster's",
             reason="cannot-write",
         )
 

@@ -47,7 +47,7 @@ def check_configuration(context: Context) -> Iterator[Check]:
     refused, found = Workspace(context.connection, _NoDialogue()).findings(everything=True)
     if count := sum(each.severity is Severity.ERROR for each in (*refused, *found)):
         message = f"the configuration has {count} error{'s' * (count != 1)}"
-        yield Check("configuration", State.PROBLEM, message, "`verify` lists them", separator=": ")
+        yield Check("configuration", State.PROBLEM, message, "`verify` shows the details", separator=": ")
     else:
         yield Check("configuration", State.OK, "the configuration is valid")
 

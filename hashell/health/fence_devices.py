@@ -35,7 +35,11 @@ def check_fence_devices(context: Context) -> list[Check]:
     if any(n.state == "UNCLEAN" for n in context.board.nodes) or any(
         e.state == "pending" for e in context.board.fencing
     ):
-        return [Check(_ID, State.UNKNOWN, "the fence devices were not queried, so as not to delay a pending fencing")]
+        return [
+            Check(
+                _ID, State.UNKNOWN, "the fence devices were not queried, so as not to delay a pending fencing operation"
+            )
+        ]
     targets = [each for each in fencing_of_nodes(context.cib) if each.node in context.list_online("member", "remote")]
     users = device_users(context.cib, time.time())
     members = sorted(context.access.keys() & context.list_online("member"), key=lambda n: (n != context.local_name, n))

@@ -92,7 +92,7 @@ def _list_requirements(context: Context, node: str, host: Host) -> Iterator[Requ
         links = context.conf.links().values() if context.conf else ()
         for name in (address for link in links for address in link.values() if not _is_address(address)):
             message = f"{node} cannot resolve {name}, which corosync.conf names"
-            failure = Check("names", State.PROBLEM, message, "add it to /etc/hosts there", node)
+            failure = Check("names", State.PROBLEM, message, f"add {name} to /etc/hosts on {node}", node)
             yield Requirement(f"getent ahosts -- {quote(name)}", failure)
 
 

@@ -34,7 +34,12 @@ class AgentRecord:
             self._folder.mkdir(parents=True, exist_ok=True)
             (self._folder / str(pid)).write_text(_start_time(pid))
         except OSError as error:
-            log.warning("cannot record an agent's process id in %s: %s", self._folder, error.strerror)
+            log.warning(
+                "cannot record an agent's process id in %s, so the agent would be left running after a "
+                "daemon crash: %s",
+                self._folder,
+                error.strerror,
+            )
 
     def ended(self, pid: int) -> None:
         """Delete the record of an agent that has exited."""

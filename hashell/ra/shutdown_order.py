@@ -39,7 +39,12 @@ def extend_ordering(drop_ins: Iterable[Path]) -> bool:
                 write_atomically(path, new, mode=0o644)
                 changed = True
         except (OSError, UnicodeError) as error:
-            log.warning("cannot update %s, so systemd may stop that unit early at shutdown: %s", path, error)
+            log.warning(
+                "cannot update the systemd drop-in %s, so at shutdown systemd may stop its unit before the "
+                "cluster does: %s",
+                path,
+                error,
+            )
     return changed
 
 

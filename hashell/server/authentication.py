@@ -70,7 +70,13 @@ class Authenticator:
         if len(failures) >= limits.LOGIN_FAILURES:
             wait = str(math.ceil(failures[0] + window - now))
             message = f"{len(failures)} wrong tokens came from this address within {window} s"
-            raise HttpError(429, "too-many-attempts", message, f"try again in {wait} s", headers={"Retry-After": wait})
+            raise HttpError(
+                429,
+                "too-many-attempts",
+                message,
+                f"try again in {wait} s with a valid token",
+                headers={"Retry-After": wait},
+            )
         digest = hash_secret(secret)
         for token in self._list_valid_tokens():
             if is_same_secret(digest, token.digest):

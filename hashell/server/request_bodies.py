@@ -114,7 +114,9 @@ async def read_body(request: web.Request, kind: type[T]) -> T:
             document = json.loads(await request.read())
     except web.HTTPRequestEntityTooLarge:
         message = f"the body is larger than {limits.BODY_BYTES} bytes"
-        raise HttpError(413, "too-large", message, "run hashell apply on a node instead") from None
+        raise HttpError(
+            413, "too-large", message, "for a configuration of this size, run hashell apply on a node instead"
+        ) from None
     except TimeoutError:
         raise HttpError(408, "timeout", f"the body did not arrive within {limits.CLIENT_SECONDS:g} s") from None
     except (ValueError, RecursionError, ConnectionError, web.RequestPayloadError) as error:

@@ -95,7 +95,7 @@ async def run_blocking(request: web.Request, work: Callable[[], T]) -> T:
     services = request.app[SERVICES]
     if services.queue_slots.locked():
         message = f"{limits.QUEUED_REQUESTS} requests are already in progress"
-        raise HttpError(503, "busy", message, "try again later", headers={"Retry-After": "5"})
+        raise HttpError(503, "busy", message, "send the request again later", headers={"Retry-After": "5"})
     async with services.queue_slots:
         try:
             return await asyncio.get_running_loop().run_in_executor(services.workers, work)

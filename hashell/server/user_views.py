@@ -53,7 +53,9 @@ class Restriction:
 def refuse_without_acls(user: str) -> HttpError:
     """Return the HTTP error for a token that is tied to an ACL user while ACLs are disabled."""
     message = f"the token is limited to the ACLs of {user}, but this cluster does not enforce ACLs"
-    return HttpError(403, "acls-disabled", message, "set enable-acl=true, or create a token without --user")
+    return HttpError(
+        403, "acls-disabled", message, "set the cluster property enable-acl=true, or create a token without --user"
+    )
 
 
 def find_restriction(cib: etree._Element, user: str) -> Restriction | None:

@@ -27,7 +27,7 @@ def run_script(session: Session, lines: Iterable[LogicalLine]) -> ExitCode:
         if unrecognized >= MAX_ERRORS:
             session.tell(diagnose_error_limit(line.place(0)))
             if session.pending:
-                session.note("the pending changes were not committed")
+                session.note("the script was aborted, so the pending changes were not committed")
             return failed
         code = run_line(session, line)
         # Only unknown commands count towards the limit: a script may delete many objects that are already gone.

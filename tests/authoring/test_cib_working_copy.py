@@ -121,7 +121,7 @@ def test_what_falls_apart_with_a_group_is_told_though_it_did_not_change(path: Pa
     write(space, "primitive site ocf:hashell:webserver params listenaddress=::1 port=80 op monitor interval=10s")
     write(space, "group sites vip site")
     space.commit(force=True)
-    apart = "site: the resource needs the address of vip, but may run on a different node"
+    apart = "site: the resource is not colocated with its virtual IP vip, so the two may run on different nodes"
     write(space, "primitive other ocf:pacemaker:Dummy op monitor interval=10s")
     assert apart not in [each.text() for each in space.findings()[1]]
     with space.change():

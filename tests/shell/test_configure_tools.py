@@ -76,7 +76,7 @@ def test_rsctest_runs_the_agents(hashell: Hashell, tmp_path: Path) -> None:
     (tmp_path / "a.state").write_text("")
     again = hashell("configure", "rsctest", "a")
     assert again.code == 1 and "already active" in again.out and (tmp_path / "a.state").exists()
-    assert "run it there" in hashell("configure", "rsctest", "a", "node2").err
+    assert "log in to" in hashell("configure", "rsctest", "a", "node2").err
 
 
 def test_a_faulty_edit_can_be_edited_again(hashell: Hashell, tmp_path: Path, monkeypatch: object) -> None:

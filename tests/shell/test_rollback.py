@@ -38,7 +38,7 @@ def test_a_rollback_is_a_change_like_others(two: Hashell) -> None:
     before = two("configure", "show").out
     assert "primitive b" not in (two("configure", "rollback"), two("configure", "show"))[1].out
     again = two("configure", "rollback")
-    assert again.code == 0 and "reapplies the change" in again.out
+    assert again.code == 0 and "reapplies the original change" in again.out
     assert two("configure", "show").out == before
 
 

@@ -74,7 +74,8 @@ class ClusterSecrets:
             secrets = parameter.find_secrets(planned.root)
             if not secrets:
                 raise failed(
-                    f"cannot keep {parameter} as a secret: no primitive uses it",
+                    f"cannot keep {parameter} as a secret: secrets are stored per primitive, and no primitive "
+                    "uses this parameter",
                     "name the primitive that needs the secret",
                     reason="not-a-primitive",
                 )
@@ -213,7 +214,8 @@ class ClusterSecrets:
                 warn(
                     self._tell,
                     f"{ban.get('rsc')} is banned from {ban.get('node')} until that node has the secret",
-                    "hashell copies it when the node returns; on Pacemaker or hashell 1.0.0, run: resource secret sync",
+                    "hashell copies the secret when the node returns; on Pacemaker or hashell 1.0.0, run: "
+                    "resource secret sync",
                 )
 
     def _apply(self, update: Update, edit: Callable[[Cib], None]) -> None:
@@ -234,8 +236,9 @@ class ClusterSecrets:
         online = [node for node in inventory.errors if secret_references.is_online(inventory.cib, node)]
         if online and not self._force:
             raise failed(
-                f"{inventory.errors[online[0]]}; the node is online, and skipping it would stop the resource there",
-                "repair the access to the node; hashell -F skips it anyway",
+                f"{inventory.errors[online[0]]}; the node is online, so --skip-unreachable would ban the resource "
+                "from that node and stop any instance running there",
+                "restore access to the node, or use hashell -F to accept the ban",
                 reason="secret-inaccessible",
             )
 
@@ -268,7 +271,9 @@ class ClusterSecrets:
         for node, reason in errors.items():
             for secret in unused:
                 warn(
-                    self._tell, f"{node} may still have secret {secret}: {reason}", f"later: {secret.command('delete')}"
+                    self._tell,
+                    f"{node} may still have secret {secret}: {reason}",
+                    f"when the node is accessible again, run: {secret.command('delete')}",
                 )
 
 
@@ -293,7 +298,7 @@ def choose_shared_value(inventory: Inventory) -> str:
     if len(values) > 1:
         raise failed(
             f"the secrets {', '.join(map(str, inventory.holders))} have different values",
-            "name one of the primitives",
+            "run the command for one primitive at a time",
             reason="ambiguous-target",
         )
     return values.pop()

@@ -81,7 +81,9 @@ class Parameter:
             for pair in effective_pairs(query.parameters(primitive), self.name):
                 there = Secret(str(pair.xpath("string(../../@id)")), pair.get("name", ""))
                 raise failed(
-                    f"{self} is inherited from {there.resource}", there.command(verb), reason="secret-inherited"
+                    f"{self} is inherited from {there.resource}, so the command must name {there.resource}",
+                    there.command(verb),
+                    reason="secret-inherited",
                 )
         raise failed(f"{self} is not set", self.secret.command("set"), reason="value-not-set")
 
@@ -99,7 +101,11 @@ class Parameter:
         """Set this parameter on its resource or template. Raises HashellError."""
         owner, pairs = self.require_owner(cib), self.find_pairs(cib.root)
         if replace_invalid_xml(value) != value:
-            raise failed(f"{self} has characters that XML cannot hold", "keep it as a secret", reason="invalid-secret")
+            raise failed(
+                f"cannot store {self} in the CIB: the value has characters that XML cannot hold",
+                "keep the parameter as a secret",
+                reason="invalid-secret",
+            )
         if pairs and self.is_secret(cib.root):  # plain values under other rules stay
             pairs = [pair for pair in pairs if pair.get("value") == PLACEHOLDER]
         if len({pair.get("value") for pair in pairs}) > 1:

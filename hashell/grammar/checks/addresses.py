@@ -114,7 +114,9 @@ def check_server_reachability(config: Cib, elements: list[Element]) -> Iterator[
 def _unreachable_warning(server: Element, where: str, name: str, address: str, parameter: str) -> CheckWarning:
     message = f"the resource listens on {where}, which other hosts cannot reach, instead of the address of {name}"
     value = f'"{_wildcards(address)[0]}"' if _is_cloned(server) else address
-    return CheckWarning(owner=server.get("id", ""), message=message, hint=f"{parameter}={value} makes it reachable")
+    return CheckWarning(
+        owner=server.get("id", ""), message=message, hint=f"set {parameter}={value} to make the resource reachable"
+    )
 
 
 def _wildcards(address: str) -> tuple[str, ...]:
@@ -139,7 +141,9 @@ def _wrong_address_warning(server: Element, name: str, near: str, pair: str) -> 
     is colocated with. `pair` is the NAME=VALUE parameter to suggest as the fix.
     """
     message = f"the resource listens on the address of {name}, but is colocated with {near}"
-    return CheckWarning(owner=server.get("id", ""), message=message, hint=f"set {pair} to use the address of {near}")
+    return CheckWarning(
+        owner=server.get("id", ""), message=message, hint=f"set {pair} to listen on the address of {near}"
+    )
 
 
 def _group_of(element: Element) -> str:
@@ -159,7 +163,9 @@ def _missing_colocation_warning(server: Element, bringer: Element) -> CheckWarni
     elif group := _group_of(bringer):
         hint = f"put {own} after {name} in the group {group}"
     return CheckWarning(
-        owner=own, message=f"the resource needs the address of {name}, but may run on a different node", hint=hint
+        owner=own,
+        message=f"the resource is not colocated with its virtual IP {name}, so the two may run on different nodes",
+        hint=hint,
     )
 
 
@@ -281,7 +287,11 @@ def check_netmasks(config: Cib, elements: list[Element]) -> Iterator[CheckWarnin
         mask = _value(config, element, "cidr_netmask") if _agent_type(config, element) in _IP_AGENTS else ""
         if mask.isdecimal() and int(mask) > _BITS and ":" not in _value(config, element, "ip"):
             message = f"cidr_netmask of an IPv4 address cannot be '{mask}'"
-            yield CheckWarning(owner=element.get("id", ""), message=message, hint=f"expected 0 to {_BITS}, such as 24")
+            yield CheckWarning(
+                owner=element.get("id", ""),
+                message=message,
+                hint=f"expected a prefix length from 0 to {_BITS}, such as 24",
+            )
 
 
 def check_node_address_conflicts(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:

@@ -29,14 +29,15 @@ def check_contradictions(cib: Cib, elements: list[Element]) -> Iterator[CheckWar
             against = " and ".join(f'"{sentence(other)}" ({other.get("id")})' for other in others)
             yield CheckWarning(
                 owner=rule.get("id") or "",
-                message=f'"{sentence(rule)}" contradicts {against}, so a resource will not run',
-                hint="delete one of them",
+                message=f'"{sentence(rule)}" contradicts {against}, so one of these resources will not run',
+                hint="delete one of these constraints",
             )
     for rule, group in _find_group_conflicts(cib, rules):
         if checked & {rule.get("id"), group}:
             yield CheckWarning(
                 owner=rule.get("id") or "",
-                message=f'"{sentence(rule)}" splits the group {group}, so constraints on the group no longer hold',
+                message=f'"{sentence(rule)}" splits the group {group} across nodes, so a member may run where the '
+                "constraints on the group forbid it",
                 hint=f"delete the constraint, or remove one of the two resources from {group}",
             )
 

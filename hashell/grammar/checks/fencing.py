@@ -75,7 +75,11 @@ def check_target_spelling(config: Configuration, elements: list[Element]) -> Ite
     for name in changed:
         for host in hosts[name]:
             if host.lower() not in known and (question := suggest_node(host, left)):
-                yield CheckWarning(owner=name, message=f"its fencing target {host} is not a node", hint=question)
+                yield CheckWarning(
+                    owner=name,
+                    message=f"the device's fencing target {host} is not a node of the cluster",
+                    hint=question,
+                )
 
 
 def _hosts(device: FenceDevice) -> list[str]:

@@ -37,5 +37,6 @@ def check_old_pacemaker_values(config: Configuration, element: etree._Element) -
                 yield CheckError(
                     owner=object_id(element),
                     message=f"{part.get('name') or name} has {what}, which Pacemaker 2.1.5 nodes cannot read",
-                    hint="remove it, or end compatibility with those nodes: `hashell cluster migrate --finish`",
+                    hint="remove that character, or end compatibility with those nodes: `hashell cluster "
+                    "migrate --finish`",
                 )

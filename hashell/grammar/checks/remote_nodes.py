@@ -34,13 +34,13 @@ def _check_name(node: RemoteNode, members: list[str], resources: set[str]) -> Ch
     if node.name in members:
         return CheckError(
             owner=node.resource,
-            message=f"its node name {node.name} is already used by a cluster node",
+            message=f"the remote node name {node.name} is already used by a cluster node",
             hint=f"choose another name, or if that node has left permanently: `node delete {node.name}`",
         )
     if node.kind is not NodeKind.REMOTE and node.name in resources:
         return CheckError(
             owner=node.resource,
-            message=f"its node name {node.name} is already used by a resource",
+            message=f"the remote node name {node.name} is already used by a resource",
             hint="choose an unused name, because the connection resource is named after the node",
         )
     return None
@@ -57,12 +57,13 @@ def _check_duplicates(nodes: list[RemoteNode], checked: set[str | None]) -> Iter
         twin = names.setdefault(node.name, node)
         other = addresses.setdefault((node.address, node.port), node) if node.address else node
         if twin is not node and checked & {node.resource, twin.resource}:
-            message = f"its node name {node.name} is already used by {twin.resource}"
+            message = f"the remote node name {node.name} is already used by {twin.resource}"
             yield CheckError(owner=node.resource, message=message, hint="give each node a unique name")
         elif other is not node and checked & {node.resource, other.resource}:
             yield CheckError(
                 owner=node.resource,
-                message=f"it connects to {node.address}, port {node.port}, as {other.resource} does: each would "
+                message=f"this resource and {other.resource} both connect to {node.address}, port "
+                f"{node.port}: each would "
                 "break the other's connection, and the node would be fenced",
                 hint="give each node a unique address or port",
             )

@@ -436,7 +436,8 @@ def _check_inner_reference(element: Element, name: str, outermost: Element) -> I
     if outermost.tag in ("clone", "master", "bundle") and outermost.get("id") != name:
         yield _error(
             element,
-            f"the cluster would ignore the constraint, because it cannot resolve {name} inside {outermost.get('id')}",
+            f"the cluster would ignore the constraint, because the scheduler cannot resolve {name} inside "
+            f"{outermost.get('id')}",
             f"use {outermost.get('id')} instead",
         )
 

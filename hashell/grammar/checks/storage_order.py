@@ -59,7 +59,11 @@ def _wrong_order_warning(element: Element, provider: str, needed: str) -> CheckW
         and any(each.get("id") == provider for each in group.iterfind("primitive"))
     ):
         hint = f"put {provider} before {own} in the group {group.get('id')}"
-    return CheckWarning(owner=own, message=f"the resource starts before {provider}, which provides {needed}", hint=hint)
+    return CheckWarning(
+        owner=own,
+        message=f"the resource starts before {provider}, which provides {needed}, so the start may fail",
+        hint=hint,
+    )
 
 
 def _provided_paths(config: Configuration, element: Element) -> tuple[str, ...]:

@@ -351,7 +351,7 @@ class _Applier:
                     statement,
                     f"a {element.tag} may contain only {' and '.join(allowed)} resources; "
                     f"{name} is a {keyword_of(child)}",
-                    "name its members instead",
+                    f"name the members of {name} instead",
                 )
             holder = self.config.container_of(child)
             if holder is not None and holder is not old:
@@ -359,7 +359,7 @@ class _Applier:
                     statement,
                     f"cannot create {element.tag}:{element.get('id')}: child "
                     f"{child.tag}:{name} is already in {holder.tag}:{holder.get('id')}",
-                    f"`delete {holder.get('id')}` releases it, or use modgroup",
+                    f"take {name} out first, with `delete {holder.get('id')}` or, for a group, with modgroup",
                 )
             substitute(ref, child)
 

@@ -186,7 +186,7 @@ def _split_rules(cib: Cib, statement: Statement, given: set[str]) -> list[Statem
         stored = cib.find(name)
         if name in given or (stored is not None and _describe_target(stored) != _describe_target(element)):
             message = f"cannot split the rules of {statement.id}, because the id {name} is in use"
-            raise statement_error(statement, message, "write one location for each rule")
+            raise statement_error(statement, message, "write a separate location constraint for each rule")
         element.set("id", name)
         etree.strip_elements(element, "rule")
         for members in element.iterchildren("resource_set"):

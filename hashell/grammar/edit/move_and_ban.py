@@ -114,7 +114,9 @@ def clear(cib: Cib, name: str, node: str = "") -> None:
             left.append(resource)
     cib.note(f"removed {', '.join(removed)}" if removed else f"{name} has no move or ban constraints")
     for other in dict.fromkeys(left):
-        cib.note(f"{other}, which runs with {name}, still has move or ban constraints: `resource clear {other}`")
+        cib.note(
+            f"{other}, which runs with {name}, still has move or ban constraints: `resource clear {other}` removes them"
+        )
 
 
 def _node_of(location: Element) -> str:

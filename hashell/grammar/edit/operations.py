@@ -14,14 +14,17 @@ Element = etree._Element
 _ROLES = {name.lower(): name for name in ("Stopped", "Started", "Promoted", "Unpromoted", "Master", "Slave")}
 
 
-def own_operations(element: Element, hint: str = "change them where they are defined") -> Element:
+def own_operations(
+    element: Element, hint: str = "change the operations in the resource that defines the list"
+) -> Element:
     """Return a resource's <operations> element, creating it if missing. Raises HashellError if it is an id-ref."""
     operations = element.find("operations")
     if operations is None:
         return etree.SubElement(element, "operations")
     if operations.get("id-ref"):
         raise object_error(
-            f"{element.get('id')} has no operations of its own: it uses the shared list {operations.get('id-ref')}",
+            f"cannot change the operations of {element.get('id')}: the resource uses the shared list "
+            f"{operations.get('id-ref')} (id-ref)",
             hint,
         )
     return operations

@@ -53,7 +53,10 @@ def set_meta(cib: Cib, name: str, attribute: str, value: str, *, follow: bool = 
                 cib.note(f"{attribute} of {ident} removed, so that it is inherited from {owner.get('id')}")
         else:
             command = _COMMANDS.get((attribute, value), "").format(ident) or f"resource meta {ident} delete {attribute}"
-            cib.note(f"{ident} keeps its own {attribute}: `{command}` changes it")
+            cib.note(
+                f"{ident} keeps its own {attribute}, which differs from its parent's; to change the member too, "
+                f"run `{command}`"
+            )
 
 
 def find_overriding_members(cib: Cib, name: str, attribute: str, value: str, *, itself: bool = False) -> list[Element]:
@@ -88,7 +91,10 @@ def set_target_role(cib: Cib, name: str, role: str, *, follow: bool = True) -> N
         return
     set_meta(cib, name, "target-role", role, follow=follow)
     if role == "Started" and (above := _find_stopped_ancestor(cib, cib.command_target(name))):
-        cib.note(f"{name} cannot start while its parent {above} is stopped; `resource start {above}` starts all of it")
+        cib.note(
+            f"{name} cannot start while its parent {above} is stopped; `resource start {above}` starts the parent "
+            "and its members"
+        )
 
 
 def _find_stopped_ancestor(cib: Cib, element: Element) -> str:

@@ -17,7 +17,7 @@ def primitives(cib: Cib, names: list[str]) -> list[Element]:
     for name in dict.fromkeys(names):
         element = cib.get(name)
         if element.tag != "primitive":
-            raise object_error(f"{name} is not a primitive", "assist works on primitives")
+            raise object_error(f"{name} is not a primitive", "the assist commands accept only primitives")
         found.append(element)
     if len(found) < 2:
         raise object_error("two or more primitives are needed", "`configure show type:primitive` lists them")

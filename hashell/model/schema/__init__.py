@@ -45,7 +45,10 @@ def upgrade_target(current: str | None, limit: str | None) -> str | None:
     if top <= rank:
         return None
     if rank < schema_rank("pacemaker-3.0"):
-        raise ValueError(f"a CIB with schema {current} must be upgraded with an older release first")
+        raise ValueError(
+            f"a CIB with schema {current} is too old for hashell to upgrade; first upgrade the CIB to pacemaker-3.0 "
+            "or later with Pacemaker's cibadmin --upgrade"
+        )
     return schema_names()[top]
 
 

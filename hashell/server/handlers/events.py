@@ -70,7 +70,13 @@ async def stream_events(request: web.Request) -> web.StreamResponse:
         await watcher.view(caller.token.user)  # an error can only be reported before the stream begins
     if watcher.subscriber_count >= limits.EVENT_STREAMS:
         message = f"{limits.EVENT_STREAMS} event streams are already open"
-        raise HttpError(503, "busy", message, "close a stream, or use another node", headers={"Retry-After": "5"})
+        raise HttpError(
+            503,
+            "busy",
+            message,
+            "close an event stream, or connect to the server on another node",
+            headers={"Retry-After": "5"},
+        )
     cursor = _Cursor(request.headers.get("Last-Event-ID", ""), status == "true")
     response = web.StreamResponse(headers={"Content-Type": "text/event-stream", "X-Accel-Buffering": "no"})
     heartbeat_due = 0.0

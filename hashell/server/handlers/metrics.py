@@ -32,7 +32,12 @@ class _ViewCollector(Collector):
         assert snapshot.cib is not None
         if self.view.restricted:
             if not has_history(snapshot.cib):  # the metrics would report an outage
-                raise HttpError(403, "forbidden", "ACLs hide the cluster's status", "allow reading /cib/status")
+                raise HttpError(
+                    403,
+                    "forbidden",
+                    "cannot report metrics: ACLs hide the cluster's status from the token's user",
+                    "give that user read access to /cib/status",
+                )
             families = pacemaker_families(facts_of(snapshot.cib, Display(), int(snapshot.when), "hashell serve"))
         else:
             families = ClusterCollector(self.source, storage=False).collect()

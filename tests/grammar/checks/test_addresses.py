@@ -58,7 +58,7 @@ SITE = f"{VIP}{SERVER}192.0.2.9"
         (f"{VIP}{SERVER}127.0.0.1\ncolocation c inf: web vip", "the resource listens on 127.0.0.1"),
         (f"{VIP}{SERVER}127.0.0.1\nprimitive proxy haproxy\ngroup g vip proxy", ""),
         (f"primitive vip IPaddr2 params ip=127.0.0.100\n{SERVER}127.0.0.100\ngroup g vip web", ""),
-        (SITE, "the resource needs the address of vip, but may run on a different node"),
+        (SITE, "the resource is not colocated with its virtual IP vip, so the two may run on different nodes"),
         (f"{SITE}\ngroup g vip web", ""),
         (f"{SITE}\ncolocation c inf: web vip", "the resource may start before its virtual IP vip"),
         (f"{SITE}\ncolocation c inf: web vip\norder o vip web", ""),
@@ -68,7 +68,7 @@ SITE = f"{VIP}{SERVER}192.0.2.9"
         (f"{SITE}\nprimitive disk Dummy\ngroup g disk web\ncolocation c inf: vip disk\norder o vip g", ""),
         (
             f"{SITE}\ncolocation c 100: web vip",
-            "the resource needs the address of vip, but may run on a different node",
+            "the resource is not colocated with its virtual IP vip, so the two may run on different nodes",
         ),
         (f"{SITE}\ngroup g web vip", "the resource may start before its virtual IP vip"),
         (f"{VIP}primitive web nginx\ngroup g web vip", ""),
@@ -83,7 +83,10 @@ SITE = f"{VIP}{SERVER}192.0.2.9"
         (f'{VIP}{SERVER}"*"\nclone all web\ncolocation c inf: vip all\norder o all vip', ""),
         (f"{SITE}\ngroup g vip web\nclone all g", ""),
         (f"{SITE}\nclone all web\ncolocation c inf: all vip\norder o vip all", ""),
-        (f'{VIP}{SERVER}"*"', "the resource needs the address of vip, but may run on a different node"),
+        (
+            f'{VIP}{SERVER}"*"',
+            "the resource is not colocated with its virtual IP vip, so the two may run on different nodes",
+        ),
         (f'{VIP}{SERVER}"*"\ngroup g web vip', ""),
         (f'primitive vip IPaddr2 params ip=2001:db8::9\n{SERVER}"*"\ngroup g vip web', "the resource listens on *"),
         (f"{VIP}primitive disk Filesystem\ncolocation c inf: disk vip", ""),
@@ -102,7 +105,7 @@ TWO = (
 
 @pytest.mark.parametrize(
     ("address", "hints"),
-    [("192.0.2.9", []), ("192.0.2.10", ["set listenaddress=192.0.2.10 to use the address of vip2"])],
+    [("192.0.2.9", []), ("192.0.2.10", ["set listenaddress=192.0.2.10 to listen on the address of vip2"])],
 )
 def test_a_server_belongs_to_the_address_that_it_runs_with(address: str, hints: list[str]) -> None:
     config = configured(f"primitive vip2 IPaddr2 params ip={address}\n{TWO}")

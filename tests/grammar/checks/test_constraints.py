@@ -50,7 +50,14 @@ def test_old_ones_are_not_told_of_whoever_changes_something_else() -> None:
 def test_members_of_a_group_cannot_be_kept_apart(score: str, is_told: bool) -> None:
     config = configured(f"primitive a Dummy\nprimitive b Dummy\ngroup g a b\ncolocation c {score}: a b")
     said = [one.text() for one in check_contradictions(config, [config.get("c")])]
-    assert said == ['c: "a runs apart from b" splits the group g, so constraints on the group no longer hold'] * is_told
+    assert (
+        said
+        == [
+            'c: "a runs apart from b" splits the group g across nodes, '
+            "so a member may run where the constraints on the group forbid it"
+        ]
+        * is_told
+    )
 
 
 @pytest.mark.parametrize(

@@ -257,7 +257,7 @@ def test_a_member_of_a_clone_is_no_party_to_a_constraint_whether_it_runs_or_not(
         )
     )
     assert any(
-        text.startswith("error: k: the cluster would ignore the constraint, because it cannot resolve d")
+        text.startswith("error: k: the cluster would ignore the constraint, because the scheduler cannot resolve d")
         for text in idle
     )
     assert [str(d) for d in check(config, [config.get("k")])] == idle

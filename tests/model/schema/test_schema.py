@@ -79,7 +79,7 @@ def test_schemas_are_ordered():
     assert names[0] == "pacemaker-1.0" and names[-1] == "pacemaker-4.0"
     assert schema_rank("pacemaker-2.9") < schema_rank("pacemaker-2.10") < schema_rank("pacemaker-3.0")
     assert upgrade_target("pacemaker-4.0", None) is None
-    with pytest.raises(ValueError, match="older release"):
+    with pytest.raises(ValueError, match="too old"):
         upgrade_target("pacemaker-2.10", None)
     with pytest.raises(ValueError, match="unknown schema"):
         upgrade_target("pacemaker-4.0", "pacemaker-8")

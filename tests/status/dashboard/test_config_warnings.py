@@ -43,7 +43,7 @@ def notices(text: str) -> list[str]:
 def test_a_server_that_may_be_without_its_address_is_told_with_what_helps() -> None:
     assert notices(cib(site(together=True))) == []
     assert notices(cib(site(together=False))) == [
-        "web1: the resource needs the address of ip1, but may run on a different node; "
+        "web1: the resource is not colocated with its virtual IP ip1, so the two may run on different nodes; "
         "`configure group web1-group ip1 web1` keeps them together"
     ]
     (all_of_them,) = notices(cib("".join(site(together=False, number=number) for number in range(1, 5))))

@@ -70,7 +70,7 @@ def save(session: Session, words: list[str]) -> None:
     path = _file(session, words[0] if words else trial.origin)
     if not words and (trial.live or not path.exists()):
         raise failed(
-            f"the CIB status was loaded from {trial.origin}, which is not a file",
+            f"cannot save without a file name: the CIB status was loaded from '{trial.origin}', which is not a file",
             "name a file: cibstatus save FILE",
             reason="no-such-file",
         )

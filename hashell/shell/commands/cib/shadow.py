@@ -172,7 +172,11 @@ def _switch(session: Session, name: str, made: str = "") -> None:
 
 def use(session: Session, words: list[str]) -> None:
     if session.pending:
-        raise failed("there are uncommitted changes", "commit or refresh first", reason="uncommitted-changes")
+        raise failed(
+            "cannot switch to another CIB: there are uncommitted changes",
+            "apply them with `configure commit`, or discard them with `configure refresh`",
+            reason="uncommitted-changes",
+        )
     names = [word for word in words if word != "withstatus"]
     name = names[0] if names else "live"
     if name != "live":
@@ -205,7 +209,9 @@ def commit(session: Session, words: list[str]) -> ExitCode:
     lost = session.run(_find_running_deleted(session, path))
     if lost:
         names = ", ".join(lost[:5]) + (f" and {len(lost) - 5} more" if len(lost) > 5 else "")
-        session.confirm(f"The shadow CIB {name} omits resources that are running: {names}. Stop and delete them")
+        session.confirm(
+            f"The shadow CIB {name} omits resources that are running: {names}. Stop and delete these resources"
+        )
     take = _build_replacement(path, session.run(_read_cib_file(path)))
     with session.bypass_shadow():
 
@@ -250,8 +256,9 @@ async def _find_running_deleted(session: Session, path: Path) -> list[str]:
         await cluster.close()
     if lost and not resources_of(wanted):
         raise failed(
-            f"{path.name} has no resources, but {lost[0]} is running in the cluster: nothing was changed",
-            "`configure erase --force` deletes everything",
+            f"cannot commit the shadow CIB: {path.name} has no resources, but {lost[0]} is running in the cluster: "
+            "nothing was changed",
+            "if you mean to delete all resources, run `configure erase --force` on the live CIB",
             reason="empty-configuration",
         )
     return lost
@@ -298,7 +305,11 @@ def reset(session: Session, words: list[str]) -> None:
 def delete(session: Session, words: list[str]) -> None:
     path = _require_shadow(session, words[0])
     if session.options.shadow == words[0]:
-        raise failed(f"shadow CIB {words[0]} is in use", "leave it first: cib use live", reason="shadow-in-use")
+        raise failed(
+            f"shadow CIB {words[0]} is in use, so it cannot be deleted",
+            "switch to the live CIB first: cib use live",
+            reason="shadow-in-use",
+        )
     try:
         path.unlink()
     except OSError as error:

@@ -144,7 +144,7 @@ def _report_started(session: Session, cluster: EmbeddedCluster) -> None:
         session.note(f"{len(remotes)} remote nodes are running: {remotes[0]} to {remotes[-1]}")
     typed = "" if session.interactive else "hashell "
     example = "" if _has_services(session) else f", or {typed}configure load update examples/web-cluster.crm"
-    session.note(f"next: {typed}status, {typed}monitor{example}")
+    session.note(f"commands to try next: {typed}status, {typed}monitor{example}")
     session.note(f"to add the custom agent ocf:PROVIDER:NAME, install it as {own_agents(cluster.base)}/PROVIDER/NAME")
 
 
@@ -183,7 +183,7 @@ def _control_hosts(session: Session, verb: str, names: list[str], *, agreed: boo
     for itself whether stopping it would cause an outage.
     """
     if verb == "start" and (own := session.run(own_remote_node(NodeSettings()))) is not None:
-        session.note(f"this host is {own.words}; its daemon is running")
+        session.note(f"this host is {own.words}; its daemon is running, so there is nothing to start")
         return ExitCode.OK
     refuse_on_remote_node(session, f"resource {verb} NODE")
     if names:
@@ -287,7 +287,7 @@ def kill(session: Session, words: list[str]) -> None:
     cluster = open_embedded(session)
     if cluster is None:
         raise failed(
-            "cluster kill is for embedded nodes, and no embedded cluster exists",
+            "`cluster kill` works only on embedded nodes, and no embedded cluster exists",
             "to power off a real node: node fence NODE",
             reason="embedded-cluster-required",
         )

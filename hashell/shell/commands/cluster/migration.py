@@ -57,12 +57,18 @@ def _finish(session: Session, begun: RollingJob | None) -> ExitCode:
     Until then the feature set is pinned, so that nodes can return to an older Pacemaker.
     """
     if begun is not None:
-        raise failed("some nodes have not been migrated yet", begun.words, reason="operation-unfinished")
+        raise failed(
+            "cannot finish the migration: some nodes have not been migrated yet",
+            begun.words,
+            reason="operation-unfinished",
+        )
     held = pinned_feature_set(session.cib().root)
     if not held:
         session.note("the cluster already uses the newest feature set that its nodes support")
         return ExitCode.OK
-    session.confirm(f"After this, no node can return to the older Pacemaker (feature set {held}). Continue")
+    session.confirm(
+        f"Once the migration is finished, no node can return to the older Pacemaker (feature set {held}). Continue"
+    )
     session.run(session.cluster().release_feature_set())
     session.note("the cluster now uses the newest feature set that its nodes support")
     return ExitCode.OK
@@ -100,7 +106,7 @@ def _build_request(typed: _MigrateArguments, begun: RollingJob | None, hosts: Se
     if begun.turn in known and begun.turn not in names:
         raise failed(
             f"the migration of {begun.turn} was interrupted and must be finished first",
-            f"repeat the command with {begun.turn} among the nodes",
+            f"repeat the command with {begun.turn} in the list of nodes to migrate",
             reason="operation-unfinished",
         )
     return replace(begun, work=to, nodes=names, standby=begun.standby and _MAINTENANCE not in typed.flags)

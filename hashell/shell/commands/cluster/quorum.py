@@ -27,12 +27,20 @@ def unblock(session: Session, words: Arguments) -> ExitCode:
             f"{names} may hold newer data and a newer configuration: if it ran alone after this node went down, "
             "starting here can lose those changes"
         )
-        session.tell(Warned(message=message, hint="check the state of DRBD and of replicated databases first"))
+        session.tell(
+            Warned(
+                message=message,
+                hint="before you continue, check that DRBD and replicated databases are up to date on this node",
+            )
+        )
         confirm = f"If {names} is still running, resources will run twice. Is it powered off"
         session.confirm(confirm if plan.is_confirmed else f"Fence {names} and start the resources here")
     baseline = take_baseline(session)
     session.run(carry_out(session.cluster(), plan, session.note))
     session.connection.count_change()
-    session.note("this partition has quorum; no setting was changed, and wait_for_all applies again at the next start")
+    session.note(
+        "this partition has quorum now; the override is temporary, and wait_for_all applies again at the "
+        "next cluster start"
+    )
     goals = [Goal(view.id, State.CONFIGURED) for view in session.board().resources if not view.depth]
     return wait_for_transition(session, baseline, goals=goals)

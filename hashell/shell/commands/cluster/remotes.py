@@ -35,7 +35,9 @@ def _members(session: Session, command: str, embedded: str) -> list[Host]:
     hosts = all_hosts(session.environ())
     if hosts[0].settings.embedded:
         raise failed(
-            "the remote nodes of an embedded cluster all run on this host", embedded, reason="unsupported-on-embedded"
+            "cannot add or remove a remote host: the remote nodes of an embedded cluster all run on this host",
+            embedded,
+            reason="unsupported-on-embedded",
         )
     return resource_hosts(hosts)
 

@@ -58,8 +58,8 @@ def member_hosts(session: Session) -> list[Host]:
     hosts = all_hosts(session.environ())
     if hosts[0].settings.embedded:
         raise failed(
-            "embedded nodes share this host's installation of hashell",
-            "`cluster restart` restarts them",
+            "cannot upgrade or migrate node by node: embedded nodes share this host's installation of hashell",
+            "to load a newly installed release, run `cluster restart`",
             reason="unsupported-on-embedded",
         )
     return resource_hosts(hosts)
@@ -110,8 +110,8 @@ def _run_locked(session: Session, hosts: list[Host], job: Job, *, begun: bool) -
     _show(session, found, job, "text")
     if found.obstacles:
         raise failed(
-            "the checks failed, so nothing was changed",
-            f"{ordered.words} --check repeats them",
+            "the preflight checks failed, so nothing was changed",
+            f"fix the errors above, then check again with: {ordered.words} --check",
             reason="cluster-unhealthy",
         )
     if not begun:
@@ -122,7 +122,7 @@ def _run_locked(session: Session, hosts: list[Host], job: Job, *, begun: bool) -
     resume_state.write(settings, ordered)
     session.connection.count_change()
     rolling_upgrade_loop.change_remaining_nodes(session.tell, cluster, hosts, ordered, work, alone=job.alone)
-    session.note(f"{' '.join(ordered.nodes)}: done, and the cluster is healthy")
+    session.note(f"{' '.join(ordered.nodes)}: all steps are done, and the cluster is healthy")
     return ExitCode.OK
 
 

@@ -43,7 +43,9 @@ def _other_hosts(session: Session, names: list[str], what: str) -> list[Host]:
     hosts = [h for h in chosen_hosts(session.environ(), names) if not h.local]
     if not hosts:
         raise failed(
-            f"there is no other host to {what}", "embedded nodes share this host's files", reason="local-node-named"
+            f"there is no other host to {what}",
+            "name a node on another host; embedded nodes share this host's files and need no copy",
+            reason="local-node-named",
         )
     return hosts
 

@@ -71,8 +71,8 @@ def confirm_overwrite(session: Session, wanted: Setup) -> Setup:
         asked = session.terminal and not session.options.yes
         if not (session.options.force or (asked and session.ask(question))):
             raise failed(
-                f"{path} has data on it: {content}",
-                "name another disk; `hashell -F …` overwrites it",
+                f"cannot initialize the SBD disk, because {path} has data on it: {content}",
+                "name another disk; `hashell -F …` overwrites the data",
                 reason="sbd-disk-in-use",
             )
     return wanted

@@ -172,7 +172,7 @@ def _warn_if_unfenceable(session: Session) -> None:
         if any(node == me and not lack.device for node, lack in session.board().unfenced):
             command = suggest_device_command(session.cib().root, me)
             message = f"no fence device covers {me}: if this node is lost, its resources may never be recovered"
-            session.tell(Warned(message=message, hint=f"add one with `{command}`; see `help Fencing`"))
+            session.tell(Warned(message=message, hint=f"add a fence device with `{command}`; see `help Fencing`"))
     except HashellError:
         return  # the join succeeded, and `cluster health` reports this too
 

@@ -84,11 +84,11 @@ def parse_options(words: Arguments, command: str) -> Options:
 def _stage(word: str, command: str) -> str:
     """Validate and return a setup stage name for `cluster init` or `cluster join`. Raises HashellError."""
     if word not in STAGES[command]:
-        meant = "to join the cluster of" if command == "join" else "for a cluster with"
+        meant = "to join the cluster of" if command == "join" else "to create a cluster with"
         option = "-c" if command == "join" else "-N"
         raise failed(
             f"{command} has no stage '{word}'",
-            f"{meant} host {word}: cluster {command} {option} {word}; stages: {' '.join(STAGES[command])}",
+            f"{meant} host {word}, run: cluster {command} {option} {word}; stages: {' '.join(STAGES[command])}",
             reason="unexpected-argument",
         )
     return word

@@ -22,7 +22,7 @@ def install_tools(session: Session, words: Arguments) -> None:
     except OSError as error:
         raise failed(
             f"cannot write to {directory}: {error.strerror}",
-            "run it as root, with /usr writable",
+            "run the command as root, with /usr writable",
             reason="cannot-write",
         ) from None
     finally:
@@ -30,7 +30,9 @@ def install_tools(session: Session, words: Arguments) -> None:
             session.connection.count_change()
     session.out(f"{'removed from' if remove else 'installed in'} {directory}: {' '.join(changed) or 'nothing'}")
     if kept := [name for name in tool_launchers.NAMES if name not in changed and (directory / name).exists()]:
-        session.note(f"these programs were left unchanged, because this command did not install them: {' '.join(kept)}")
+        session.note(
+            f"these programs were left unchanged, because they were not installed by install-tools: {' '.join(kept)}"
+        )
 
 
 def _read_tools(directory: Path) -> dict[str, bytes]:

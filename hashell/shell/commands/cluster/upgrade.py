@@ -85,7 +85,7 @@ def _install_from_repository(session: Session, names: Sequence[str]) -> ExitCode
     if newer := [one for one in found if compare_feature_sets(one.installed, VERSION) > 0]:
         raise failed(
             f"{newer[0].name} has hashell {newer[0].installed}, which is newer than {VERSION} on this host",
-            f"run it on {newer[0].name}: cluster upgrade --install",
+            f"run the upgrade on {newer[0].name}: cluster upgrade --install",
             reason="unsupported-version",
         )
     former = [one.name for one in found if one.installed != VERSION]
@@ -100,7 +100,7 @@ def _install_from_repository(session: Session, names: Sequence[str]) -> ExitCode
     if away:
         raise failed(
             f"{' '.join(away)}: unreachable, so not upgraded",
-            "repeat the command when it is back",
+            "repeat the command when all hosts are reachable",
             reason="host-unreachable",
         )
     session.note(f"{' '.join(one.name for one in after)}: hashell {VERSION} is installed")

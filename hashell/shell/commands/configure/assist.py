@@ -19,7 +19,8 @@ def weak_bond(session: Session, words: list[str]) -> None:
     ]
     space.apply([space.parser.parse_line(words_as_line(line)) for line in lines], Mode.UPDATE)
     session.note(
-        f"created {dummy} and {bond}: the resources run together, but the failure of one does not stop the others"
+        f"created the Dummy resource {dummy} and the colocation {bond}: the resources run together, but the failure "
+        "of one does not stop the others"
     )
 
 

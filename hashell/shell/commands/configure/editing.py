@@ -93,7 +93,7 @@ def filter_(session: Session, words: list[str]) -> None:
     if elements and not result.stdout.strip():
         raise failed(
             f"filter: {words[0]} printed nothing, so nothing was changed",
-            "`configure delete` deletes objects",
+            "the filter must print the edited configuration; to delete objects, use `configure delete`",
             reason="empty-configuration",
         )
     if result.stdout.strip() != text.strip():
@@ -170,6 +170,6 @@ def _refuse_unselected_ids(session: Session, known: list[tuple[bool, str]], stat
     if outside:
         raise failed(
             f"elements {', '.join(outside)} already exist outside the edited selection",
-            "select them too, or use other ids",
+            "include these ids in the selection, or use other ids",
             reason="id-in-use",
         )

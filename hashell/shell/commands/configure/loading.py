@@ -122,7 +122,11 @@ def apply_loaded(session: Session, statements: list[Statement], method: str, *, 
             raise
         fault = refusal.diagnostics[0]
         session.tell(
-            Warned(message=f"{fault.text()}: nothing is deleted, and the file's objects are added", hint=fault.remedy())
+            Warned(
+                message=f"{fault.text()}; loading with update instead of replace: nothing is deleted, and the file's "
+                "objects are added",
+                hint=fault.remedy(),
+            )
         )
         _apply(session, statements, "update", in_order=in_order)
 

@@ -66,7 +66,7 @@ def _test_targets(session: Session, nodes: list[str]) -> list[tuple[str, AgentRe
         if settings is None:
             raise failed(
                 f"{name} is neither this host nor an embedded node, so its agents cannot be run from here",
-                f"run it there: hashell configure rsctest … on {name}",
+                f"log in to {name} and run: hashell configure rsctest …",
                 reason="local-node-required",
             )
         places.append((name, AgentRegistry.of(settings)))

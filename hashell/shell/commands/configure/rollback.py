@@ -52,8 +52,8 @@ def rollback(session: Session, words: Arguments) -> None:
         )
     if session.pending:
         raise failed(
-            "there are uncommitted changes",
-            "`commit` or `refresh` first; `undo` reverts them one by one",
+            "cannot roll back: there are uncommitted changes",
+            "apply them with `commit`, discard them with `refresh`, or revert them one by one with `undo`",
             reason="uncommitted-changes",
         )
     _revert(session, changes[:count], plan_only=words.has("--plan") or "plan" in words, force="force" in words)
@@ -92,10 +92,15 @@ def _revert(session: Session, changes: list[Change], *, plan_only: bool, force: 
     for change in changes:
         session.out(f"rolling back: {_describe_with_author(change)}")
     for failure in changes[-1].failed:
-        session.tell(Warned(message=f"a resource had failed under the configuration being restored: {failure}"))
+        session.tell(
+            Warned(
+                message="a resource had already failed before the changes being rolled back, so the rollback may not "
+                f"fix this failure: {failure}"
+            )
+        )
     if changes[0].takes_back:
         session.note(
-            "the last change was a rollback, so this reapplies the change that it reverted; to go further back give "
+            "the last change was a rollback, so rolling it back reapplies the original change; to go further back give "
             "a higher number, see `rollback list`"
         )
     _, known = space.findings(everything=True)
@@ -103,7 +108,9 @@ def _revert(session: Session, changes: list[Change], *, plan_only: bool, force: 
     committed = False
     try:
         if not space.pending:
-            session.note("the changes to roll back are no longer in effect: the configuration stays as it is")
+            session.note(
+                "nothing to roll back: these changes are no longer in effect, so the configuration stays as it is"
+            )
             return
         diff(session, [])
         show_plan(session)

@@ -61,7 +61,7 @@ def new(session: Session, words: list[str]) -> None:
     name, scripts = (_free_name(head[0]), head) if alone else ("".join(head[:1]), head[1:])
     if not scripts:
         raise failed(
-            f"no script was specified for template {name}",
+            f"no wizard script was specified for template {name}",
             f"scripts: {' '.join(wizard_names())}",
             reason="missing-argument",
         )
@@ -130,8 +130,8 @@ def generate(name: str) -> str:
         raise failed(f"{path}: {str(error).splitlines()[0]}", f"template edit {name}", reason="invalid-file") from None
     if not parser.sections():
         raise failed(
-            f"the template file {path} has no section with a wizard's parameters",
-            f"template delete {name}, then template new {name} SCRIPT",
+            f"the template file {path} has no section such as [SCRIPT], so it generates no configuration",
+            f"recreate the template: template delete {name}, then template new {name} SCRIPT",
             reason="invalid-file",
         )
     return "".join(load_wizard(section).generate(dict(parser.items(section))) for section in parser.sections())
@@ -157,7 +157,7 @@ def edit(session: Session, words: list[str]) -> None:
     if subprocess.run([*command, str(path)]).returncode != 0:
         raise failed(
             f"the editor {command[0]} ended with an error",
-            "the template is as the editor left it",
+            "any changes that the editor saved remain in the template",
             reason="program-failed",
         )
     generate(name)

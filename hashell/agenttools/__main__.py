@@ -33,7 +33,7 @@ def _run(settings: NodeSettings, tool: str, words: list[str]) -> int:
 
         return asyncio.run(attrd_updater.set_from_stdin(settings, words))
     if tool not in os.listdir(TOOLS):
-        raise ToolError(f"no such tool in {TOOLS}")
+        raise ToolError(f"hashell provides no such tool; the available tools are in {TOOLS}")
     result = importlib.import_module(f"hashell.agenttools.{tool.replace('-', '_')}").run(settings, words)
     return int(asyncio.run(result) if asyncio.iscoroutine(result) else result)
 

@@ -118,7 +118,9 @@ def _apply_defaults(given: argparse.Namespace) -> None:
     if given.promotion is not None:
         resource = given.promotion or os.environ.get("OCF_RESOURCE_INSTANCE", "")
         if not resource:
-            raise ToolError("no resource is specified, and OCF_RESOURCE_INSTANCE is not set")
+            raise ToolError(
+                "--promotion needs a resource name: no resource is specified, and OCF_RESOURCE_INSTANCE is not set"
+            )
         given.name, section = f"master-{resource}", "status"
     given.type = _LIFETIMES.get(given.type, given.type) or section
     if given.type not in SECTIONS:

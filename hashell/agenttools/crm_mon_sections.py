@@ -30,7 +30,10 @@ def select_sections(display: Display, choices: Iterable[tuple[bool, str]], *, on
                 raise ToolError(f"unsupported section '{name}': expected all, none, {', '.join(SECTIONS)}")
     level = max(display.fencing_level, 2) * shown["fencing"] if "fencing" in shown else display.fencing_level
     if one_node and (level or {name for name in shown if shown[name]} - {"nodes", "attributes"}):
-        raise ToolError("--node is supported only with --include none,nodes or none,nodes,attributes")
+        raise ToolError(
+            "--node is supported only with `--include none,nodes` or `--include none,nodes,attributes`: "
+            "the other sections cannot be filtered by node"
+        )
     omitted = tuple(name for name in _ON_BY_DEFAULT if not shown[name])
     optional: dict[str, Any] = {name: shown[name] for name in _OPTIONAL}
     return replace(display, omitted=omitted, fencing_level=level, **optional)

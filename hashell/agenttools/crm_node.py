@@ -40,7 +40,7 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
         else:
             print(*(name for _, name, state in nodes if state == "member"))
     else:
-        options.error("one of -n, -N, -i, -l, -p and -q is needed")
+        options.error("a query option is required: -n, -N, -i, -l, -p or -q")
     return ExitCode.OK
 
 

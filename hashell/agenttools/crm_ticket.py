@@ -52,7 +52,7 @@ def _parse(words: list[str]) -> argparse.Namespace:
     if not given.ticket or "'" in given.ticket:
         options.error("a ticket name is required: use --ticket NAME")
     if len(given.set_attr) != len(given.attr_value):
-        options.error("each --set-attr needs its --attr-value")
+        options.error("each --set-attr needs a matching --attr-value")
     return given
 
 

@@ -43,7 +43,7 @@ class ActionRequest:
         if node and verb not in ("move", "clear", "cleanup"):
             raise failed(
                 f"the {verb} action does not take a node argument",
-                "specify only its target",
+                "omit the node argument",
                 reason="unexpected-argument",
             )
         cib = caller.cib()
@@ -66,7 +66,9 @@ class ActionRequest:
         changes = [*list_changes(Configuration(before), after), *self._list_status_changes(after.root)]
         if caller.is_status_hidden() or (is_acl_filtered(before) and not caller.is_file):
             return build_plan(
-                changes, (), [Warned(message="ACLs hide part of the cluster, so the effects are unknown")]
+                changes,
+                (),
+                [Warned(message="ACLs hide part of the cluster, so the effects of this action cannot be predicted")],
             )
         risks = [Risk(message=text) for text in find_risks(caller, before, after.root)]
         notes = [] if self._move else after.notes  # the note of a move assumes that its constraint stays

@@ -120,7 +120,10 @@ def _refuse_stalled_transition(cib: Cib) -> None:
     if cycles and (remaining := plan_of(cib.root).possible):
         names = ", ".join(dict.fromkeys(change.id for change in remaining))
         raise HashellError(
-            *failed(f"the cluster cannot finish its actions for {names}", reason="transition-stalled").diagnostics,
+            *failed(
+                f"the cluster cannot finish its actions for {names}: order constraints form a cycle",
+                reason="transition-stalled",
+            ).diagnostics,
             *cycles,
         )
 

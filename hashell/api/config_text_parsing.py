@@ -46,7 +46,9 @@ def parse_files(files: Mapping[str, str], *, deletes: bool) -> list[Statement]:
                 and defined.setdefault(key, statement) is not statement
             ):
                 message = f"{key.name} is already defined at {defined[key].place}"
-                result.diagnostics += statement_error(statement, message, "remove one of the definitions").diagnostics
+                result.diagnostics += statement_error(
+                    statement, message, "remove one of the two definitions"
+                ).diagnostics
     refuse_empty_input(result.check())
     return result.statements
 

@@ -76,7 +76,11 @@ def converge(caller: Caller, request: TextRequest, allow: Collection[str], expec
                 if not isinstance(error.diagnostics[0], Conflict):
                     raise
         else:
-            cause = failed("other clients keep changing the configuration", "try again", reason="concurrent-change")
+            cause = failed(
+                "other clients keep changing the configuration, so this change could not be committed",
+                "try again",
+                reason="concurrent-change",
+            )
             raise with_exit_code(cause, ExitCode.OLD)
     caller.is_committed = True
     caller.wait(baseline, wait, [Goal(name, State.CONFIGURED) for name in proposal.named if request.revision is None])

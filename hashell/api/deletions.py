@@ -20,8 +20,9 @@ def refuse_deleting_unclean(board: Board, gone: Collection[str]) -> None:
     for node in board.nodes:
         if node.name in gone and node.kind == "remote" and node.state == "UNCLEAN":
             raise failed(
-                f"node {node.name} is UNCLEAN: resources may still run there, and would be started elsewhere",
-                f"make sure that it is off, then: node clearstate {node.name}",
+                f"node {node.name} is UNCLEAN: resources may still run there, "
+                "and would be started elsewhere if the node were deleted",
+                f"make sure that the node is powered off, then: node clearstate {node.name}",
                 reason="node-unclean",
             )
 
@@ -30,7 +31,7 @@ def refuse_empty_input(statements: Collection[Statement]) -> None:
     """Raise HashellError if a replacement configuration is empty, which suggests that generating it failed."""
     if not statements:
         raise failed(
-            "the input is empty: nothing was changed",
+            "the new configuration is empty: nothing was changed",
             "to delete objects, use `configure delete` or `configure erase`",
             reason="empty-configuration",
         )

@@ -81,7 +81,7 @@ def prepare_move(
     if not request.is_in_place and len(primaries) > 1 and (force or not node):
         raise failed(
             f"{name} is promoted on several nodes ({' '.join(origins)}), and all of them would be demoted",
-            f"name the node to promote, without force: move {name} NODE",
+            f"specify the node to promote on, and omit `force`: move {name} NODE",
             reason="ambiguous-target",
         )
     return request

@@ -114,7 +114,7 @@ def authorize(plan: Plan, allow: Collection[str], expect: str, *, accept_risks: 
     if expect and expect != plan.id:
         raise Refused(
             failed(
-                f"the plan has changed: its id is now {plan.id}, not {expect}",
+                f"the plan has changed since it was reviewed: its id is now {plan.id}, not {expect}",
                 "review the new plan",
                 reason="plan-changed",
             ),

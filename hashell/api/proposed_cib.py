@@ -152,8 +152,8 @@ def _predict(caller: Caller, before: Element, after: Element, changed: set[str])
         stopped = cib_after_transition(stopping)
         if stuck := _select_active(build_board(stopped), to_stop):
             raise failed(
-                f"cannot delete {' '.join(stuck)}: the cluster would leave it running",
-                f"it is unmanaged or blocked; see `why {stuck[0]}`",
+                f"cannot delete {' '.join(stuck)}: the cluster would leave the resource running",
+                f"the resource is unmanaged or blocked, so the cluster cannot stop it; see `why {stuck[0]}`",
                 reason="resource-running",
             )
         final = deepcopy(stopped)
@@ -166,7 +166,10 @@ def _predict(caller: Caller, before: Element, after: Element, changed: set[str])
         caller.tell(Risk(message=f"{constraint} would be deleted, and no longer restrict {' '.join(members)}"))
     if unmanaged := _select_unmanaged(board, changed, (before, after)):
         caller.tell(
-            Warned(message=f"unmanaged resources may restart or move once they are managed: {' '.join(unmanaged)}")
+            Warned(
+                message="because of this change, "
+                f"these unmanaged resources may restart or move once they are managed: {' '.join(unmanaged)}"
+            )
         )
     return steps, to_stop
 

@@ -41,7 +41,9 @@ def read_secret_directory(directory: Path, cib: Element, resources: Collection[s
             path = next(filter(os.path.isfile, paths), None)
             if path is None:
                 raise failed(
-                    f"secret {secret} has no value", f"put it into the file {paths[0]}", reason="secret-missing"
+                    f"secret {secret} has no value in the secrets directory",
+                    f"put the value into the file {paths[0]}",
+                    reason="secret-missing",
                 )
             values[secret] = read_value(str(path), str(secret))
             validate_value(values[secret])
@@ -54,7 +56,7 @@ def require_readable_value(context: Context, value: str) -> None:
     cluster = context.cluster()
     if not is_portable(value) and not all(context.run(cluster.is_ours(n)) for n in context.cib().member_names()):
         raise failed(
-            "Pacemaker cannot read this value, and not every node is known to run hashell",
+            "Pacemaker cannot read this secret value intact, and some nodes may be running Pacemaker",
             "use one line of 1 to 254 bytes without white space at its end",
             reason="unsupported-on-pacemaker",
         )
@@ -85,7 +87,7 @@ class SecretSync:
         new = [secret for secret, users in needed.items() if not users <= had.get(secret, set())]
         if new and context.connection.is_local:
             raise failed(
-                f"secret {new[0]} must be copied to the nodes, which this connection cannot do",
+                f"secret {new[0]} must be copied to the nodes, which a request over the network is not allowed to do",
                 "run `hashell apply --secrets` on a node",
                 reason="secret-missing",
             )
@@ -116,7 +118,12 @@ class SecretSync:
                 raise failed(
                     message, "run as root, with all nodes up and reachable by ssh", reason="secret-inaccessible"
                 )
-            self._context.tell(Warned(message=message, hint="repeat the command when the node is back"))
+            self._context.tell(
+                Warned(
+                    message=message,
+                    hint="to check that node's copy of the secret, repeat the command when the node is back",
+                )
+            )
         if wrong:
             action = "create" if all(copy.data is None for copy in copies.values()) else "update"
             states = ", ".join(f"{state} on {node}" for node, state in wrong.items())

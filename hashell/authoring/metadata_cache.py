@@ -64,7 +64,10 @@ class MetadataCache:
         Raises OSError, or ValueError if the agent is not a file, because changes to it could not be detected.
         """
         if not isinstance(stamp, tuple):
-            raise ValueError("cannot cache the metadata of an agent that is not a file")
+            raise ValueError(
+                "cannot cache the metadata of an agent without an executable file: "
+                "updates to the agent could not be detected"
+            )
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         written = path.with_name(f"{path.name}.{os.getpid()}")
         written.write_text(f"{stamp[0]}\n{stamp[1]}\n{len(text)}\n{text}", encoding="utf-8")

@@ -127,7 +127,7 @@ class Wizard:
             try:
                 lines += _expand_line(line, values)
             except KeyError as error:
-                raise self._undefined_error(f"line {number} of its text", error.args[0]) from None
+                raise self._undefined_error(f"line {number} of the wizard's text", error.args[0]) from None
         from hashell.grammar.render.formatter import format_text
 
         return format_text("\n".join(lines) + "\n")

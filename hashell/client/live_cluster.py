@@ -106,7 +106,11 @@ class LiveCluster(Cluster):
         because they would bypass the ACLs.
         """
         if user and not _may_act_as(source.settings, user):
-            error = failed(f"cannot act as user {user}", "run as root or hacluster", reason="permission-denied")
+            error = failed(
+                f"cannot act as user {user}: the current user is not permitted to impersonate other users",
+                "run as root or hacluster",
+                reason="permission-denied",
+            )
             raise HashellError(*error.diagnostics, exit_code=ExitCode.INSUFFICIENT_PRIV)
         cluster = cls(source, user)
         try:

@@ -37,7 +37,11 @@ class OwnRemoteNode:
         Its hint shows `command`, with the placeholder NODE replaced by this node's name.
         """
         there = command.replace("NODE", self.name or "NODE")
-        return failed(f"this host is {self.words}", f"run on a cluster member: {there}", reason="wrong-node-type")
+        return failed(
+            f"this host is {self.words}",
+            f"this command must run on a cluster member: {there}",
+            reason="wrong-node-type",
+        )
 
 
 async def own_remote_node(settings: NodeSettings) -> OwnRemoteNode | None:

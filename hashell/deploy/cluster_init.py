@@ -100,7 +100,10 @@ def prepare_other_hosts(tell: ProgressCallback, options: Options) -> list[Host]:
     found: dict[str, Host] = {}
     for host in map(parse_ssh_host, options.hosts):
         if host.name == local_hostname() or is_local_address(host.name):
-            note(tell, f"{host.name} is the local host, which is always included in the new cluster")
+            note(
+                tell,
+                f"{host.name} is the local host, which is always included in the new cluster and need not be listed",
+            )
             continue
         try:
             found.setdefault(socket.gethostbyname(host.name), host)
@@ -125,8 +128,8 @@ def _links(addresses: Sequence[str], named: Mapping[str, str], hosts: Sequence[H
             beside = address_in_same_subnet(own, host)
             if not beside and number:
                 raise failed(
-                    f"{name} has no address in the network of {own}",
-                    "omit that link, or add an address in that network",
+                    f"{name} has no address in the network of {own}, this host's address on Corosync link {number}",
+                    f"omit that link, or give {name} an address in that network",
                     reason="wrong-network",
                 )
             link[name] = beside or address

@@ -119,7 +119,8 @@ def inspect_target(tell: ProgressCallback, options: Options) -> JoinTarget:
     _check_own_state(text, contact)
     if options.voter and contact.run(_PACEMAKER).returncode == 0:
         raise failed(
-            f"cannot join as a voter: {contact.name} runs Pacemaker, which would wait for the voter and start no "
+            f"cannot join as a voter: {contact.name} runs Pacemaker, which does not support voters: "
+            "it would wait for this host to join as a full node and start no "
             "resources",
             "use a quorum device instead: cluster init qdevice --qnetd-hostname HOST",
             reason="unsupported-on-pacemaker",
@@ -174,13 +175,13 @@ def _check_own_state(text: CorosyncText, contact: Host) -> None:
     if own.cluster != text.cluster:
         raise failed(
             f"this host is in cluster {own.cluster}, but {contact.name} is in {text.cluster}",
-            f"remove it first: cluster remove -F {me}",
+            f"first remove this host from its current cluster: cluster remove -F {me}",
             reason="different-cluster",
         )
     if me not in text.names() and is_cluster_running(settings):
         raise failed(
             f"this host runs a separate cluster named {own.cluster} and is not in the node list of {contact.name}",
-            f"remove it first: cluster remove -F {me}",
+            f"first remove this host from its current cluster: cluster remove -F {me}",
             reason="different-cluster",
         )
 
@@ -204,7 +205,7 @@ def _own_addresses(text: CorosyncText, options: Options) -> list[str]:
     if len(addresses) != len(links):
         raise failed(
             f"the cluster has {len(links)} link{'s' * (len(links) != 1)}, but -i gives addresses for {len(addresses)}",
-            f"cluster join -c HOST{' -i ADDRESS' * len(links)}",
+            f"specify one address for each link: cluster join -c HOST{' -i ADDRESS' * len(links)}",
             reason="conflicting-arguments",
         )
     return addresses
@@ -356,7 +357,8 @@ def _check_votes(contact: Host, text: CorosyncText) -> None:
     )
     if expected // 2 < total <= after // 2:
         raise failed(
-            f"only {total} of {after - 1} votes are present: the cluster would lose quorum until this node has started",
+            f"only {total} of {after - 1} votes are present, and joining raises the expected votes: "
+            "the cluster would lose quorum until this node has started",
             "first start the nodes that are down, or remove them (cluster remove NODE); -F joins anyway",
             reason="quorum-at-risk",
         )

@@ -41,13 +41,14 @@ def check(gone: Sequence[Host], hosts: Sequence[Host], *, force: bool) -> None:
     if gone[0].settings.embedded:
         raise failed(
             "cannot remove nodes from an embedded cluster",
-            f"to stop one: cluster stop {gone[0].name}; to resize: cluster destroy, then start",
+            f"to stop a node: cluster stop {gone[0].name}; to change the number of nodes: cluster destroy, "
+            "then cluster start --embedded N",
             reason="unsupported-on-embedded",
         )
     if (len(gone) == len(hosts) or any(host.local for host in gone)) and not force:
         raise failed(
             "the nodes to remove include the local node",
-            "remove it from another node, or use -F",
+            "run this command on a node that stays in the cluster, or use -F",
             reason="local-node-named",
         )
     # A removed host has a stale corosync.conf, which would overwrite that of the other nodes.
@@ -110,8 +111,9 @@ def _check_votes(gone: Sequence[Host], left: Sequence[Host]) -> None:
     voting, everybody = len(left) - len(stopped), len(left) + len(gone)
     if stopped and 0 < 2 * voting <= everybody < 2 * (voting + sum(map(_is_running_on, gone))):
         raise failed(
-            f"the cluster would lose quorum and stop all resources, because {' '.join(stopped)} is stopped",
-            f"first: cluster start {' '.join(stopped)}; or use -F",
+            "during the removal, the cluster would lose quorum and stop all resources, "
+            f"because {' '.join(stopped)} is stopped",
+            f"first: cluster start {' '.join(stopped)}; or use -F to remove anyway",
             reason="quorum-at-risk",
         )
 
@@ -131,7 +133,7 @@ def _has_left(tell: ProgressCallback, running: LocalCluster, host: Host, left: S
         return False
     elsewhere_now = f"{host.name} now belongs to cluster {own.cluster} (nodes: {' '.join(own.names())})"
     _check_node_down(running, left, host.name, elsewhere_now)
-    note(tell, f"{elsewhere_now}: its services and files are left untouched")
+    note(tell, f"{elsewhere_now}: that host's services and files are left untouched")
     return True
 
 
@@ -154,14 +156,15 @@ def _check_node_down(running: LocalCluster, left: Sequence[Host], name: str, tro
         return
     if state == "UNCLEAN":
         raise failed(
-            f"{name} is lost and was not fenced: its resources may still run there, and would be started elsewhere",
-            f"switch it off, then: node clearstate {name}",
+            f"{name} is lost and was not fenced: its resources may still run there, "
+            "and would be started elsewhere if the node were removed",
+            f"power the node off, then: node clearstate {name}",
             reason="node-unclean",
         )
     if state not in ("offline", "unknown"):
         raise failed(
             f"the cluster still runs on {name}, and cannot be stopped from here: {trouble}",
-            "run `cluster stop` there, or power it off; then remove it with -F",
+            "run `cluster stop` on that node, or power the node off; then repeat the removal with -F",
             reason="node-active",
         )
 
@@ -274,8 +277,8 @@ def _delete_node(manager: Host | None, name: str, tell: ProgressCallback) -> Non
             break  # it never joined, or was already deleted
         if time.monotonic() > deadline:
             raise failed(
-                f"node {name} is stopped but could not be deleted: {last_line(result.stderr)}",
-                f"node delete {name}",
+                f"node {name} is stopped but could not be deleted from the CIB: {last_line(result.stderr)}",
+                f"to finish the removal: node delete {name}",
                 reason="node-not-removed",
             )
         time.sleep(_POLL_SECONDS)
@@ -296,7 +299,11 @@ def _warn_about_ssh_key(manager: Host, name: str, tell: ProgressCallback) -> Non
     """Warn if the removed node's root ssh key is still authorized. It is kept because it may still be in use."""
     if manager.run(f"grep -q {shlex.quote(f' root@{name}$')} {_KEYS}").returncode == 0:
         forget = f"sed -i '/ root@{name}$/d' {_KEYS}"
-        warn(tell, f"root@{name} still has ssh access to the remaining nodes", f'cluster run "{forget}"')
+        warn(
+            tell,
+            f"root@{name} still has ssh access to the remaining nodes",
+            f'to revoke the access: cluster run "{forget}"',
+        )
 
 
 def _warn_about_leftovers(host: Host, others: Sequence[str], tell: ProgressCallback) -> None:
@@ -313,7 +320,11 @@ def _warn_about_leftovers(host: Host, others: Sequence[str], tell: ProgressCallb
     root = f" root@({'|'.join(others)})$"
     if others and host.run(f"grep -qE {shlex.quote(root)} {_KEYS}").returncode == 0:
         forget = f"sed -i -E '/{root}/d' {_KEYS}"
-        warn(tell, f"root on {' '.join(others)} still has ssh access to {host.name}", _command_for_host(host, forget))
+        warn(
+            tell,
+            f"root on {' '.join(others)} still has ssh access to {host.name}, which has left the cluster",
+            _command_for_host(host, forget),
+        )
 
 
 def _command_for_host(host: Host, command: str) -> str:

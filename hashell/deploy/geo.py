@@ -99,7 +99,7 @@ def own_address(running: LocalCluster, hosts: Sequence[Host], clusters: Mapping[
         named = f"is named '{name}', which is not among" if name else "has no name, so it is not among"
         raise failed(
             f"this cluster {named} the geo cluster's sites: {', '.join(clusters)}",
-            "cluster rename NAME, or use its name in -s",
+            "give this cluster a site's name (cluster rename NAME), or list this cluster's name in -s",
             reason="no-such-site",
         )
     if config.find("g-booth") is not None:
@@ -140,7 +140,7 @@ def fetch_booth(first: str, address: str = "") -> Booth:
     booth = Booth(other.read(_CONF).decode("utf-8", "replace"), other.read(_KEY))
     if address and f'site="{address}"' not in booth.conf.splitlines():
         raise failed(
-            f"{first} has no site with address {address}",
+            f"the geo cluster of {first} has no site with address {address}",
             f"its sites: {' '.join(booth.values('site'))}; use the same -s value as for geo_init",
             reason="no-such-site",
         )

@@ -148,7 +148,7 @@ def stop(tell: ProgressCallback) -> None:
     if not pid and is_running(settings):
         raise failed(
             "this host runs Pacemaker, not hashelld",
-            "systemctl stop pacemaker corosync",
+            "to stop Pacemaker: systemctl stop pacemaker corosync",
             reason="unsupported-on-pacemaker",
         )
     if not pid:
@@ -166,7 +166,7 @@ def stop(tell: ProgressCallback) -> None:
         if time.monotonic() > deadline:
             raise failed(
                 f"the cluster has not stopped on this host after {_STOP_SECONDS:.0f} s",
-                f"see {settings.log_dir}",
+                f"resources may still be stopping; see the logs in {settings.log_dir}",
                 reason="service-stop-failed",
             )
         time.sleep(_POLL_SECONDS)

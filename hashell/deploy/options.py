@@ -80,7 +80,9 @@ class Options:
             )
         if self.stage == "admin" and not self.admin:
             raise failed(
-                "missing administration IP address", "cluster init admin -A ADDRESS", reason="missing-argument"
+                "missing administration IP address (a virtual IP for managing the cluster)",
+                "cluster init admin -A ADDRESS",
+                reason="missing-argument",
             )
         if self.stage == "sbd" and not self.disks:
             raise failed(

@@ -24,4 +24,4 @@ async def test_a_remote_node_is_known_also_without_its_cluster(settings: NodeSet
 def test_it_names_the_command_for_a_member() -> None:
     (told,) = OwnRemoteNode("web1").refusal("resource stop NODE").diagnostics
     assert told.text() == "this host is remote node web1"
-    assert told.remedy() == "run on a cluster member: resource stop web1"
+    assert told.remedy() == "this command must run on a cluster member: resource stop web1"

@@ -47,7 +47,7 @@ def test_what_stays_on_a_machine_that_left_is_named_with_the_command_that_ends_i
     passwords, keys = told
     assert passwords.text() == "node3 still has old configurations, which may contain passwords"
     assert 'ssh node3 "rm -rf /var/lib/pacemaker/cib-* /var/lib/pacemaker/pengine' in passwords.remedy()
-    assert keys.text() == "root on node1 node2 still has ssh access to node3"
+    assert keys.text() == "root on node1 node2 still has ssh access to node3, which has left the cluster"
     assert "sed -i -E '/ root@(node1|node2)$/d'" in keys.remedy()
 
 

@@ -77,12 +77,12 @@ def test_a_clone_may_be_loaded_under_another_name(busy: Hashell, tmp_path: Path)
         (("filter", "false"), "exit status 1"),
         (("erase",), "is running"),
         (("load", "push", "less.crm"), "resource c is running"),
-        (("load", "push", "empty.crm"), "input is empty"),
-        (("load", "replace", "empty.crm"), "input is empty"),
-        (("load", "replace", "remark.crm"), "input is empty"),
-        (("load", "replace", "-"), "input is empty"),
+        (("load", "push", "empty.crm"), "configuration is empty"),
+        (("load", "replace", "empty.crm"), "configuration is empty"),
+        (("load", "replace", "remark.crm"), "configuration is empty"),
+        (("load", "replace", "-"), "configuration is empty"),
         (("load", "xml", "replace", "-"), "XML"),
-        (("load", "xml", "replace", "empty.xml"), "input is empty"),
+        (("load", "xml", "replace", "empty.xml"), "configuration is empty"),
     ],
 )
 @pytest.mark.parametrize("force", [(), ("-F",)])

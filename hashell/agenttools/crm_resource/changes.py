@@ -32,7 +32,10 @@ async def perform_change(cluster: Cluster, cib: Cib, given: argparse.Namespace) 
             await cluster.fail(given.resource, given.node or _only_node(list(locate(cib, given.resource)), given))
         case "wait":
             if not await cluster.wait_idle(given.timeout or _WAIT_SECONDS):
-                raise ToolError("timed out waiting for the cluster to become idle", ExitCode.TIMEOUT)
+                raise ToolError(
+                    "timed out waiting for the cluster to become idle; `hashell status` shows the pending actions",
+                    ExitCode.TIMEOUT,
+                )
         case "restart":
             _exec_restart(cluster, cib, given.resource)
         case _:
@@ -64,7 +67,10 @@ def _exec_restart(cluster: Cluster, cib: Cib, resource: str) -> None:
     if not locate(cib, resource):  # the shell would start it
         raise ToolError(f"cannot restart {resource}: it is not running", ExitCode.NOSUCH)
     if not cluster.live or find_source() != cluster.source:
-        raise ToolError("--restart works only on this host's cluster; use `hashell resource restart`")
+        raise ToolError(
+            "--restart works only on this host's cluster, not on a CIB file or another cluster; "
+            "use `hashell resource restart`"
+        )
     command = [*python_command("hashell.cli"), "resource", "restart", resource]
     os.execve(command[0], command, with_hashell_pythonpath(os.environ))
 
@@ -80,7 +86,11 @@ def _edit_parameter(cib: Cib, given: argparse.Namespace) -> list[str]:
     for owner in _meta_owners(resource, name) if given.tag == "meta_attributes" and not given.force else [resource]:
         owner_id = owner.get("id", "")
         if _count_pairs(owner, given.tag, name) > 1:
-            raise ToolError(f"{owner_id} sets {name} several times; use `hashell configure edit`", ExitCode.MULTIPLE)
+            raise ToolError(
+                f"{owner_id} sets {name} several times, so the value to change is ambiguous; "
+                "use `hashell configure edit`",
+                ExitCode.MULTIPLE,
+            )
         old = nvpairs.find_pair(owner, given.tag, name)
         if given.command == "set-parameter":
             nvpairs.set_parameter(cib, owner_id, name, given.parameter_value, tag=given.tag)
@@ -117,7 +127,10 @@ def _meta_owners(resource: etree._Element, name: str) -> list[etree._Element]:
 def _edit_placement(cib: Cib, given: argparse.Namespace) -> list[str]:
     name = given.resource
     if name != base_name(name):
-        raise ToolError(f"--{given.command} applies to a clone, not to its instance {name}", ExitCode.INVALID_PARAM)
+        raise ToolError(
+            f"--{given.command} applies to a clone, not to its instance {name}; omit the :N suffix",
+            ExitCode.INVALID_PARAM,
+        )
     if given.command == "clear":
         before = _location_ids(cib)
         move_and_ban.clear(cib, name, given.node)
@@ -130,7 +143,10 @@ def _edit_placement(cib: Cib, given: argparse.Namespace) -> list[str]:
     if given.promoted and not any(places.values()):
         current = []
     if current == [given.node] and not given.force:
-        raise ToolError(f"{name} is already on {given.node}; --force adds the constraint anyway", ExitCode.EXISTS)
+        raise ToolError(
+            f"{name} is already on {given.node}; --force adds a location constraint for that node anyway",
+            ExitCode.EXISTS,
+        )
     move_and_ban.prefer(cib, name, given.node, given.lifetime, as_primary=given.promoted)
     return [_ban(cib, current[0], given)] if given.force and len(current) == 1 and current != [given.node] else []
 
@@ -147,5 +163,5 @@ def _location_ids(cib: Cib) -> set[str]:
 
 def _only_node(nodes: list[str], given: argparse.Namespace) -> str:
     if len(nodes) != 1:
-        raise ToolError(f"{given.resource} is active on {len(nodes)} nodes; specify one with --node")
+        raise ToolError(f"{given.resource} is active on {len(nodes)} nodes; specify the node to act on with --node")
     return nodes[0]

@@ -70,7 +70,9 @@ def reconcile(config: Configuration, statements: Sequence[Statement], *, prune: 
                 and Key(statement.element.get("target", "").partition(":")[0]) not in named
             ):
                 raise statement_error(
-                    statement, "the input files do not define this resource", "add its primitive statement"
+                    statement,
+                    "cannot add the monitor operation: the input files do not define this resource",
+                    "add the resource's primitive statement",
                 )
         runtime = list_runtime_constraints(config.root)
         for key, element in index_objects(config).items():
@@ -157,7 +159,10 @@ def _collect_options(config: Configuration, statements: Sequence[Statement]) -> 
             name, value = pair.get("name", ""), pair.get("value", "")
             if name in DAEMON_PROPERTIES and (stored := config.query.options().get(name)) is not None:
                 if stored != value:
-                    config.note(f"property {name} stays {stored}, because the cluster sets it automatically")
+                    config.note(
+                        f"property {name} stays {stored}, because the cluster sets it automatically; "
+                        "the value in the input is ignored"
+                    )
                 detach(pair)
             elif values.setdefault(newer_name(name), value) != value:
                 raise statement_error(statement, f"{name} is set twice, to different values", "remove one of them")

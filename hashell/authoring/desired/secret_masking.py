@@ -64,8 +64,8 @@ def restore_secrets(new: Element, old: Element | None) -> None:
             if len({each.get(attribute) for each in found}) != 1:
                 name = element.get("name", attribute)
                 raise object_error(
-                    f"{object_id(new)}: cannot determine which secret {HIDDEN} stands for in {name}",
-                    "enter the real value",
+                    f"{object_id(new)}: cannot determine which secret the placeholder {HIDDEN} stands for in {name}",
+                    "enter the real value in place of the placeholder",
                 )
             element.set(attribute, found[0].get(attribute, ""))
 

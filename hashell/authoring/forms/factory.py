@@ -36,7 +36,7 @@ def form_of(config: Configuration, agents: AgentDirectory, name: str) -> Form:
         return topology_form(config)
     made = {"tag": tag_form, "role": role_form, "alert": alert_form}.get(keyword)
     if made is None:
-        raise object_error(f"{name} cannot be edited in a form", "it can be edited as text")
+        raise object_error(f"{name} cannot be edited in a form", f"edit it as text: configure edit {name}")
     return made(config, element)
 
 

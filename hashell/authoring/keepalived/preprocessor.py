@@ -52,7 +52,11 @@ class Preprocessor:
 
     def _expand_line(self, line: str, place: Place, following: Lines, depth: int) -> Lines:
         if depth > MAX_DEPTH:
-            raise input_error(place, f"includes or parameters nest over {MAX_DEPTH} levels deep", "remove the cycle")
+            raise input_error(
+                place,
+                f"include files or $NAME substitutions nest over {MAX_DEPTH} levels deep",
+                "check for a file that includes itself, or a $NAME that refers to itself",
+            )
         self._count(line, place)
         if found := _CONDITION.fullmatch(line):
             if not self._host or found[2] not in self._hosts:

@@ -59,7 +59,9 @@ class _Tree:
             self._stray += not self.open
         if self._stray > MAX_ERRORS:
             raise input_error(
-                place, f"stopped after {MAX_ERRORS} lines outside a block", "check that it is a keepalived.conf"
+                place,
+                f"the import stopped after {MAX_ERRORS} lines outside a block",
+                "check that the file is a keepalived.conf",
             )
 
     def begin(self, place: Place) -> None:

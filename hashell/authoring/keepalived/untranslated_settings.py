@@ -47,4 +47,8 @@ def _warn(item: Item, subject: str) -> Warned:
     hints = (hint for pattern, hint in _HINTS if re.fullmatch(pattern, item.name))
     hint = item.hint or next(hints, "the importer knows no equivalent; check whether you need it")
     redacted = re.sub(r"(?<=auth_pass) .*", "", subject)
-    return Warned(message=f"{redacted} is not translated", hint=hint, place=item.place)
+    return Warned(
+        message=f"{redacted} is not translated, so the generated cluster configuration omits this keepalived setting",
+        hint=hint,
+        place=item.place,
+    )

@@ -128,7 +128,8 @@ def _failed_device_warnings(before: Element, after: Element) -> Iterator[Warned]
 def _warnings(lacking: Mapping[str, FencingGap], since: str) -> Iterator[Warned]:
     for lack, names in group_by_gap(lacking).items():
         yield Warned(
-            message=f"no node can fence {' '.join(names)}{since}, as {lack}: {FENCING_GAP_EFFECT}", hint=lack.hint()
+            message=f"no node can fence {' '.join(names)}{since}, because {lack}: {FENCING_GAP_EFFECT}",
+            hint=lack.hint(),
         )
 
 

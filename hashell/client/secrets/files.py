@@ -64,7 +64,7 @@ def read_copies(host: Host, secrets: Collection[Secret]) -> dict[Secret, Copy]:
     answers = [line.removeprefix(_TAG) for line in output.splitlines() if line.startswith(_TAG)]
     if len(answers) != len(paths):
         raise failed(
-            f"cannot read secrets on {host.name}: incomplete answer",
+            f"cannot read secrets on {host.name}: the command that reads the secret files returned incomplete output",
             f"check the login: ssh {host.name} true",
             reason="secret-inaccessible",
         )

@@ -36,12 +36,12 @@ def read_value(path: str, label: str) -> str:
         raise HashellError(UnreadableFile(path=name, reason=error.strerror or str(error))) from None
     if not value:
         raise failed(
-            f"{name} has no value for {label}", "pipe the value in, or use --file PATH", reason="missing-argument"
+            f"no value for {label}: {name} is empty", "pipe the value in, or use --file PATH", reason="missing-argument"
         )
     if value != value.rstrip():
         raise failed(
             f"the value in {name} ends in white space",
-            "remove it; if it is intended, pass VALUE in quotes",
+            "remove the white space; if it is part of the secret, pass the value as a quoted argument",
             reason="invalid-secret",
         )
     return value
@@ -50,11 +50,15 @@ def read_value(path: str, label: str) -> str:
 def validate_value(value: str) -> None:
     """Raise HashellError if a secret value is a placeholder, contains NUL or is not valid UTF-8."""
     if value in (PLACEHOLDER, HIDDEN):
-        raise failed(f"{value} is only a placeholder for a secret", "enter the real value", reason="invalid-secret")
+        raise failed(
+            f"{value} is only a placeholder for a secret and cannot be stored as the secret's value",
+            "enter the real value",
+            reason="invalid-secret",
+        )
     if any(character == "\0" or "\ud800" <= character <= "\udfff" for character in value):
         raise failed(
-            "the value is not UTF-8 text without NUL characters",
-            "convert it, or encode it as the agent expects",
+            "the secret value is not UTF-8 text, or contains a NUL character",
+            "convert the value to UTF-8 text, or encode it as the agent expects",
             reason="invalid-secret",
         )
 

@@ -117,7 +117,7 @@ class SecretDelivery:
         if not (allow or self._force):
             raise failed(
                 f"{message}; nothing was committed",
-                f"{secret.command(remedy)}; or: commit force",
+                f"store the secret on the nodes: {secret.command(remedy)}; or, to commit anyway: commit force",
                 reason="secret-missing",
             )
         self._tell(Warned(message=message, hint=secret.command(remedy)))

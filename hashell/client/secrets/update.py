@@ -48,7 +48,9 @@ class Update:
         """
         if self.changes and self._commit_started and self._may_be_committed():
             message = "the CIB change may have been applied, so the nodes keep the new secret"
-            self._tell(Warned(message=message, hint="repeat the command, then: resource secret check"))
+            self._tell(
+                Warned(message=message, hint="repeat the command, then verify the nodes' copies: resource secret check")
+            )
             return
         for node in [node for node in self.changes if not self._restore(node)]:
             secrets = ", ".join(map(str, self.changes[node]))

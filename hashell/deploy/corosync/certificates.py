@@ -50,8 +50,8 @@ def issue(server: Host, cluster: str) -> bytes:
     own = x509.load_der_x509_certificate(_sign_request(server, cluster, request.public_bytes(Encoding.DER)))
     if own.public_key() != key.public_key():
         raise failed(
-            f"{server.name} returned a certificate for a different key",
-            "try again; another request ran at the same time",
+            f"{server.name} returned a certificate for a different key than the one in this cluster's signing request",
+            "try again; another signing request probably ran at the same time",
             reason="concurrent-change",
         )
     return pkcs12.serialize_key_and_certificates(b"Cluster Cert", key, own, [authority], NoEncryption())

@@ -42,7 +42,7 @@ def check_writable(settings: NodeSettings) -> None:
     if not os.access(folder if folder.exists() else folder.parent, os.W_OK):
         raise failed(
             f"{folder} cannot be written",
-            "run as root; without root: cluster start --embedded 3",
+            "run as root; or start a local test cluster, which needs no root: cluster start --embedded 3",
             reason="permission-denied",
         )
 
@@ -167,17 +167,19 @@ def check_current(text: str, origin: str, targets: Sequence[Host], leaving: Coll
             continue
         if origin in names and origin not in theirs.names():
             raise failed(
-                f"{host.name} is in cluster {theirs.cluster} (nodes: {' '.join(theirs.names())}), but {origin} is not: "
+                f"{host.name} is in cluster {theirs.cluster} (nodes: {' '.join(theirs.names())}), "
+                f"but {origin} is not in that cluster: "
                 f"refusing to copy files from {origin}",
-                f"if {origin} was removed, use a node of that cluster; if {host.name} has left: "
+                f"if {origin} was removed, run the command on a node of that cluster; if {host.name} has left: "
                 f"cluster remove {host.name}",
                 reason="different-cluster",
             )
         if lost := [name for name in theirs.names() if name not in (*names, *leaving)]:
             raise failed(
                 f"corosync.conf of {origin} lacks nodes that are in the node list of {host.name}: {' '.join(lost)}",
-                f"on {origin}: corosync pull {host.name}; or on {host.name}: cluster remove {' '.join(lost)}; if "
-                "this is intended: hashell -F corosync push",
+                f"to keep those nodes, run on {origin}: corosync pull {host.name}; to remove them, "
+                f"run on {host.name}: cluster remove {' '.join(lost)}; "
+                "to overwrite the node list anyway: hashell -F corosync push",
                 reason="corosync-config-outdated",
             )
 
@@ -245,7 +247,7 @@ def check_files(tell: ProgressCallback, hosts: Sequence[Host], known: Collection
         try:
             data = host.read(host.settings.corosync_conf)
         except HashellError as error:
-            warn(tell, f"{error.diagnostics[0].text()}: its corosync.conf was not checked")
+            warn(tell, f"{error.diagnostics[0].text()}; that node's corosync.conf was not checked for errors")
             continue
         check_encoding(host, data)
         text = decode_conf(data)

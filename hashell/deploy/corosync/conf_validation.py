@@ -105,7 +105,7 @@ def check_machines(
     keys: dict[str, str] = {}
     for name, answer in answers.items():
         if isinstance(answer, HashellError):
-            warn(tell, f"{answer.diagnostics[0].text()}: its addresses are not checked")
+            warn(tell, f"{answer.diagnostics[0].text()}; that node's addresses are not checked against corosync.conf")
             continue
         ipv4, ipv6, keys[name] = answer
         for word, fault in _missing_addresses(conf, wanted[name], [*_parse_fib_trie(ipv4), *_parse_if_inet6(ipv6)]):

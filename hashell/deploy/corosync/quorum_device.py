@@ -83,7 +83,7 @@ def _restart_if_idle(tell: ProgressCallback, running: LocalCluster, hosts: Seque
     if not running.is_idle():
         note(tell, f"{done} on {names}; `cluster restart --all` applies the change")
         return ExitCode.OK
-    note(tell, f"{done} on {names}; no resources are running, so restarting the cluster now")
+    note(tell, f"{done} on {names}; no resources are running, so restarting the cluster now to apply the change")
     with uninterrupted():
         conf_updates.check_files(tell, hosts)
         control_nodes(tell, "restart", hosts)

@@ -37,7 +37,7 @@ def check_address_free(address: str, nodes: Mapping[str, str]) -> None:
     if networks and ":" not in address and not any(ip_address(address) in network for network in networks):
         raise failed(
             f"-A {address} is not in any network of this host",
-            f"choose one of {', '.join(str(n) for n in networks)}",
+            f"choose an address in one of these networks: {', '.join(str(n) for n in networks)}",
             reason="wrong-network",
         )
     if is_used(address):
@@ -74,8 +74,8 @@ def find_local_address(word: str = "", towards: str = "", *, ipv6: bool = False)
         if len(own) == 1:
             return own[0]
         raise failed(
-            "cannot determine this host's address: no route",
-            f"specify it: -i {'|'.join(own) or 'ADDRESS|INTERFACE'}",
+            "cannot determine this host's address: no route shows which interface to use",
+            f"specify the address: -i {'|'.join(own) or 'ADDRESS|INTERFACE'}",
             reason="no-address",
         ) from None
 
@@ -110,7 +110,7 @@ def _ipv6_address(name: str) -> str:
             return str(ip_address(int(words[0], 16).to_bytes(16, "big")))
     raise failed(
         f"interface {name} has no IPv6 address",
-        "`ip -6 addr` lists them; name one: -i 2001:db8::1",
+        "`ip -6 addr` lists this host's addresses; specify an address: -i 2001:db8::1",
         reason="no-address",
     )
 
@@ -170,7 +170,9 @@ def _check_own(address: str) -> None:
             reason="invalid-address",
         ) from None
     if not is_local_address(address):
-        raise failed(f"{address} is not an address of this host", "`ip addr` lists them", reason="wrong-network")
+        raise failed(
+            f"{address} is not an address of this host", "`ip addr` lists this host's addresses", reason="wrong-network"
+        )
 
 
 def is_used(address: str) -> bool:

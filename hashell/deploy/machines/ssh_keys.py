@@ -61,7 +61,7 @@ def ensure_local_key(tell: ProgressCallback, *, agent: bool = True) -> None:
     keys, known = _sync_keys(tell, here, held, [])
     _sync_keys(tell, here, keys, _known_hosts_lines(here.name, known))
     agents = ", as are the keys in ssh-agent" * bool(held)
-    note(tell, f"{here.name}: root's ssh key is authorized{agents}")
+    note(tell, f"{here.name}: root's ssh key is authorized for logins to this host{agents}")
 
 
 def ensure_login(tell: ProgressCallback, host: Host, *, terminal: bool) -> None:

@@ -206,7 +206,11 @@ def enable_running(tell: ProgressCallback, host: Host) -> None:
     try:
         enable_at_boot(tell, replace(host, seconds=NODE_SECONDS))
     except HashellError as error:
-        warn(tell, f"{error.diagnostics[0].text()}: the node is running, but will not start at boot", "cluster enable")
+        warn(
+            tell,
+            f"{error.diagnostics[0].text()}: the node is running, but will not start at boot",
+            "fix the cause, then run on that node: cluster enable",
+        )
 
 
 def set_at_boot(tell: ProgressCallback, hosts: Sequence[Host], *, wanted: bool) -> None:

@@ -131,8 +131,9 @@ def check_configuration(cib: Cib) -> Iterator[Diagnostic]:
     """
     if not is_fencing_enabled(CibQuery(cib.root)):
         yield Warned(
-            message="fencing is disabled: if a node fails during the operation, its resources may never be released",
-            hint="help Fencing",
+            message="fencing is disabled: if a node fails during the operation, "
+            "the cluster cannot make sure that the node's resources have stopped",
+            hint="`help Fencing` shows how to enable fencing",
         )
     for state in cib.root.iterfind("status/node_state"):
         pairs = state.iterfind("transient_attributes/instance_attributes/nvpair")
@@ -153,14 +154,16 @@ def check_stack_switch(cib: Cib, conf: str, machines: Sequence[Facts], after: St
         yield from _check_host_software(one, after)
         if one.services.stack is not None and one.services.starting is None:
             what = f"{one.name}: {one.services.stack.title} is not enabled at boot, but {after.title} will be"
-            yield Warned(message=what, hint="`cluster disable` turns off the start at boot afterwards")
+            yield Warned(
+                message=what, hint="if the cluster should not start at boot, run `cluster disable` after the migration"
+            )
     for path, resources in agent_files(cib, after).items():
         without = [one.name for one in machines if path in one.lacks]
         what = f"{' '.join(resources)} cannot run under {after.title} on {', '.join(without)}: there is no {path}"
         if without and len(without) == len(machines):
             yield _obstacle(what, "install its agent")
         elif without:
-            yield Warned(message=what, hint="ignore this if the resource never runs there")
+            yield Warned(message=what, hint="install the agent on those nodes, unless the resource never runs there")
     yield from _check_action_parameters(CibQuery(cib.root), machines)
     yield from _check_corosync_conf(conf, machines, after)
     yield from _check_for_hashell(cib) if after is HASHELL else _check_for_pacemaker(cib, machines)
@@ -181,13 +184,14 @@ def _check_action_parameters(query: CibQuery, machines: Sequence[Facts]) -> Iter
                 yield Warned(
                     message=f"{object_id(device)} has action=off: hashell leaves a fenced node off, "
                     "while Pacemaker 3 ignores the parameter and reboots the node",
-                    hint="remove it; to keep fenced nodes off, set pcmk_reboot_action=off",
+                    hint="remove the action parameter; to keep fenced nodes off, set pcmk_reboot_action=off",
                 )
             elif value not in ("", "off", "reboot") and True in obeys:
                 yield Warned(
                     message=f"{object_id(device)} has action={value}: hashell ignores the parameter, "
                     "while Pacemaker 2 uses it in place of off and reboot",
-                    hint="remove it; if the agent needs that action, set pcmk_off_action and pcmk_reboot_action",
+                    hint="remove the action parameter; if the agent needs that action, "
+                    "set pcmk_off_action and pcmk_reboot_action",
                 )
 
 

@@ -63,11 +63,12 @@ def version_skew_warnings(machines: Sequence[Release]) -> Iterator[Warned]:
         having = releases[newest]
         has = "have" if len(having) > 1 else "has"
         yield Warned(
-            message=f"{' '.join(having)} {has} hashell {newest}, with {', '.join(former)}",
+            message=f"{' '.join(having)} {has} hashell {newest}, but versions differ across the cluster: "
+            f"{', '.join(former)}",
             hint=f"on {having[0]}, `cluster upgrade --install` upgrades the other nodes",
         )
     if behind := [one.name for one in machines if one.behind]:
         yield Warned(
-            message=f"{' '.join(behind)}: the running release differs from the installed one",
-            hint="`cluster upgrade --restart` restarts them one at a time",
+            message=f"{' '.join(behind)}: the running hashell release differs from the installed one",
+            hint="`cluster upgrade --restart` restarts these nodes one at a time",
         )

@@ -113,7 +113,8 @@ def _check_no_member(config: Cib, host: Host, name: str) -> None:
     if name in config.member_names():
         raise failed(
             f"{name} is already the name of a cluster node",
-            f"choose another name: -n NAME; if {name} has left the cluster permanently: cluster remove {name}",
+            f"choose another name: -n NAME; if {name} has left the cluster permanently, free the name: "
+            f"cluster remove {name}",
             reason="node-exists",
         )
     text = read_cluster_conf(host)

@@ -120,8 +120,9 @@ def check(machine: RemoteHost, host: Host, port: str, *, connected_to_us: bool) 
         )
     if port in machine.connected and not connected_to_us:
         raise failed(
-            f"{name} is a remote node of another cluster, which would fence it if this cluster connected to it",
-            "remove it from that cluster first: cluster remove-remote, or delete its resource",
+            f"{name} is a remote node of another cluster, "
+            "which would fence the node if this cluster took over the connection",
+            "remove the node from that cluster first: cluster remove-remote, or delete its connection resource",
             reason="different-cluster",
         )
 

@@ -35,7 +35,7 @@ def find(running: LocalCluster, name: str) -> RemoteNode:
     if node.kind is not NodeKind.REMOTE:
         way = f"resource meta {node.resource} delete remote-node"
         raise failed(
-            f"{name} is a {node.words} and can only be removed through its resource",
+            f"{name} is a {node.words} and can only be removed by changing or deleting the resource that defines it",
             way if node.kind is NodeKind.GUEST else f"configure delete {node.resource}",
             reason="wrong-node-type",
         )
@@ -77,8 +77,8 @@ def check_absent(running: LocalCluster, node: RemoteNode, services: Sequence[str
     if not fencing.check_coverage(configuration(running), node.name).sure:
         raise failed(
             f"{node.name} is unreachable and cannot be fenced: {' '.join(services)} may still run there, and would "
-            "be started elsewhere",
-            f"switch it off, then: node clearstate {node.name}",
+            "be started elsewhere if the node were removed",
+            f"power the node off, then: node clearstate {node.name}",
             reason="node-unclean",
         )
 
@@ -129,6 +129,7 @@ def _clean(host: Host, found: RemoteHost, _tell: ProgressCallback) -> None:
 def _warn_about_leftovers(host: Host, tell: ProgressCallback) -> None:
     warn(
         tell,
-        f"{host.name} is unreachable: its daemon was not stopped and its key was not deleted",
-        f"delete {DEFAULT_KEY} on it",
+        f"{host.name} is unreachable: "
+        "its remote node daemon was not stopped and its Pacemaker Remote key was not deleted",
+        f"delete {DEFAULT_KEY} on that host",
     )

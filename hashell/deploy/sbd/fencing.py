@@ -130,7 +130,7 @@ def delete_devices(tell: ProgressCallback, running: LocalCluster) -> None:
         warn(
             tell,
             "no fencing device is left, and fencing is off: resources may run twice in a split brain",
-            "configure another one, then property stonith-enabled=true",
+            "add a fencing device, then enable fencing: configure property stonith-enabled=true",
         )
 
 

@@ -136,7 +136,7 @@ def check_watchdog(host: Host, device: str, driver: str) -> str:
     loaded = f"grep -q '^{wanted.replace('-', '_')} ' /proc/modules && {there}"
     if wanted and (host.run(loaded).returncode == 0 or host.run(f"modprobe -n {shell_quote(wanted)}").returncode == 0):
         return wanted
-    what = f"no module {driver}" if driver else f"no watchdog {device}"
+    what = f"no watchdog kernel module {driver}" if driver else f"no watchdog {device}"
     raise failed(
         f"{host.name}: there is {what}",
         f"load the hardware watchdog's driver, or the software watchdog: modprobe {SOFTDOG}; if the device is not "
@@ -262,7 +262,11 @@ def disable_if_unconfigured(tell: ProgressCallback, host: Host) -> None:
     variables = Variables(decode_text(read_settings(host) or b""))
     watchdog = shlex.quote(variables.get("SBD_WATCHDOG_DEV") or WATCHDOG)
     if not variables.devices and not host.run(f"test ! -e {watchdog} && systemctl disable sbd.service").returncode:
-        note(tell, f"{host.name}: disabled sbd, which has no disk and no watchdog; `cluster init sbd` sets it up")
+        note(
+            tell,
+            f"{host.name}: disabled sbd, which has no disk and no watchdog and would prevent the node from starting; "
+            "`cluster init sbd` sets up sbd",
+        )
 
 
 def sbd_delay() -> int:

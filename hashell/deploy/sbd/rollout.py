@@ -79,7 +79,8 @@ def _apply_setup(tell: ProgressCallback, running: LocalCluster, hosts: Sequence[
             names = " ".join(held)
             warn(
                 tell,
-                f"fence device {names} stays stopped so that fencing cannot falsely succeed: sbd may not be running on "
+                f"fence device {names} stays stopped because it could report a node as fenced without resetting the "
+                "node: sbd may not be running on "
                 f"{', '.join(broken)}",
                 f"once sbd is running there, or the host is off: resource start {names}",
             )

@@ -52,7 +52,8 @@ def new_setup(
     if lacking := [host.name for host in hosts if host.run(f"ls {SCHEMAS}/*.rng").returncode]:
         warn(
             tell,
-            f"sbd cannot read the CIB on {', '.join(lacking)}, so it resets even a quorate node that loses its disks",
+            f"sbd cannot read the CIB on {', '.join(lacking)}, "
+            "so a node that loses access to the sbd disks is reset even if it has quorum",
             "install the CIB schemas there: apt-get install pacemaker-common",
         )
     variables = Variables(host_operations.former_settings(hosts[0]))
@@ -132,16 +133,21 @@ def inspect_disks(tell: ProgressCallback, hosts: Sequence[Host], devices: Sequen
             raise failed(
                 f"{path} is already the sbd disk of {', '.join(others)}, and its timeouts are unsafe: "
                 f"{own.header.timeouts.fault()}",
-                "specify another disk, or fix the timeouts on those nodes, for example: "
+                "specify another disk, or fix the timeouts on the nodes that use this disk, for example: "
                 "sbd configure watchdog-timeout=15",
                 reason="sbd-timeouts-invalid",
             )
         else:
-            note(tell, f"{path} is also used by {', '.join(others)}, so its sbd timeouts are left unchanged")
+            note(
+                tell,
+                f"{path} is also used by {', '.join(others)}, "
+                "so its sbd timeouts are left unchanged and apply to this cluster too",
+            )
             kept[path] = own.header.timeouts
     if len(set(kept.values())) > 1:
         raise failed(
-            f"{' and '.join(kept)} have different sbd timeouts and are in use by nodes outside this cluster",
+            f"disks {' and '.join(kept)} have different sbd timeouts, "
+            "which cannot be aligned because the disks are in use by nodes outside this cluster",
             "name other disks",
             reason="sbd-timeouts-invalid",
         )
@@ -228,7 +234,7 @@ def current_setup(hosts: Sequence[Host]) -> Setup:
             return Setup(str(settings), header.timeouts)
     raise failed(
         f"{hosts[0].name}: cannot read any sbd disk: {' '.join(settings.devices)}",
-        "replace them: hashell -F cluster init sbd -s DEVICE",
+        "replace the disks: hashell -F cluster init sbd -s DEVICE",
         reason="sbd-disk-unusable",
     )
 
@@ -276,7 +282,8 @@ def with_timeouts(
         if others and not force:
             raise failed(
                 f"{path} is used by {', '.join(others)} too, and rewriting its header would briefly disrupt their sbd",
-                "`hashell -F …` proceeds anyway; the list may include nodes that were removed",
+                "`hashell -F …` proceeds anyway; these node names come from the disk's sbd slots, "
+                "and may belong to nodes that were removed",
                 reason="sbd-disk-in-use",
             )
     return replace(setup, timeouts=timeouts, fresh=setup.devices)
@@ -288,7 +295,7 @@ def with_disks(tell: ProgressCallback, hosts: Sequence[Host], setup: Setup, adde
     for path in added:
         if twice := known.get(host_operations.inspect_disk(hosts[0], path).number):
             raise failed(
-                f"sbd uses {path} already{f', as {twice}' * (twice != path)}",
+                f"sbd uses {path} already{f', under the path {twice}' * (twice != path)}",
                 "name another disk",
                 reason="already-configured",
             )
@@ -296,8 +303,9 @@ def with_disks(tell: ProgressCallback, hosts: Sequence[Host], setup: Setup, adde
     seen = inspect_disks(tell, hosts, added, setup)
     if seen.timeouts != setup.timeouts:
         raise failed(
-            "the new sbd disk is in use by nodes outside this cluster, with different timeouts",
-            f"name another disk, or adopt its timeouts first: sbd configure watchdog-timeout={seen.timeouts.watchdog}",
+            "the new sbd disk is in use by nodes outside this cluster, and its timeouts differ from this cluster's",
+            "name another disk, or adopt the new disk's timeouts first: "
+            f"sbd configure watchdog-timeout={seen.timeouts.watchdog}",
             reason="sbd-timeouts-invalid",
         )
     return _with_devices(tell, seen, devices)

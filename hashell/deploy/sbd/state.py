@@ -86,7 +86,9 @@ def _disk(host: Host, path: str, lost: list[Warned]) -> Disk | None:
         disk = host_operations.inspect_disk(host, path)
     except HashellError as error:
         lost.append(
-            Warned(message=error.diagnostics[0].text(), hint=f"if it is gone for good: sbd device remove {path}")
+            Warned(
+                message=error.diagnostics[0].text(), hint=f"if the disk is permanently lost: sbd device remove {path}"
+            )
         )
         return None
     if disk.header is None:

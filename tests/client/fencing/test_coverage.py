@@ -114,7 +114,7 @@ def test_it_depends_on_who_is_up() -> None:
 
 def test_the_stop_of_the_last_node_that_may_use_a_device_is_warned_of() -> None:
     (told,) = fencing_warnings_for_stop(running(OFF_2), ["node3"])
-    assert told.message.startswith("no node can fence node1 any more, as no other online node may use f")
+    assert told.message.startswith("no node can fence node1 any more, because no other online node may use f")
     assert not fencing_warnings_for_stop(running(OFF_2), ["node2"]) and not fencing_warnings_for_stop(
         running(OFF_2), ["node1", "node3"]
     )
@@ -219,7 +219,7 @@ def test_who_starts_a_device_that_no_other_node_may_use_is_told_that_it_is_not_e
     hashell("configure", "load", "update", "-", stdin=DEVICES)
     hashell("resource", "stop", "f")
     assert "no node can" not in hashell("resource", "ban", "f", "node3").err
-    assert "no node can fence node1 yet, as no other online node" in hashell("resource", "start", "f").err
+    assert "no node can fence node1 yet, because no other online node" in hashell("resource", "start", "f").err
 
 
 def with_a_failed_device(cib_file: Path, text: str = "") -> etree._Element:

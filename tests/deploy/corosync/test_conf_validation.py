@@ -106,7 +106,7 @@ def test_an_address_that_is_gone_for_a_while_holds_no_other_change_up() -> None:
 
 def test_who_does_not_answer_is_told_and_holds_nothing_up() -> None:
     refused, told = faults(generate_corosync_conf("office", TWO), Machine("node1", "192.0.2.11"), Machine("node2", ""))
-    assert not refused and "node2 cannot be reached: its addresses are not checked" in told[0]
+    assert not refused and "node2 cannot be reached; that node's addresses are not checked" in told[0]
 
 
 def test_an_encrypted_ring_needs_one_key(tmp_path: Path) -> None:

@@ -40,10 +40,11 @@ def told(*machines: Release) -> list[str]:
 def test_who_has_a_former_release_is_told_with_what_ends_it() -> None:
     (text,) = told(Release("node1", "1.0.10"), Release("node2", "1.0.9"), Release("node3", "1.0.9"))
     assert text.startswith(
-        "node1 has hashell 1.0.10, with node2 node3 still on 1.0.9; on node1, `cluster upgrade --install`"
+        "node1 has hashell 1.0.10, but versions differ across the cluster: node2 node3 still on 1.0.9; "
+        "on node1, `cluster upgrade --install`"
     )
     (text,) = told(Release("node1", "1.1"), Release("node2", "1.1", behind=True))
-    assert text.startswith("node2: the running release differs") and "`cluster upgrade --restart`" in text
+    assert text.startswith("node2: the running hashell release differs") and "`cluster upgrade --restart`" in text
     assert not told(Release("node1", "1.1"), Release("node2", "1.1"), Release("node3", ""))
 
 

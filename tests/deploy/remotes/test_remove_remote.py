@@ -49,7 +49,7 @@ def test_who_may_be_removed(
         remove_remote.check_absent(_Running(fencing), _NODE, services)  # type: ignore[arg-type]
     except HashellError as error:
         assert not fine and "db may still run there" in error.diagnostics[0].text()
-        assert error.diagnostics[0].remedy() == "switch it off, then: node clearstate web1"
+        assert error.diagnostics[0].remedy() == "power the node off, then: node clearstate web1"
     else:
         assert fine
 

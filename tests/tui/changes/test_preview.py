@@ -88,7 +88,7 @@ def test_who_stops_the_only_fencing_device_is_told_what_that_means() -> None:
         cib(device, states=state(1, ran("power")) + state(2), config=options(stonith_enabled="true"))
     )
     [said] = forecast(Action("stop", "power"), root)
-    assert said.startswith("no node can fence n1 n2 any more, as power is stopped")
+    assert said.startswith("no node can fence n1 n2 any more, because power is stopped")
 
 
 def test_a_move_that_a_rule_forbids_is_told_with_the_rule() -> None:

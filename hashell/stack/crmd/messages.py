@@ -33,6 +33,8 @@ from hashell.stack.wire.access.permission_rules import SHUTDOWN
 from hashell.stack.wire.pacemaker.envelope import is_envelope
 
 HOLD_TIMER = "hold"
+# A node that froze with the token delivers its first message to itself without any peer. The second needs a rotation.
+_MEMBERSHIP_CHECKS = 2
 # Seconds before an unanswered membership check is resent.
 _HOLD_AGAIN = 5.0
 #: Messages that are inputs of the state machine: task and target system to input.
@@ -73,6 +75,7 @@ class Router:
         self.inheritance = InheritedResources(context, lease_recovery.lrm.state)
         self._vote = vote
         self._waits = waits
+        self._checks_left = 0
         self._postponed: list[etree._Element] = []
         self.handlers: dict[str, Callable[[etree._Element], None]] = {
             "hello": _ignore_message,
@@ -105,7 +108,7 @@ class Router:
         elif task in ("vote", "no-vote"):
             self._vote(sender, message)
         elif self.ctx.held and task == "noop" and message.get("reference") == self.ctx.held:
-            self._release()
+            self._handle_membership_check()
         elif self._is_from_other_dc(sender, message):
             self.ctx.log("warning", f"another node also claims to be the DC: {sender} (it sent {task})")
             if self.ctx.state is not State.ELEC:
@@ -268,6 +271,7 @@ class Router:
         """
         if not self.ctx.held:
             self.ctx.held_since = self.ctx.now
+        self._checks_left = _MEMBERSHIP_CHECKS
         self._send_membership_check(self.ctx.reference("noop", "crmd"))
 
     def _send_membership_check(self, reference: str) -> None:
@@ -286,6 +290,13 @@ class Router:
                 f"actions stay delayed while the check is repeated",
             )
             self._send_membership_check(self.ctx.held)  # any copy that comes back will do
+
+    def _handle_membership_check(self) -> None:
+        self._checks_left -= 1
+        if self._checks_left > 0:
+            self._send_membership_check(self.ctx.reference("noop", "crmd"))
+        else:
+            self._release()
 
     def _release(self) -> None:
         self.ctx.heard()

@@ -245,6 +245,18 @@ def test_a_controller_that_did_not_run_begins_nothing_before_the_ring_was_heard(
     assert "a_start_0" in host.operations
 
 
+def test_a_token_from_before_a_pause_does_not_confirm_membership() -> None:
+    world = cluster(3, "a")
+    host = world.hosts[2]
+    host.do(lambda core: core.stalled(5.0, world.now))  # the first check is delivered with the stale token
+    send, world.send_peer = world.send_peer, lambda *_: None
+    order(world, "n3", 2)
+    world.run(1)
+    assert "a_start_0" not in host.operations
+    world.send_peer = send
+    world.run_until(lambda: "a_start_0" in host.operations, 10)
+
+
 def test_what_asks_the_ring_after_a_pause_is_sent_again() -> None:
     world = cluster(3, "a")
     host = world.hosts[2]

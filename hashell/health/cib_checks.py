@@ -7,8 +7,11 @@ from collections.abc import Iterator
 from hashell.authoring.cib_working_copy import Workspace
 from hashell.health.cluster_snapshot import Context
 from hashell.health.results import Check, State, conclude
+from hashell.lightclass import replace
 from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.model.unresponsive_daemons import EXECUTOR
+from hashell.status.dashboard.cib_storage_problems import RECHECK
+from hashell.status.dashboard.controller_delays import PENDING
 from hashell.status.dashboard.notices import notices_of
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
@@ -58,10 +61,12 @@ def check_status(context: Context) -> Iterator[Check]:
     found: dict[str, list[Check]] = {kind: [] for kind in _HEALTHY}
     for problem in problems_of(board):
         found[problem.kind].append(_convert(problem, State.PROBLEM))
+    notices = notices_of(board)
+    found["node"] += [_convert(notice, State.PROBLEM) for notice in notices if notice.state == PENDING]
     reported = {check.node for check in found["node"]}
     for name in (node.name for node in board.nodes if node.state == "pending" and node.name not in reported):
         message = f"{name} is a member, but its controller has not joined, which can block starts and promotions"
-        advice = f"if this lasts, run `cluster restart {name}`, or set node-pending-timeout to have such nodes fenced"
+        advice = f"if this lasts, run `cluster restart {name}`"
         found["node"].append(Check("pending-node", State.PROBLEM, message, advice, name))
     found["resource"] += _check_replicas(context)
     is_stale = board.unwatched() or any(daemon == EXECUTOR for _, daemon, _ in board.silent)
@@ -70,15 +75,16 @@ def check_status(context: Context) -> Iterator[Check]:
             yield from checks  # a notice or the node's problem says why their state is not known
         else:
             yield from conclude(f"status-{kind}", checks, _HEALTHY[kind])
-    yield from (_convert(notice, State.NOTE) for notice in notices_of(board))
+    yield from (_convert(notice, State.NOTE) for notice in notices if notice.state != PENDING)
 
 
 def _convert(problem: Problem, state: State) -> Check:
-    tail = problem.text.removeprefix(problem.what)
+    tail = replace(problem, advice=problem.advice.removesuffix(RECHECK)).text.removeprefix(problem.what)
     advice = tail.lstrip(";:, ")
     resource = problem.subject if problem.kind == "resource" else ""
     separator = tail.removesuffix(advice)
-    return Check(f"status-{problem.kind}", state, problem.what, advice, problem.node, resource, separator)
+    id = "pending-node" if problem.state == PENDING else f"status-{problem.kind}"
+    return Check(id, state, problem.what, advice, problem.node, resource, separator)
 
 
 def _check_replicas(context: Context) -> Iterator[Check]:

@@ -32,14 +32,10 @@ def check_fence_devices(context: Context) -> list[Check]:
     """Check that each online node's fence devices answer a query from another node. No node is fenced."""
     if not (context.is_live and context.scope.devices and context.board.stonith_enabled):
         return []
-    if any(n.state == "UNCLEAN" for n in context.board.nodes) or any(
-        e.state == "pending" for e in context.board.fencing
-    ):
-        return [
-            Check(
-                _ID, State.UNKNOWN, "the fence devices were not queried, so as not to delay a pending fencing operation"
-            )
-        ]
+    is_pending = any(event.state == "pending" for event in context.board.fencing)
+    if is_pending or any(node.state == "UNCLEAN" for node in context.board.nodes):
+        cause = "so as not to delay a pending fencing operation" if is_pending else "as an unclean node may need them"
+        return [Check(_ID, State.UNKNOWN, f"the fence devices were not queried, {cause}")]
     targets = [each for each in fencing_of_nodes(context.cib) if each.node in context.list_online("member", "remote")]
     users = device_users(context.cib, time.time())
     members = sorted(context.access.keys() & context.list_online("member"), key=lambda n: (n != context.local_name, n))

@@ -161,6 +161,11 @@ class Requirements:
         return Requirement(test, Check(id, state, message, advice, self._node, owner))
 
 
+def is_about_cib_directory(check: Check) -> bool:
+    """Return whether a result is a failure of `list_storage_requirements` for the CIB directory."""
+    return check.id == "storage" and check.message.startswith(f"{check.node} cannot store the CIB")
+
+
 def list_storage_requirements(settings: NodeSettings, node: str, cib_size: int) -> Iterator[Requirement]:
     """Yield shell tests that a node's state directories are writable and have free space and inodes.
 

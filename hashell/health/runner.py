@@ -10,6 +10,7 @@ from hashell.client.voter_detection import nodes_to_ask
 from hashell.deploy.corosync.removed_node_detection import detect_local_removal
 from hashell.health import cib_checks, cross_node_consistency, failover, fence_devices, fencing, hosts, network
 from hashell.health.cluster_snapshot import Context, Scope
+from hashell.health.host_prerequisites import is_about_cib_directory
 from hashell.health.results import Check, Report, State
 from hashell.model.diagnostics import HashellError
 from hashell.status.membership.errors import translate_errors
@@ -59,7 +60,7 @@ def run_checks(context: Context) -> Iterator[Check]:
         return
     for id, check in _CHECKS.items():
         try:
-            yield from check(context)
+            yield from (result for result in check(context) if not _repeats_write_error(context, result))
         except HashellError as error:
             cause = error.diagnostics[0]
             yield Check(id, State.UNKNOWN, f"the {id} check could not be completed: {cause.text()}", cause.remedy())
@@ -69,3 +70,9 @@ def run_checks(context: Context) -> Iterator[Check]:
         yield Check("scope", State.NOTE, "the other hosts were not inspected, as requested")
     if not context.scope.devices:
         yield Check("scope", State.NOTE, "the fence devices were not queried, as requested")
+
+
+def _repeats_write_error(context: Context, check: Check) -> bool:
+    """Return whether a host's finding concerns a CIB directory whose failed write the status already reports."""
+    failing = (report.node for report in context.board.storage if report.error)
+    return check.node in failing and is_about_cib_directory(check)

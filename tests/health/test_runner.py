@@ -12,10 +12,13 @@ from lxml import etree
 from hashell.client.cluster_source import FileSource
 from hashell.client.diagnostics import failed
 from hashell.exporter.health import HealthCollector
-from hashell.health import failover
+from hashell.health import failover, runner
 from hashell.health.cluster_snapshot import Context, Scope
+from hashell.health.host_prerequisites import list_storage_requirements
 from hashell.health.results import Report, State
 from hashell.health.runner import run_checks
+from hashell.lightclass import replace
+from hashell.stack.wire.cib.storage_report import StorageReport
 from hashell.status.dashboard.build import build_board
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.tui.sources.health_watch import HealthWatch
@@ -155,3 +158,21 @@ def test_an_unhealthy_node_is_blamed_for_its_stopped_fence_device(settle: Settle
     )
     etree.SubElement(attributes, "nvpair", id="disk", name="#health-disk", value="red")
     assert [problem.subject for problem in problems_of(build_board(context.cib))] == ["node2"]
+
+
+def test_health_does_not_advise_running_itself(settle: Settle) -> None:
+    context = settle()
+    context.board = replace(context.board, storage=(StorageReport("node1", "disk full"),))
+    (check,) = (check for check in run_checks(context) if "disk full" in check.message)
+    assert "free space" in check.advice and not check.command
+
+
+def test_a_full_cib_directory_is_reported_once(settle: Settle, monkeypatch: pytest.MonkeyPatch) -> None:
+    context = settle()
+    context.board = replace(context.board, storage=(StorageReport("node1", "disk full"),))
+    settings = Mock(cib_dir="/cib", ring_dir="/ring", agent_dir="/run", user="")
+    failures = [each.failure for node in ("node1", "node2") for each in list_storage_requirements(settings, node, 1)]
+    monkeypatch.setitem(runner._CHECKS, "hosts", lambda _: failures)
+    checks = list(run_checks(context))
+    assert {check.node for check in checks if "/cib " in check.message} == {"node2"}
+    assert {check.node for check in checks if "/ring " in check.message} == {"node1", "node2"}

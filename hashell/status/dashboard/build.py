@@ -56,6 +56,7 @@ from hashell.status.dashboard.recent_fencing import add_reasons, find_relevant_f
 from hashell.status.dashboard.status_model import Board, MoveConstraintView, NodeView, ResourceView
 from hashell.status.listing.resource_line import failed_probe, is_lost, pending_word, shown_role
 from hashell.status.node_health import describe_health, is_banned_by_health
+from hashell.status.pending_nodes import find_missing_controller
 from hashell.status.start_record_recovery import LEAVING, restore_start_records
 
 if TYPE_CHECKING:
@@ -300,6 +301,7 @@ def _node(working_set: WorkingSet, node: Node, dc: Node | None) -> NodeView:
         ill=ill,
         cure=cure,
         puts_down=find_stops_delaying_join(working_set.cib, node.name) if node.pending else (),
+        missing_controller=find_missing_controller(working_set, node),
     )
 
 

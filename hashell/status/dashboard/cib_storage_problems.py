@@ -8,6 +8,9 @@ from hashell.client.durability_diagnostics import describe_storage_problems
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.status_model import Board
 
+#: The end of the advice, which `cluster health` omits from its own output.
+RECHECK = "; check with {}"
+
 
 def list_storage_problems(board: Board) -> Iterator[Problem]:
     """Yield a status problem for each node that cannot save the CIB to disk.
@@ -16,5 +19,5 @@ def list_storage_problems(board: Board) -> Iterator[Problem]:
     """
     for report in board.storage:
         for found in describe_storage_problems([report]):
-            advice = f": {found.remedy()}; check with {{}}"
+            advice = f": {found.remedy()}{RECHECK}"
             yield Problem(found.text(), "cluster health", advice, node=report.node, grave=bool(report.error))

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from hashell.lightclass import replace
 from hashell.model.command_hints import commands_in
-from hashell.status.dashboard.controller_delays import wait_notices
+from hashell.status.dashboard.controller_delays import report_missing_controllers, wait_notices
 from hashell.status.dashboard.problem import Problem, abbreviate_names
 from hashell.status.dashboard.problem_detection import MAINTENANCE, STANDBY, report_no_fence_device
 from hashell.status.dashboard.status_model import Board
@@ -29,6 +29,7 @@ def notices_of(board: Board) -> list[Problem]:
         return []
     found = [
         *wait_notices(board.waits),
+        *report_missing_controllers(board, overdue=False),
         *_tickets(board),
         *_stopped_notices(board),
         *_demoted_notices(board),

@@ -9,7 +9,7 @@ from hashell.model.query.agents import is_fence_agent
 from hashell.model.unresponsive_daemons import CONTROLLER, EXECUTOR
 from hashell.model.values.ids import base_name
 from hashell.status.dashboard.cib_storage_problems import list_storage_problems
-from hashell.status.dashboard.controller_delays import wait_problems
+from hashell.status.dashboard.controller_delays import report_missing_controllers, wait_problems
 from hashell.status.dashboard.failure_problems import (
     CLEANUP,
     advise_on_failure,
@@ -59,6 +59,7 @@ def problems_of(board: Board) -> list[Problem]:
     found = [
         *_multiple_active_problems(board),
         *_root_causes(board),
+        *report_missing_controllers(board, overdue=True),
         *_not_running_problems(board),
         *_unresponsive_daemon_problems(board),
         *_unusable_resource_problems(board),

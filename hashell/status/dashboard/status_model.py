@@ -16,6 +16,7 @@ from hashell.lightclass import dataclass, field
 from hashell.model.agent_result_codes import OcfCode, describe_exit_code
 from hashell.model.rolling_upgrade_markers import RollingMarker
 from hashell.status.membership.absent_nodes import Membership
+from hashell.status.pending_nodes import MissingController
 
 if TYPE_CHECKING:
     from hashell.client.fencing.coverage import FencingGap
@@ -62,6 +63,7 @@ class NodeView:
     ill: str = ""  # the health attributes that ban resources from the node
     cure: str = ""  # the command that deletes the worst of them
     puts_down: tuple[str, ...] = ()  # lease-blocked resources that it must stop before rejoining
+    missing_controller: MissingController | None = None
 
     @property
     def healthy(self) -> bool:

@@ -25,6 +25,7 @@ _STATES = {
     "demote": "demoted",
     "demoted": "demoted",
 }
+_OTHER_STATES = {"monitor": "probed", "migrate_to": "migrated", "migrate_from": "migrated", "notify": "notified"}
 
 
 def required(rsc: Resource, *tasks: str) -> list[Action]:
@@ -46,7 +47,14 @@ def blocked_start_causes(case: SchedulerDecisions, rsc: Resource, depth: int = 0
     for action in [*required(rsc, "start", "promote"), *forbidden]:
         if not action.runnable and action.interval_ms == 0:
             found += unrunnable_causes(case, action, depth)
+    if not found and not rsc.active_nodes and is_start_blocked(rsc):
+        found.append(Cause(kind="action", text="its start depends on an action that cannot run"))
     return shortest_first(found)
+
+
+def is_start_blocked(rsc: Resource) -> bool:
+    """Return whether the scheduler has marked the resource's start as unrunnable."""
+    return any(not start.runnable for start in rsc.actions_by_task.get("start", ()))
 
 
 def quorum_cause(case: SchedulerDecisions, policy: str) -> Cause:
@@ -76,6 +84,7 @@ def unrunnable_causes(case: SchedulerDecisions, action: Action, depth: int = 0) 
             return [quorum_cause(case, case.ws.no_quorum_policy)]
     if action.node is not None:
         found += node_causes(case, action.node)
+    found = found or _explain_blocked_probes(case, action)
     if found or depth > MAX_CAUSE_DEPTH:
         return found
     for loss in case.losses(action):
@@ -89,6 +98,25 @@ def unrunnable_causes(case: SchedulerDecisions, action: Action, depth: int = 0) 
     return found
 
 
+def _explain_blocked_probes(case: SchedulerDecisions, action: Action) -> list[Cause]:
+    """Return a cause for each unrunnable probe that blocks an action, directly or through other actions."""
+    found: list[Cause] = []
+    queue, seen = [action], {action.id}
+    while queue:
+        each = queue.pop()
+        firsts = [loss.cause for loss in case.losses(each) if loss.flag == Act.RUNNABLE and loss.cause is not None]
+        if (rsc := each.rsc) is not None:
+            if each.task == "monitor" and each.node is not None and (because := node_causes(case, each.node)):
+                text = f"{rsc.display_id()} has to be probed on {each.node.name} first, which is not possible"
+                found.append(Cause(kind="probe", text=text, because=tuple(because)))
+            # The action of a group or clone is also unrunnable if those of its members are.
+            task = {"running": "start", "promoted": "promote"}.get(each.task, each.task)
+            firsts += [a for child in rsc.children for a in child.actions_by_task.get(task, ()) if not a.runnable]
+        queue += [first for first in firsts if first.id not in seen]
+        seen.update(first.id for first in firsts)
+    return shortest_first(found)
+
+
 def _blocker(case: SchedulerDecisions, action: Action, cause: Action, colocation: str, depth: int) -> list[Cause]:
     """Explain why a scheduled action is blocked by another action that cannot run."""
     first, then = cause.rsc, action.rsc
@@ -100,7 +128,7 @@ def _blocker(case: SchedulerDecisions, action: Action, cause: Action, colocation
             if loss.cause is not None and loss.flag == Act.RUNNABLE and loss.cause.rsc not in (first, then):
                 found += _blocker(case, cause, loss.cause, loss.id, depth + 1) if depth < MAX_CAUSE_DEPTH else []
         return found
-    state = _STATES.get(cause.task, cause.task)
+    state = (_STATES | _OTHER_STATES).get(cause.task, "acted on")
     deeper = case.unmanaged_causes(first) if cause.task in ("stop", "demote") else []
     deeper = deeper or (case.stopped_causes(first, depth + 1) if depth < MAX_CAUSE_DEPTH else [])
     if colocation:

@@ -8,7 +8,7 @@ from hashell.model.values.scores import clip, score_text
 from hashell.stack.pengine.assign.promotable import promotion_score
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import Role, parse_role
-from hashell.status.why.action_dependencies import unrunnable_causes
+from hashell.status.why.action_dependencies import is_start_blocked, unrunnable_causes
 from hashell.status.why.bans import location_name, pending_stop_cause, ticket_cause
 from hashell.status.why.colocations import assigned_node_names
 from hashell.status.why.explanation_model import Answer, Cause
@@ -170,6 +170,9 @@ def _no_promotion_causes(case: SchedulerDecisions, rsc: Resource, instance: Reso
                 for c in negative
             ]
         if not any(cause.kind == "promotion-score" for cause in scores):
+            if not rsc.active_nodes and is_start_blocked(rsc):
+                text = "its agent sets a promotion score only after the start, which is blocked"
+                return [Cause(kind="no-promotion-score", node=node.name, text=text)]
             return [
                 Cause(
                     kind="no-promotion-score",

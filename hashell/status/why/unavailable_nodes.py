@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from hashell.client.fencing.coverage import find_fencing_gaps_at
 from hashell.model.operation.in_flight_operations import find_stops_delaying_join
 from hashell.status.dashboard.notices import describe_pending_node
+from hashell.status.pending_nodes import find_missing_controller
 from hashell.status.why.explanation_model import Cause
 
 if TYPE_CHECKING:
@@ -30,13 +31,7 @@ def node_causes(case: SchedulerDecisions, node: Node) -> list[Cause]:
     if node.shutdown:
         found.append(Cause(kind="shutdown", node=node.name, text=f"{node.name} is shutting down"))
     if node.pending:
-        found.append(
-            Cause(
-                kind="joining",
-                node=node.name,
-                text=describe_pending_node(node.name, find_stops_delaying_join(case.original, node.name)),
-            )
-        )
+        found.append(_explain_pending(case, node))
     elif node.fail_standby:
         found.append(
             Cause(
@@ -129,3 +124,16 @@ def _guest(node: Node) -> list[Cause]:
     if not node.online and (node.remote is None or node.remote.assigned_node is None):
         return [Cause(kind="offline", node=node.name, text=f"{node.name} is a guest node that is not connected")]
     return []
+
+
+def _explain_pending(case: SchedulerDecisions, node: Node) -> Cause:
+    """Explain why a node has not joined, with the deadline and remedy if it runs no controller."""
+    stops = find_stops_delaying_join(case.original, node.name)
+    missing = find_missing_controller(case.ws, node)
+    if stops or missing is None:
+        return Cause(kind="joining", node=node.name, text=describe_pending_node(node.name, stops))
+    first = f"restart the cluster services on {node.name}, unless they are still starting"
+    if missing.remedy:
+        first += "; fence it only if it stays pending"
+    text = f"{missing.text} ({missing.deadline})"
+    return Cause(kind="joining", node=node.name, text=text, first=first, remedy=missing.remedy)

@@ -1,0 +1,51 @@
+"""Describes members that have not joined the DC, for `status`, `why` and `cluster health`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from hashell.lightclass import dataclass
+from hashell.model.values.scalars import integer_of
+from hashell.status.time_formats import format_clock
+
+if TYPE_CHECKING:
+    from hashell.stack.pengine.state import Node
+    from hashell.stack.pengine.working_set import WorkingSet
+
+# Seconds within which the controller of a starting node normally follows it into the membership.
+_GRACE = 30
+
+
+@dataclass(frozen=True)
+class MissingController:
+    """A pending node that runs no controller. `deadline` is a clause that states when it is fenced, if ever."""
+
+    text: str
+    deadline: str
+    remedy: str
+    is_overdue: bool
+
+
+def find_missing_controller(ws: WorkingSet, node: Node) -> MissingController | None:
+    """Describe a pending node without a controller. Return None for any other node."""
+    if not node.pending or node.unclean:
+        return None
+    state = next((each for each in ws.cib.iterfind("status/node_state") if each.get("id") == node.id), None)
+    if state is None or state.get("crmd", "offline").lower() not in ("offline", "0"):
+        return None
+    since = integer_of(state, "in_ccm") or 0  # older DCs record only "true"
+    if not ws.node_pending_ms:
+        deadline = "there is no deadline, because node-pending-timeout is 0"
+    elif not ws.quorate:
+        deadline = "node-pending-timeout cannot fence it without quorum"
+    elif not since:
+        deadline = "there is no deadline, because the DC does not support node-pending-timeout"
+    else:
+        expiry = format_clock(since + ws.node_pending_ms // 1000, ws.now_s())
+        deadline = f"it is due to be fenced when node-pending-timeout expires at {expiry}"
+    return MissingController(
+        f"{node.name} is pending: it is a member, but its controller has not joined",
+        deadline,
+        f"node fence {node.name}" if ws.quorate else "",
+        is_overdue=0 < since <= ws.now_s() - _GRACE,
+    )

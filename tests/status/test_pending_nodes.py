@@ -1,0 +1,67 @@
+"""What `status` and `why` report about a member without a controller."""
+
+from __future__ import annotations
+
+import pytest
+from lxml import etree
+
+from hashell.model.values.dates import from_epoch
+from hashell.status.dashboard.build import build_board
+from hashell.status.dashboard.notices import notices_of
+from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.time_formats import format_clock
+from hashell.status.why.explain import explain_resource
+from tests.stack.pengine.cibs import NOW, cib, clone, group, options, primitive, state
+from tests.status.why.situations import FENCE, colocation
+
+DB = clone("db", primitive("pg"), promotable="true", clone_max="2")
+UNPROBED = '<rsc_location id="l" rsc="web" node="n3" score="-INFINITY" resource-discovery="never"/>'
+
+
+def build_cib(
+    resources: str = "", constraints: str = "", *, timeout: str = "0", since: object = NOW - 100, crmd: str = "0"
+) -> etree._Element:
+    pending = f'<node_state id="3" uname="n3" in_ccm="{since}" crmd="{crmd}" join="down" expected="down"/>'
+    states = state(1, attrs={"master-pg": "10"}) + state(2) + pending
+    config = options(stonith_enabled="true", node_pending_timeout=timeout)
+    return etree.XML(cib(resources + FENCE, constraints, nodes=3, states=states, config=config))
+
+
+def explain(root: etree._Element, name: str) -> str:
+    return "\n".join(explain_resource(root, name, now=from_epoch(NOW, 0)).lines())
+
+
+@pytest.mark.parametrize(
+    ("name", "resources", "constraints"),
+    [
+        ("web", primitive("web"), ""),
+        ("b", group("g", primitive("a"), primitive("b")), ""),
+        ("db", DB, ""),
+        ("c", clone("c", group("g", primitive("a"), primitive("b"))), ""),
+        ("web", DB + primitive("web"), UNPROBED + '<rsc_order id="o" first="db" then="web"/>'),
+        ("web", primitive("a") + primitive("web"), UNPROBED + colocation("c", "web", "a")),
+    ],
+    ids=["primitive", "group", "promotable", "cloned-group", "ordered", "colocated"],
+)
+def test_why_traces_a_blocked_start_to_the_node(name: str, resources: str, constraints: str) -> None:
+    text = explain(build_cib(resources, constraints), name)
+    assert "probed on n3" in text and "no deadline" in text and "node fence n3" in text, text
+    assert not any(wrong in text for wrong in ("going to be", "be monitor", "resource refresh", "an action")), text
+
+
+def test_status_and_why_give_the_deadline() -> None:
+    root = build_cib(DB, timeout="10min")
+    problem = problems_of(build_board(root, now=NOW))[0]
+    deadline = format_clock(NOW + 500, NOW)
+    assert problem.remedy == "node fence n3" and deadline in problem.what and deadline in explain(root, "db")
+
+
+@pytest.mark.parametrize(("since", "counts"), [(NOW - 100, [1, 0]), (NOW - 2, [0, 1]), ("true", [0, 1])])
+def test_a_pending_node_is_a_notice_until_it_is_overdue(since: object, counts: list[int]) -> None:
+    board = build_board(build_cib(since=since), now=NOW)
+    assert [sum(each.state == "pending" for each in find(board)) for find in (problems_of, notices_of)] == counts
+
+
+def test_fencing_is_not_advised_for_a_controller_that_is_joining() -> None:
+    text = explain(build_cib(DB, crmd="online"), "db")
+    assert "probed on n3" in text and "node fence" not in text

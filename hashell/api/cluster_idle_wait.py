@@ -3,19 +3,21 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
-from hashell.api.requested_states import Goal, derive_goals, find_unmet_goals
+from hashell.api.requested_states import Goal, State, derive_goals, find_unmet_goals
 from hashell.api.session_context import Context
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.transition_progress import DEFAULT_SECONDS, follow_transition
 from hashell.grammar.checks.order_cycles import list_order_cycles
 from hashell.grammar.cib import Cib
+from hashell.lightclass import replace
 from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.model.values.ids import base_name
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.status_model import Board
 from hashell.status.fencing_reasons import FencingReasons, diagnose_fencing
@@ -56,7 +58,12 @@ def take_baseline(context: Context) -> Baseline | None:
 
 
 def wait_for_transition(
-    context: Context, baseline: Baseline | None, seconds: float = DEFAULT_SECONDS, goals: Sequence[Goal] | None = None
+    context: Context,
+    baseline: Baseline | None,
+    seconds: float = DEFAULT_SECONDS,
+    goals: Sequence[Goal] | None = None,
+    *,
+    optional: Collection[str] = (),
 ) -> ExitCode:
     """Wait until the DC has finished its transition, and return the exit code OK or TIMEOUT.
 
@@ -66,6 +73,8 @@ def wait_for_transition(
     `goals` lists the states that the command requested, such as a resource being started. Unless it is None,
     HashellError is also raised if a goal was missed, or if a changed resource is not in its configured state. For a CIB
     file, return OK at once.
+
+    `optional` names resources that cause a warning instead of an error if they do not start.
     """
     if context.is_file:
         return ExitCode.OK
@@ -85,15 +94,19 @@ def wait_for_transition(
         cib = context.cib()
         _refuse_stalled_transition(cib)
         board, idle_since = context.board(), idle_since or time.monotonic()
-        unmet = find_unmet_goals(cib, board, goals or ())
+        required = _exempt_resources(board, optional)
+        unmet = find_unmet_goals(cib, required, goals or ())
         may_resolve = unmet and (all(each.is_pending for each in unmet) or _is_outdated(context, cib))
         if may_resolve and time.monotonic() < idle_since + _PENDING_SECONDS:
             on_wait(f"{unmet[0].message} yet")
             continue
         context.note("the cluster has settled")
+        for each in find_unmet_goals(cib, board, [Goal(name, State.CONFIGURED) for name in optional]):
+            if not each.is_pending:
+                context.tell(Warned(message=each.message, hint=f"`why {each.name}` shows the reason"))
         if baseline is not None:
             _refuse_new_fencing(context, baseline.board, board)
-            _refuse_new_failures(baseline.board, board)
+            _refuse_new_failures(_exempt_resources(baseline.board, optional), required)
         if unmet:
             errors = (
                 failed(each.message, f"`why {each.name}` shows the reason", reason="state-not-reached")
@@ -105,6 +118,15 @@ def wait_for_transition(
         Warned(message=f"the cluster was still busy after {seconds:.0f} s", hint="`status` shows the pending actions")
     )
     return ExitCode.TIMEOUT
+
+
+def _exempt_resources(board: Board, names: Collection[str]) -> Board:
+    """Return the cluster status as if the named resources had no failed actions and were not expected to run."""
+    return replace(
+        board,
+        resources=tuple(replace(view, idle=False) if base_name(view.id) in names else view for view in board.resources),
+        failures=tuple(failure for failure in board.failures if base_name(failure.resource) not in names),
+    )
 
 
 def _is_outdated(context: Context, cib: Cib) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from hashell.api.cluster_idle_wait import take_baseline, wait_for_transition
 from hashell.api.requested_states import Goal, State
 from hashell.client.diagnostics import Warned
+from hashell.grammar.cib import Cib
 from hashell.health.wait_for_all_override import plan_unblock
 from hashell.health.wait_for_all_override import unblock as carry_out
 from hashell.model.exit_codes import ExitCode
@@ -16,7 +17,7 @@ def unblock(session: Session, words: Arguments) -> ExitCode:
     """Give this partition quorum although wait_for_all is still waiting for absent nodes.
 
     The absent nodes are fenced or, with --confirm-down, declared to be powered off. The command then waits until the
-    resources have started.
+    resources have started. A fence device that does not start is only a warning: it often loses power with its node.
     """
     plan = session.run(plan_unblock(session.cluster(), is_confirmed=words.has("--confirm-down")))
     if plan is None:
@@ -43,4 +44,13 @@ def unblock(session: Session, words: Arguments) -> ExitCode:
         "next cluster start"
     )
     goals = [Goal(view.id, State.CONFIGURED) for view in session.board().resources if not view.depth]
-    return wait_for_transition(session, baseline, goals=goals)
+    return wait_for_transition(session, baseline, goals=goals, optional=_list_fencing_resources(session.cib()))
+
+
+def _list_fencing_resources(cib: Cib) -> list[str]:
+    """Return the ids of the fence devices, and of the groups and clones that contain nothing else."""
+    return [
+        resource.get("id", "")
+        for resource in cib.section("resources").iter("primitive", "group", "clone")
+        if all(cib.query.is_fence_device(each) for each in resource.iter("primitive"))
+    ]

@@ -64,6 +64,17 @@ class ConfigurationDiscarded(Diagnostic):
     helps = "repeat the changes that are still needed, then remove that file on {node}"
 
 
+class NodeWriteStalled(Diagnostic):
+    """A node's write of its CIB is overdue, but has not failed."""
+
+    code = "H336"
+    severity = Severity.WARNING
+    node: str
+    seconds: int
+    says = "{node} has been writing the configuration to disk for {seconds} s; a crash there loses recent changes"
+    helps = "inspect the kernel log and I/O load on {node}, and repair the disk that holds its CIB directory"
+
+
 def find_storage_failure(reports: Sequence[StorageReport], nodes: int) -> ChangeNotStored | None:
     """Return an error if disk failures keep a majority of the configured nodes from storing the CIB, or None."""
     causes = [f"{report.node}: {report.error}" for report in reports if report.error]
@@ -78,5 +89,7 @@ def describe_storage_problems(reports: Iterable[StorageReport]) -> list[Diagnost
     for report in reports:
         if report.error:
             problems.append(NodeCannotStore(node=report.node, cause=report.error))
+        if report.stalled_seconds:
+            problems.append(NodeWriteStalled(node=report.node, seconds=report.stalled_seconds))
         problems += [ConfigurationDiscarded(node=report.node, path=path) for path in report.discarded]
     return problems

@@ -5,7 +5,10 @@ from __future__ import annotations
 import asyncio
 import errno
 import os
+import threading
+import time
 from collections.abc import AsyncIterator
+from types import SimpleNamespace
 
 import pytest
 
@@ -112,3 +115,36 @@ async def test_repeating_an_unstored_change_fails_again(cluster, line):
 def test_a_majority_of_working_disks_is_enough(working, failing, nodes, is_stored):
     reports = [StorageReport("a")] * working + [StorageReport("b", "disk full")] * failing
     assert (find_storage_failure(reports, nodes) is None) == is_stored
+
+
+async def test_a_stalled_write_is_reported_without_failing_the_commit(cluster, monkeypatch):
+    now, entered, released, write = 0.0, threading.Event(), threading.Event(), CibDirectory.write_new
+
+    def hang(*arguments):
+        entered.set()
+        released.wait()
+        return write(*arguments)
+
+    async def list_stalls():
+        board = build_board(await cluster.cib(), DaemonState(storage=await cluster.storage_reports()))
+        return [(problem.node, problem.grave) for problem in problems_of(board) if "writing" in problem.what]
+
+    monkeypatch.setattr("hashell.stack.cib.disk_writer.time", SimpleNamespace(monotonic=lambda: now, ctime=time.ctime))
+    await cluster.change(adding("a"))
+    (healthy,) = await cluster.storage_reports()
+    monkeypatch.setattr(CibDirectory, "write_new", hang)
+    writer = await LiveCluster.open(cluster.source)
+    commit = asyncio.create_task(writer.change(adding("b")))
+    try:
+        assert await asyncio.to_thread(entered.wait, DEADLINE)
+        now = 9.0
+        assert not await list_stalls()
+        now = 10.0
+        assert await list_stalls() == [(healthy.node, True)]
+        await cluster.check_stored()
+        assert not commit.done()
+    finally:
+        released.set()
+        await commit
+        await writer.close()
+    assert not await list_stalls()

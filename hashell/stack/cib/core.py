@@ -102,7 +102,7 @@ class CibCore:
     Callbacks supply information about the host. `clock_text(now)` formats the time for `cib-last-written`.
     `groups(user)` returns a user's UNIX groups. `unguarded()` returns the reason why watchdog fencing must not be
     enabled from this node, or ''. `list_discarded()` returns the backup files of configurations that a peer's CIB
-    replaced.
+    replaced. `measure_stall()` returns the age in seconds of a stalled disk write, or 0.
     """
 
     def __init__(
@@ -117,6 +117,7 @@ class CibCore:
         unguarded: Callable[[], str] = str,
         is_provisional: bool = False,
         list_discarded: Callable[[], Sequence[str]] = tuple,
+        measure_stall: Callable[[], int] = int,
     ) -> None:
         self.node = node
         self.document = document
@@ -132,6 +133,7 @@ class CibCore:
         self._is_provisional = is_provisional
         self._adoption_digests: dict[str, str | None] | None = None  #: by member, while that ping is unanswered
         self._list_discarded = list_discarded
+        self._measure_stall = measure_stall
         self._knows_terms = {node}  #: members that raise terms themselves
         self._user_admin_epoch = 0
         self.stopping = False
@@ -389,7 +391,11 @@ class CibCore:
             return self.status, None, []
         if op == "cib_query" and element.get("cib_section") == storage_report.XPATH:
             report = storage_report.StorageReport(
-                self.node, self._issuer.error, tuple(self._list_discarded()), self._commits.partition.is_quorate
+                self.node,
+                self._issuer.error,
+                tuple(self._list_discarded()),
+                self._commits.partition.is_quorate,
+                self._measure_stall(),
             )
             return Rc.OK, report.to_xml(), []
         if op == "cib_query":

@@ -76,6 +76,7 @@ class CibDaemon(Daemon[CibCore]):
             ),
             is_provisional=loaded.is_provisional,
             list_discarded=self._list_discarded,
+            measure_stall=self._writer.measure_stall,
         )
 
     async def start(self) -> None:

@@ -19,6 +19,8 @@ from hashell.stack.internal_errors import report_task_failure
 
 #: Seconds until a write that failed is tried again.
 RETRY_SECONDS = 5.0
+#: Seconds after which an unfinished write is reported as stalled.
+STALL_SECONDS = 10
 _SEVERITY = {Severity.ERROR: "error", Severity.WARNING: "warning", Severity.NOTE: "notice"}
 
 log = logging.getLogger("cib")
@@ -46,6 +48,12 @@ class DiskWriter:
         self._task: asyncio.Task[None] | None = None
         self._wake = asyncio.Event()
         self._finishing = self._failing = False
+        self._writing_since: float | None = None
+
+    def measure_stall(self) -> int:
+        """Return the age in seconds of the write in progress if it has reached STALL_SECONDS, otherwise 0."""
+        seconds = 0 if self._writing_since is None else int(time.monotonic() - self._writing_since)
+        return seconds if seconds >= STALL_SECONDS else 0
 
     def keep_discarded(self, document: etree._Element) -> None:
         """Queue a backup of a configuration that a peer's CIB replaced, to be saved before the next write."""
@@ -63,9 +71,11 @@ class DiskWriter:
             document, self._waiting = copy_tree(self._waiting), None
             self._wake.clear()
             serial, discarded = self._serial, tuple(self._discarded)
+            self._writing_since = time.monotonic()
             notes = await asyncio.to_thread(
                 self._storage.store, document, time.ctime(), discarded, is_provisional=self._is_provisional
             )
+            self._writing_since = None
             error = next((note.reason or "write failed" for note in notes if isinstance(note, CibNotWritten)), "")
             if not error:
                 del self._discarded[: len(discarded)]

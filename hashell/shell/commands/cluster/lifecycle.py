@@ -217,7 +217,8 @@ def _warn_of_unstored_changes(session: Session) -> None:
         async with asyncio.timeout(3.0):
             cluster = await open_cluster(session.connection.place())
             try:
-                session.tell(*describe_storage_problems(each for each in await cluster.storage_reports() if each.error))
+                reports = await cluster.storage_reports()
+                session.tell(*describe_storage_problems(each for each in reports if each.has_write_problem))
             finally:
                 await cluster.close()
 

@@ -332,7 +332,7 @@ class Demo:
 
 
 def fetch_node(url: str) -> str:
-    """Return the node name on the page at `url`, or '' if the request fails."""
+    """Fetch the demo's web page and return the name of the node that served it, or '' on failure."""
     # A proxy from the environment could not reach this host's local addresses.
     direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     try:
@@ -381,7 +381,11 @@ def find_free_site(site: tuple[str, int], has_address: Callable[[str], bool]) ->
 
 
 def check_machine(folder: Path, address: str) -> None:
-    """Raise HashellError if the demo's address is unreachable, or its directory is unusable or short of space."""
+    """Raise HashellError unless this host can run `hashell demo`.
+
+    The host needs a route to the loopback address `address`, and enough free space in `folder`, which is created if
+    necessary.
+    """
     with socket.socket(type=socket.SOCK_DGRAM) as probe:
         try:
             probe.connect((address, 9))

@@ -112,7 +112,10 @@ def _reject_change(self: Any, name: str, value: Any = None) -> None:
 def _dataclass(
     cls: type | None = None, /, *, frozen: bool = False, eq: bool = True, kw_only: bool = False, slots: bool = False
 ) -> type | Callable[[type], type]:
-    """Decorate a class like `dataclasses.dataclass`. `slots` only affects type checkers."""
+    """Turn a class into a data class, at a lower import-time cost than `dataclasses.dataclass`.
+
+    `slots` is accepted for compatibility, and has no effect at run time.
+    """
     methods: dict[str, Any] = {"__init__": _init, "__repr__": _repr}
     if eq:
         methods |= {"__eq__": _eq, "__hash__": _hash if frozen else None}

@@ -29,7 +29,10 @@ class Scope(NamedTuple):
         return "cluster_property_set" if self.section == "crm_config" else "meta_attributes"
 
     def build_xpath(self, name: str | None, pair_id: str | None) -> str:
-        """Return the XPath of this scope's nvpairs with the given name and id; None matches any."""
+        """Return the XPath that finds an attribute's nvpairs in the selected CIB section, node and attribute set.
+
+        If `name` or `pair_id` is None, any name or id matches.
+        """
         owner = f"/cib/configuration/{self.section}"
         if self.node and self.section == "status":
             owner = f"/cib/status/node_state{_predicate('id', self.node.id)}/transient_attributes"

@@ -1,4 +1,7 @@
-"""CIB requests for the tools: to the CIB manager, or to the file that CIB_file or CIB_shadow names."""
+"""CIB access for hashell's replacements of Pacemaker tools such as `cibadmin`.
+
+Requests go to the CIB manager, unless the environment variable CIB_file or CIB_shadow selects a file.
+"""
 
 from __future__ import annotations
 

@@ -107,7 +107,10 @@ def obstacle(cib: etree._Element, node: int, covered: Collection[str]) -> str:
 
 
 def _may_run(resource: etree._Element) -> bool:
-    """Return whether a resource may be active, that is, its history does not prove that it stopped."""
+    """Return whether a resource may still be active on a node, according to its `<lrm_resource>` history.
+
+    It counts as inactive if the history is empty, or ends with a successful stop or a probe that found it stopped.
+    """
     last = resource.find(f"lrm_rsc_op[@id='{resource.get('id')}_last_0']")
     if last is None:
         return len(resource) > 0
@@ -116,7 +119,10 @@ def _may_run(resource: etree._Element) -> bool:
 
 
 def _is_covered(parameters: Attributes, covered: Collection[str]) -> bool:
-    """Return whether the fencing lease covers every IP address that a resource's parameters can configure."""
+    """Return whether a resource has IP addresses, and an expired fencing lease would block all of them.
+
+    `covered` lists the addresses that the lease blocks. Every value that a rule could give a parameter is checked.
+    """
     addresses = [value.partition("/")[0] for name in ADDRESSES.values() for value in parameters.possible(name)]
     return bool(addresses) and all(address in covered for address in addresses)
 

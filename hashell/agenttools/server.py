@@ -1,7 +1,9 @@
-"""The tool server, which runs each tool call in a fork that has its modules already imported.
+"""A server that speeds up agents' calls to tools such as crm_attribute by avoiding Python's import time.
 
-Its standard input is the socket that `call.py` connects to. The executor starts it on demand
-(`hashell.stack.lrmd.tool_server_activation`). Modules that one call had to import are preloaded for later calls.
+Each call runs in a fork of the server. Modules that one call had to import are preloaded for later calls.
+
+The executor starts the server on demand (`hashell.stack.lrmd.tool_server_activation`). The server's standard input is
+the socket that `call.py` connects to.
 """
 
 from __future__ import annotations

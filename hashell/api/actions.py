@@ -1,4 +1,4 @@
-"""Plans and runs the everyday actions on resources and nodes."""
+"""The API's preview and execution of resource and node actions, such as start, stop, move and standby."""
 
 from __future__ import annotations
 
@@ -81,7 +81,7 @@ class ActionRequest:
         return build_plan(changes, steps, [*risks, *fencing_gap_warnings(before, after.root), *notes])
 
     def _is_disruption_expected(self) -> bool:
-        """Return whether the action requests that a running resource stop or move."""
+        """Return whether this API call is a stop, move or standby that will interrupt a running resource."""
         board = build_board(self._before)
         if self._verb == "standby":
             return bool(board.on(self._target))

@@ -33,7 +33,10 @@ class Action:
 
 
 def cib_edit_for(action: Action) -> Callable[[Cib], object] | None:
-    """Return the CIB edit that implements an action, or None if it needs a request to a daemon."""
+    """Return a function that carries out an API action, such as move or standby, by editing the CIB.
+
+    Return None if the action needs a request to a daemon instead.
+    """
     subject, argument = action.subject, action.argument
     table: dict[str, Callable[[Cib], object]] = {
         "move": lambda cib: move_and_ban.prefer(cib, subject, argument),
@@ -66,7 +69,10 @@ def check_possible(action: Action, cib: _Element) -> None:
 
 
 def shell_command_for(action: Action, nodes: Collection[str]) -> str:
-    """Return the hashell command equivalent to an action. `nodes` are the cluster's node names."""
+    """Return the hashell command for an administrative API request, such as `node standby node1`.
+
+    `nodes` has the cluster's node names, to distinguish node maintenance from resource maintenance.
+    """
     verb, subject, argument = action.verb, action.subject, action.argument
     match verb:
         case "ticket":

@@ -1,4 +1,4 @@
-"""Parses the configuration text that a caller passes. The text never reaches the shell."""
+"""Parses the crm configuration text passed to the API. The text is never executed as commands."""
 
 from __future__ import annotations
 
@@ -54,9 +54,9 @@ def parse_files(files: Mapping[str, str], *, deletes: bool) -> list[Statement]:
 
 
 def refuse_secret_values(statements: Sequence[Statement]) -> None:
-    """Raise HashellError if the statements contain a secret in clear text.
+    """Raise HashellError if a read-only user's crm statements contain a secret in clear text.
 
-    The plan would otherwise reveal to a read-only user whether a guess equals the stored secret.
+    A preview of the resulting changes would reveal whether a guessed value equals the stored secret.
     """
     for statement in statements:
         for element in statement.element.iter(etree.Element):

@@ -1,7 +1,8 @@
-"""Carries out a change of the configuration: stop the resources to delete, deliver secrets, commit, wait.
+"""Applies a configuration change that was requested through the API.
 
-Each step is planned from the cluster's current state and leaves a valid configuration, so an interrupted run needs no
-journal: the next run does what remains.
+It stops any resources that will be deleted, copies secrets to the nodes, commits the change, and waits for the cluster
+to act on it. Each step starts from the cluster's current state and leaves a valid configuration. An interrupted change
+can therefore be finished by repeating the request.
 """
 
 from __future__ import annotations
@@ -110,10 +111,10 @@ def _stop_resources(caller: Caller, request: TextRequest, proposal: Proposal, se
 
 
 def _require_remainder(approved: Plan, remaining: Plan, *, is_exact: bool) -> None:
-    """Raise HashellError if the work that remains of a change goes beyond the plan that the user approved.
+    """Raise HashellError if a recomputed plan has configuration changes that the user did not approve.
 
-    The `remaining` plan may contain only configuration changes that are also in `approved`. With `is_exact`, the same
-    rule applies to disruptions, such as resource restarts.
+    The plan is recomputed, as `remaining`, after resources have been stopped for deletion. With `is_exact`, unapproved
+    disruptions such as resource restarts are refused too.
     """
     old, new = (
         {(step.disruption, step.resource) for step in plan.steps if step.disruption} for plan in (approved, remaining)

@@ -1,4 +1,4 @@
-"""The errors that carry a plan or a partial result."""
+"""The Python API's exceptions for changes that were refused or only partly applied."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ from hashell.model.exit_codes import ExitCode
 
 
 class Refused(HashellError):
-    """The error for a request whose plan is not the expected one, or causes a disruption that was not allowed.
+    """The error for a change that differs from its reviewed dry run, or is more disruptive than was allowed.
 
-    Nothing was changed. `plan` holds the refused plan.
+    Nothing was changed. `plan` describes what the change would have done.
     """
 
     def __init__(self, cause: HashellError, plan: Plan) -> None:

@@ -90,12 +90,19 @@ class Caller(Context):
         return is_acl_filtered(cib) or bool(user and acl.may_be_filtered(cib, user, unix_groups(user)))
 
     def is_status_hidden(self) -> bool:
-        """Return whether ACLs may hide where all resources run. Raises HashellError."""
+        """Return whether the user is restricted by ACLs and sees no operation history. Raises HashellError.
+
+        To such a user, running resources appear stopped.
+        """
         return self.is_restricted() and not has_history(self.cib().root)
 
     @contextmanager
     def changing(self, purpose: str) -> Iterator[None]:
-        """Wrap an API call that changes the cluster, raising Incomplete if it fails after making a change."""
+        """Wrap an API call that changes the cluster, refusing it on a read-only connection.
+
+        `purpose` names the call. If the call fails after it has changed something, its HashellError is re-raised as
+        `Incomplete`, which carries the partial result.
+        """
         if self.read_only:
             raise deny(f"cannot run {purpose}: this connection is read-only")
         self.connection.purpose = purpose

@@ -1,4 +1,7 @@
-"""Builds a plan from the differences between two configurations, and decides whether it may be carried out."""
+"""Builds the API's preview of a configuration change, and checks that the caller accepts its risks.
+
+The preview, called a plan, lists the changed objects and the cluster actions that are predicted to follow.
+"""
 
 from __future__ import annotations
 
@@ -105,9 +108,12 @@ def build_plan(
 
 
 def authorize(plan: Plan, allow: Collection[str], expect: str, *, accept_risks: bool = False) -> None:
-    """Raise Refused if a plan differs from the one the caller reviewed, or has unapproved disruptions or risks.
+    """Raise Refused unless the API caller has approved `plan`, the predicted effects of a change.
 
-    An empty plan always passes, so that a request can be repeated after its reply was lost.
+    `expect` is the id of the plan that the caller reviewed; if given, it must match. `allow` must list each kind of
+    disruption that the plan causes. A plan with risk warnings also needs `expect` or `accept_risks`.
+
+    A plan that changes nothing always passes, so that a request can be repeated after its reply was lost.
     """
     if not plan.changed:
         return

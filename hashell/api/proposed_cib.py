@@ -1,4 +1,7 @@
-"""Turns configuration text into a validated target CIB with its plan, without changing anything."""
+"""Computes and validates the CIB that would result from applying crm configuration text.
+
+It also predicts the resulting cluster actions. The cluster itself is not changed.
+"""
 
 from __future__ import annotations
 
@@ -67,7 +70,10 @@ class Proposal:
 
 
 def propose(caller: Caller, request: TextRequest) -> Proposal:
-    """Compute the target CIB and the plan for a configuration request without applying it. Raises HashellError."""
+    """Compute the CIB that applying crm configuration text would produce, without changing the cluster.
+
+    The result also lists the changed objects and the predicted resource actions. Raises HashellError.
+    """
     workspace = Workspace(caller.connection, caller)
     before, is_local = workspace.config.root, caller.connection.is_local
     if caller.is_restricted():

@@ -41,7 +41,10 @@ class Goal(NamedTuple):
 
 
 class UnmetGoal(NamedTuple):
-    """A goal that was not reached. `is_pending`: the cluster is expected to reach it without further commands."""
+    """A state that a command requested, such as a resource being started, but the cluster has not reached.
+
+    `is_pending` is true if the cluster is expected to reach it without further commands.
+    """
 
     name: str
     message: str

@@ -59,7 +59,10 @@ class Resource:
 
 @dataclass(frozen=True)
 class Problem:
-    """A problem, or a notice about an intended condition."""
+    """A problem in the cluster status that the API returns, with its suggested remedy.
+
+    It may also be a notice about a deliberate state, such as maintenance mode.
+    """
 
     severity: str  #: error, warning or note
     kind: str  #: cluster, node, resource or constraint
@@ -163,7 +166,10 @@ class Configuration:
 
 @dataclass(frozen=True)
 class Change:
-    """A change of one object. `before` and `after` are masked, so they are equal if only a secret differs."""
+    """A change to one configuration object, with the object's text before and after.
+
+    Secrets are redacted, so `before` and `after` are equal if only a password changed.
+    """
 
     id: str
     kind: str  #: a statement keyword, or secret, attribute or failure
@@ -199,7 +205,7 @@ class Kept:
 
 @dataclass(frozen=True)
 class Plan:
-    """The effects that a request would have."""
+    """The preview of an API request: the configuration changes and cluster actions that it would cause."""
 
     id: str  #: a hash of the changes and the disruptive steps
     changed: bool

@@ -63,14 +63,12 @@ def require_readable_value(context: Context, value: str) -> None:
 
 
 class SecretSync:
-    """Plans and writes the secret files that the nodes need for a configuration change.
+    """Copies secret parameter values to the nodes that need them for a configuration change.
 
-    It covers the secret values that the caller supplies, and any secrets that the new CIB requires for the first time.
-    The constructor reads the nodes' current files, and raises HashellError if a node could be left without a current
-    value.
+    This covers the supplied `values`, and any secrets that the new CIB (`after`) newly requires.
 
-    A resource is banned from a node that lacks its secret. The constructor removes such bans from the new CIB for the
-    nodes that will receive the secret.
+    The constructor only plans the copies. It raises HashellError if a node could be left without a current value. If a
+    resource was banned from a node for lack of a secret that will now be copied, it removes that ban from `after`.
     """
 
     def __init__(self, context: Context, before: Element, after: Element, values: dict[Secret, str]) -> None:

@@ -1,4 +1,4 @@
-"""The base of a shell session and of an API connection: access to the cluster, and a sink for messages."""
+"""The common base class through which the shell and the Python API access a cluster and report messages."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class Context(ABC):
 
     @abstractmethod
     def tell(self, *diagnostics: Diagnostic) -> None:
-        """Report errors, warnings and notes."""
+        """Report errors, warnings and notes to the shell user or API caller."""
 
     def note(self, message: str) -> None:
         """Report progress."""
@@ -50,7 +50,7 @@ class Context(ABC):
         return self.connection.result_of(read_board(self.cluster()))
 
     def board_with_membership(self) -> Board:
-        """Return the cluster status with the membership data needed to report problems. Raises HashellError."""
+        """Return the cluster status from the CIB plus live daemon state, such as membership. Raises HashellError."""
         from hashell.status.dashboard.build import read_with_daemon_state
 
         return self.connection.result_of(read_with_daemon_state(self.cluster()))

@@ -169,9 +169,9 @@ class ClusterAgents:
         return networks.owner_of(address) if networks is not None else ""
 
     def has_file(self, path: str, runs: bool = False) -> bool | None:
-        """Return whether a path exists on any cluster node, or None if unknown.
+        """Return whether a path exists on any cluster node, or None if that cannot be determined.
 
-        runs: the file must also be executable.
+        If `runs` is true, the file must also be executable.
         """
         if not self._may_inspect_hosts():
             return None

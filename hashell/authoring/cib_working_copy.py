@@ -70,7 +70,10 @@ class _UndoStep:
     root: Element
 
     def after(self, base: Element) -> Element:
-        """Return this undo step's configuration rebased onto a newer CIB. Raises HashellError on a conflict."""
+        """Return the configuration saved for undo, merged with the changes in the newer CIB `base`.
+
+        Raises HashellError on a conflict.
+        """
         return self.root if base is self.base else _merge_or_raise(self.base, self.root, base)
 
 
@@ -171,7 +174,7 @@ class Workspace:
         return bool(self._planned[0]) and self._planned[0] == _canonical_text(self.config)
 
     def knows(self, plan: object) -> bool:
-        """Return whether the user has already seen these predicted cluster actions for the current working copy."""
+        """Return whether the user has previewed the uncommitted changes and was shown the same actions as `plan`."""
         return self.is_previewed and self._planned[1] == plan
 
     # -- current CIB -----------------------------------------------------------------------------------------
@@ -179,8 +182,8 @@ class Workspace:
     def present(self) -> Element:
         """Return the cluster's current CIB, which the caller must not modify. Raises HashellError.
 
-        Use this to get the cluster's status, because the status section in the working copy may be hours old. The CIB
-        that was read earlier is reused if it is known to be current, or if the cluster is still stopped.
+        Use this for status, because the working copy's status section may be hours old. If editing began on a stopped
+        cluster that is still unreachable, the CIB loaded at that time is returned.
         """
         try:
             cluster = self._connection.cluster()
@@ -271,7 +274,7 @@ class Workspace:
         return False
 
     def keep_order(self, before: Element) -> None:
-        """Restore the original order of the CIB's objects if they were sorted for editing."""
+        """Put the working copy's objects back in the order of the CIB `before`, if they were sorted for editing."""
         if self.config.sort:
             from hashell.grammar.edit.objects import keep_order
 
@@ -386,10 +389,10 @@ class Workspace:
         ]
 
     def _is_explicit(self, cycle: OrderCycle) -> bool:
-        """Return whether the user wrote an ordering cycle directly, rather than causing it by a later edit.
+        """Return whether an ordering cycle already existed when the last of its constraints was defined.
 
-        The cycle counts as written directly if it existed as soon as all of its constraints had been defined. The undo
-        history is used to check this.
+        False means that a later edit closed the cycle, for example by grouping the resources. Earlier configurations
+        are taken from the undo history.
         """
         from hashell.grammar.checks.order_cycles import list_order_cycles
 
@@ -399,7 +402,11 @@ class Workspace:
         return True
 
     def _reject_unknown_nodes(self, found: list[Diagnostic]) -> list[Diagnostic]:
-        """Upgrade new references to unknown nodes to errors, unless they were loaded from a file."""
+        """Return the diagnostics with each new warning about an unknown node turned into an error.
+
+        A warning stays a warning if the committed configuration already causes it, or if its object was loaded from a
+        file.
+        """
         from hashell.grammar.checks.semantic import check_constraint_nodes
 
         if not any(isinstance(f, UnknownNode) for f in found):
@@ -580,10 +587,9 @@ def _merge_or_raise(
 
 
 def _with_command(finding: Diagnostic, names: Collection[str]) -> Diagnostic:
-    """Return a validation error with a hint to run `configure edit` on the faulty object.
+    """Add a `configure edit OBJECT` hint to a validation error that does not suggest a command yet.
 
-    `names` lists the objects that will still exist after the current command. The error is returned unchanged if its
-    object is not among them, or if its hint already suggests a command.
+    The hint is added only for objects in `names`, which are those that will still exist after the current command.
     """
     if not isinstance(finding, CheckError) or finding.owner not in names or commands_in(finding.hint):
         return finding

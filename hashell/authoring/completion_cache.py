@@ -1,7 +1,6 @@
-"""An in-memory cache of cluster data for completion and highlighting, refreshed in the background.
+"""An in-memory cache of cluster data for completion and highlighting, refreshed by a background thread.
 
-Front ends read only this cache while the user types, so no key waits for a daemon, an agent or a disk. A separate
-thread fills it through a `Reader`.
+Front ends read only this cache while the user types, so that no keystroke waits for a daemon, an agent or a disk.
 """
 
 from __future__ import annotations
@@ -42,13 +41,19 @@ class Snapshot:
 
 
 class Reader(Protocol):
-    """The blocking data source of the cache, used only by its background thread."""
+    """The interface through which the tab completion cache loads cluster state and agent metadata.
+
+    Its methods may block, so only the cache's background thread calls them.
+    """
 
     def look(self) -> Snapshot:
-        """Read the CIB and the cluster status."""
+        """Return a snapshot of the CIB and cluster status, from which tab completion takes its candidates."""
 
     def values(self, name: str, word: str) -> list[Candidate]:
-        """Load completion candidates that require reading the disk or running agents."""
+        """Return the tab completions of the kind `name` for a partly typed word.
+
+        This is for the slow kinds, which require reading the disk or running agents.
+        """
 
     def info(self, standard: str, provider: str, agent: str) -> AgentInfo | None:
         """Return an agent's metadata, or None if it is unknown."""
@@ -85,7 +90,7 @@ class CompletionCache:
 
     @property
     def agents(self) -> CompletionCache:
-        """The source of agent names and metadata for completion. The cache implements that interface itself."""
+        """The provider of resource agent names and metadata for tab completion, which is this cache itself."""
         return self
 
     @property
@@ -134,9 +139,9 @@ class CompletionCache:
         return find_similar_agent(standard, agent, [candidate.text for candidate in self._cached_candidates("agents")])
 
     def has_network(self, address: str) -> bool | None:
-        """Always return None, meaning that it is unknown whether the address is in any node's subnet.
+        """Skip the check of whether an IP address is in any node's subnet, and return None for "unknown".
 
-        Querying the nodes would delay the user's typing.
+        This lookup runs while the user types, when querying the nodes would be too slow.
         """
         return None
 

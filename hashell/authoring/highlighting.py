@@ -34,7 +34,10 @@ class ClusterLookup(Protocol):
     """The cached cluster data that highlighting needs. No method may block."""
 
     def has(self, kind: str, name: str) -> bool | None:
-        """Return whether a name exists in a category such as `nodes` or `resources`, or None if unknown."""
+        """Return whether the cluster has an object with this name, or None if that is not known.
+
+        `kind` is the type of object, such as `nodes` or `resources`.
+        """
 
     def parse(self, words: list[Word]) -> Any:
         """Parse words into a statement. Raises HashellError."""
@@ -156,7 +159,7 @@ class LineHighlighter:
                 yield word, f"{strange.text} ({strange.hint})"
 
     def _missing(self, words: list[Word], statement: Any) -> Iterator[tuple[Word, str]]:
-        """Yield the words that refer to nonexistent objects or nodes, with their errors."""
+        """Yield (word, error message) for each reference to a nonexistent object or node in a crm statement."""
         element = statement.element
         names = [e.get("id", "") for e in element.iter(CHILD_REF, "resource_ref", "obj_ref")]
         names += [element.get(name, "") for name in _REFERENCES if element.tag.startswith("rsc_")]

@@ -59,9 +59,10 @@ class MetadataCache:
 
     @staticmethod
     def _write(path: Path, stamp: object, text: str) -> None:
-        """Write an agent's metadata to its cache file.
+        """Write an agent's metadata to its cache file. Raises OSError.
 
-        Raises OSError, or ValueError if the agent is not a file, because changes to it could not be detected.
+        `stamp` identifies the version of the agent's executable, so that an outdated entry can be detected. Raises
+        ValueError for an agent that has no executable file.
         """
         if not isinstance(stamp, tuple):
             raise ValueError(

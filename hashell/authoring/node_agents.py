@@ -45,7 +45,10 @@ class NodeAgents:
         self._known.pop((standard, provider, agent), None)
 
     def holders(self, standard: str, provider: str, agent: str) -> list[str] | None:
-        """Return the nodes that have an agent, or None if none was found and some did not respond."""
+        """Return the names of the nodes on which a resource agent is installed, or None if that is unknown.
+
+        An empty list is returned only if every node that was asked has replied that it lacks the agent.
+        """
         answers = self._asked(standard, provider, agent)
         if answers is None:
             return None

@@ -22,7 +22,11 @@ _ROUTES = "PATH=$PATH:/usr/sbin:/sbin; ip -o -4 route show && { ip -o -6 route s
 
 
 class NodeNetworks:
-    """Reads and caches the routing tables of the nodes in the cluster that the environment selects."""
+    """Looks up whether an IP address belongs to a cluster node or lies in one of the nodes' subnets.
+
+    The nodes' routing tables are read on demand and cached. `environ` holds the environment variables that select the
+    cluster.
+    """
 
     def __init__(self, environ: Mapping[str, str], clock: Callable[[], float] = time.monotonic) -> None:
         self._environ, self._clock = environ, clock

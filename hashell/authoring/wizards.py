@@ -48,7 +48,7 @@ class WizardParameter:
     names: tuple[str, ...] | list[str] = ()
 
     def problem(self, value: str) -> str:
-        """Return the validation error for a value, or '' if it is valid."""
+        """Return why a value is invalid for this wizard parameter, such as "is not a number", or '' if it is valid."""
         if self.kind == "number" and not re.fullmatch(r"[+-]?\d+|[+-]?INFINITY", value):
             return "is not a number"
         if self.kind == "id" and not _ID.match(value):
@@ -120,7 +120,10 @@ class Wizard:
         return found
 
     def generate(self, given: Mapping[str, str]) -> str:
-        """Return the crm statements for these parameter values. Raises HashellError."""
+        """Fill this wizard's template with the user's parameter values, and return the crm configuration text.
+
+        Raises HashellError.
+        """
         values = self.values(given)
         lines: list[str] = []
         for number, line in enumerate(self.text.strip().splitlines(), 1):
@@ -234,7 +237,7 @@ def load_wizard(name: str) -> Wizard:
 
 
 def _check_types(wizard: Wizard) -> None:
-    """Raise TypeError if a value that must be a string is not one."""
+    """Raise TypeError if a text field of a wizard definition, such as a parameter's default, is not a string."""
     values: list[tuple[str, object]] = [(key, getattr(wizard, key)) for key in ("summary", "about", "text")]
     for each in wizard.parameters:
         values += [

@@ -16,9 +16,10 @@ from hashell.stack.wire.cib.permissions import AclChecker
 
 
 async def may_create_bare_elements(settings: NodeSettings, user: str, old: etree._Element, new: etree._Element) -> bool:
-    """Return whether ACLs give the user write access to all bare XML elements that a CIB change adds.
+    """Return whether ACLs let the user write every added CIB element that has nothing but an `id`.
 
-    A bare element has no children and no attribute other than `id`, such as a member of a resource set.
+    Pacemaker lets any user create such elements. Without this check, a read-only user could add a member to a
+    constraint's resource set, and so move a resource.
     """
     added = set(_find_bare_leaves(new)) - set(_find_bare_leaves(old))
     if not added or user in SUPERUSERS:

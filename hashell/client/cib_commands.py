@@ -49,10 +49,10 @@ class _Difference:
         self.replaces: list[CibCommand] = []
 
     def compare(self, old: etree._Element, new: etree._Element) -> etree._Element | None:
-        """Compare two versions of a CIB element and return an XML fragment of the additions and updates, or None.
+        """Work out the CIB updates that turn the element `old` into `new`.
 
-        Such a fragment cannot express deletions or replacements. CIB commands for those are appended to `self.deletes`
-        and `self.replaces`.
+        Additions and changed values are returned as an XML fragment to merge into the CIB, or None if there are none.
+        Deletions and replacements need commands of their own, which are appended to `self.deletes` and `self.replaces`.
         """
         if _text(old) == _text(new):
             return None

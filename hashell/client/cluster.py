@@ -33,7 +33,8 @@ def _raise_if_error(diagnostic: Diagnostic) -> None:
 class Cluster(ABC):
     """A connection to a cluster. Every method may raise HashellError with a diagnostic and a remedy.
 
-    Returned CIBs are the caller's own copies. Commits are added to the user's rollback record.
+    Returned CIBs are copies that the caller may modify. Commits are saved in a per-user history file, so that they can
+    be rolled back.
     """
 
     live = False
@@ -69,7 +70,7 @@ class Cluster(ABC):
 
     @contextmanager
     def without_record(self) -> Iterator[None]:
-        """Keep the commits inside this block out of the rollback record."""
+        """Do not record the commits made inside this `with` block in the log from which users can undo changes."""
         self._is_recording = False
         try:
             yield
@@ -103,8 +104,8 @@ class Cluster(ABC):
     async def check_stored(self) -> None:  # noqa: B027  # a file holds nothing in memory
         """Report a problem if too few nodes could write the current configuration to disk.
 
-        Call this when a request turns out to need no change. The user may be retrying an earlier change that took
-        effect in memory but was never saved.
+        Call this when a command has nothing to commit because the CIB already has the requested values. The user may be
+        retrying a change that took effect in memory but was never saved.
         """
 
     async def lacks_quorum(self) -> bool:
@@ -173,7 +174,7 @@ class Cluster(ABC):
 
     @abstractmethod
     async def _replace(self, new: etree._Element) -> None:
-        """Overwrite the whole CIB in the cluster or file. Subclasses implement this for `replace`."""
+        """Write `new` over the entire CIB. Each subclass implements this for its storage: a live cluster or a file."""
 
     @abstractmethod
     async def set_ticket(self, ticket: str, values: Mapping[str, str] | None) -> None:
@@ -199,7 +200,10 @@ class Cluster(ABC):
         raise self._needs_live("the fencing history")
 
     async def ask_fence_device(self, device: str, node: str) -> FenceTest:
-        """Test whether a fence device can report on a node, without fencing it."""
+        """Test a fence device by asking it for a node's power status, without fencing the node.
+
+        A device that does not support `status` is tested with `monitor`.
+        """
         raise self._needs_live(f"asking {device}")
 
     async def fence(
@@ -229,11 +233,17 @@ class Cluster(ABC):
         raise self._needs_live(f"attribute {name}")
 
     async def cleanup(self, resource: str = "", node: str = "", operation: str = "", interval: str = "") -> None:
-        """Clear resource failures, so that the cluster tries again. Empty arguments mean all."""
+        """Clear recorded resource failures, so that the cluster tries to run the resources again.
+
+        Each argument that is given narrows the selection. Without any, all failures on all nodes are cleared.
+        """
         raise self._needs_live("cleanup")
 
     async def refresh(self, resource: str = "", node: str = "") -> None:
-        """Delete the operation history and probe again. Empty arguments mean all."""
+        """Delete a resource's operation history on a node, so that the cluster probes the resource again.
+
+        An empty `resource` means all resources, and an empty `node` means all nodes.
+        """
         raise self._needs_live("refresh")
 
     async def fail(self, resource: str, node: str) -> None:

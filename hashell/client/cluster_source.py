@@ -120,7 +120,7 @@ def _legacy_shadow_directory(environ: Mapping[str, str]) -> Path:
 
 
 def _looks_like_cib(path: Path) -> bool:
-    """Distinguish a shadow CIB from another file with such a name, like a backup of /etc/shadow."""
+    """Return whether a file begins with CIB XML, to distinguish a shadow CIB from a backup of /etc/shadow."""
     try:
         if not path.is_file():
             return False

@@ -43,7 +43,10 @@ class UnconfirmedChange:
 
 
 async def announce(settings: NodeSettings, mark: str, until: float) -> None:
-    """Announce to all nodes that a change made on this node awaits confirmation."""
+    """Notify all nodes that a configuration change will be rolled back unless the user confirms it in time.
+
+    `mark` identifies the change, and `until` is the deadline. Both are published in a private node attribute.
+    """
     await _call_attrd(settings, lambda manager: manager.update(_NOTE, f"{mark} {until:.0f}", private=True))
 
 
@@ -91,7 +94,11 @@ async def confirm_change(settings: NodeSettings, change: UnconfirmedChange) -> b
 
 
 async def _read_attribute(settings: NodeSettings) -> dict[str, str]:
-    """Return each node's value of the private attribute that tracks changes awaiting confirmation."""
+    """Return each node's commit-confirm state, as published in a private node attribute.
+
+    A value identifies a change that requires confirmation, and gives its rollback deadline or the decision on it. Nodes
+    without a value are omitted.
+    """
     found = await _call_attrd(settings, lambda manager: manager.query(_NOTE)) or {}
     return {node: note for node, note in found.items() if note}
 

@@ -60,7 +60,10 @@ class Connection:
         return self._change_count + (self.opened.change_count if self.opened is not None else 0)
 
     def count_change(self) -> None:
-        """Increment the change counter for a cluster change made outside this connection, such as a file update."""
+        """Record that the cluster was changed by other means than this connection, such as by writing a file.
+
+        Callers compare `change_count` before and after a command to learn whether it changed anything.
+        """
         self._change_count += 1
 
     def place(self) -> Source:
@@ -134,7 +137,10 @@ class Connection:
             self._tell(caveat)
 
     def check_stored(self) -> None:
-        """Report a problem if too few nodes have the configuration on disk. Do nothing for a stopped cluster."""
+        """Report a problem if disk write errors on the nodes mean that the configuration is not durably saved.
+
+        Do nothing if the cluster cannot be reached.
+        """
         try:
             cluster = self.cluster()
         except HashellError:
@@ -142,9 +148,9 @@ class Connection:
         self.result_of(cluster.check_stored())
 
     def approve_change(self) -> None:
-        """Call the `before_change` hook, which can veto a change to the cluster by raising an exception.
+        """Obtain approval for changing the cluster from the `before_change` hook, which raises to refuse.
 
-        The hook is skipped if an earlier call has already passed it.
+        The approval is remembered, so repeated calls do not run the hook again.
         """
         if not self._is_approved:
             self.before_change()

@@ -19,7 +19,10 @@ class CrmFile(CibFile):
     """A .crm file that is read and written like a CIB file, so that the same commands work on both."""
 
     def read(self) -> etree._Element:
-        """Return the configuration as a CIB without status, with a version derived from the file's mtime."""
+        """Parse the file of crm statements into a CIB with an empty status section. Raises HashellError.
+
+        The CIB's version is derived from the file's modification time. A missing file gives an empty configuration.
+        """
         try:
             text, changed = read_text(self.path), self.path.stat().st_mtime_ns // 1_000_000
         except FileNotFoundError:

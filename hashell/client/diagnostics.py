@@ -201,7 +201,7 @@ class Note(Diagnostic):
 
 
 class HostChanged(Note):
-    """A note that a command has modified a host. It is never printed, but marks the result as `changed`."""
+    """An internal signal that makes a command report `changed` because it modified a host. It is never printed."""
 
 
 class Warned(FreeTextDiagnostic):

@@ -23,7 +23,7 @@ class ChangeNotStored(Diagnostic):
 
 
 class ChangeUnconfirmed(Diagnostic):
-    """Too few nodes confirmed a change in time."""
+    """A CIB change is in effect on this node but may be lost, because too few nodes acknowledged it in time."""
 
     code = "H332"
     exit_code = ExitCode.TIMEOUT
@@ -84,7 +84,7 @@ def find_storage_failure(reports: Sequence[StorageReport], nodes: int) -> Change
 
 
 def describe_storage_problems(reports: Iterable[StorageReport]) -> list[Diagnostic]:
-    """Return warnings about nodes that cannot write the CIB to disk or that discarded a configuration."""
+    """Return warnings about nodes that cannot save the CIB, or that discarded their configuration for a peer's."""
     problems: list[Diagnostic] = []
     for report in reports:
         if report.error:

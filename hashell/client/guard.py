@@ -142,9 +142,10 @@ def main() -> int:
 
 
 def _is_confirmed(settings: NodeSettings, mark: str, deadline: float) -> bool:
-    """Wait for a user on any node to confirm the change. Return False if the deadline passes first.
+    """Wait for a user to confirm the CIB change identified by `mark`, which will otherwise be rolled back.
 
-    The closing of standard input does not count as confirmation.
+    Return False if the deadline passes first. The confirmation can arrive on standard input, or through the cluster
+    from any node. End of input does not count as confirmation.
     """
     told = [sys.stdin]
     while True:

@@ -89,10 +89,10 @@ class Host:
         return result
 
     def open(self, command: str) -> subprocess.Popen[bytes]:
-        """Start a long-running shell command on this host, and return the process with pipes for input and output.
+        """Start a long-running shell command on the host, and return a process with pipes for stdin and stdout.
 
-        The command ends when the connection to it closes. It runs in its own session, so Ctrl-C does not kill it. The
-        caller can therefore still use it while cleaning up after an interrupt.
+        The command ends when the caller closes the connection. Ctrl-C does not kill it, so the caller can still use it
+        to clean up after an interrupt.
         """
         words = self._build_argv(command)
         return subprocess.Popen(

@@ -394,7 +394,11 @@ class LiveCluster(Cluster):
         self.change_count += 1
 
     async def _confirm(self, node: str, state: str) -> str:
-        """Try once to confirm that a node is down. Return the reason for a refusal, or ""."""
+        """Send the fencer the user's manual confirmation that a node is down, as `stonith_admin --confirm` does.
+
+        Return "" on success, or else the reason for the refusal. Nothing is sent if `state` shows that the node is
+        still up.
+        """
         # Pacemaker's fencer would accept this even for a running node, whose resources would then run twice.
         if state in _PRESENT:
             return f"it is {state}: switch it off first, or have it fenced"

@@ -1,4 +1,7 @@
-"""Fallback to other embedded nodes when the connected node is gone, usually because the user had it fenced."""
+"""Lets a client continue through another node when its own node is gone, usually after being fenced.
+
+This applies only to an embedded cluster, whose nodes all run on this host.
+"""
 
 from __future__ import annotations
 
@@ -32,9 +35,10 @@ def _others(settings: NodeSettings) -> list[NodeSettings]:
 
 
 async def wait_for_fencing_result(settings: NodeSettings, node: str, client: str, since: float) -> FencingEvent:
-    """Poll the other embedded nodes for the result of a fencing request that this process made.
+    """Get the result of this process's fencing request from other nodes, after losing the fencer connection.
 
-    since: the time of the request, in epoch seconds. Raises HashellError if no node knows of the request.
+    This works only in an embedded cluster, whose nodes all run on this host. `since` is the time of the request in
+    epoch seconds. Raises HashellError if no node knows of the request.
     """
     ours = f"{client}.{os.getpid()}"
     given_up = time.monotonic() + _UNHEARD

@@ -1,4 +1,4 @@
-"""The resource history entries in a CIB that `cleanup` and `refresh` delete."""
+"""Finds the operation history in the CIB that `resource cleanup` and `resource refresh` have to delete."""
 
 from __future__ import annotations
 
@@ -43,7 +43,10 @@ class HistoryPlace:
 
 
 def find_histories(cib: etree._Element, resource: str, node: str) -> Iterator[HistoryPlace]:
-    """Yield the history entries of a resource, or of its members, on a node. "" matches any resource or node."""
+    """Yield a record for each `lrm_resource` entry in the CIB status that matches a resource and a node.
+
+    A group or clone matches the entries of its members. An empty `resource` or `node` matches all.
+    """
     wanted = _members(cib, resource) if resource else None
     remotes = (node for part in cib.iterfind("configuration") for node in remote_nodes(part))
     inside = {node.name for node in remotes if node.kind is not NodeKind.REMOTE}  # these stop with their container

@@ -16,7 +16,10 @@ VERBS: Mapping[str, tuple[str, str]] = {
 
 
 def ticket_attributes(verb: str, when: float) -> dict[str, str]:
-    """Return the state attributes that a ticket action sets. when: the time of a grant, in epoch seconds."""
+    """Return the ticket state attributes to set for a command (`verb`) such as grant, revoke or standby.
+
+    A grant also sets `last-granted` to `when`, in epoch seconds.
+    """
     name, value = VERBS[verb]
     return {name: value} | ({"last-granted": str(int(when))} if verb == "grant" else {})
 

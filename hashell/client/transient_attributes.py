@@ -28,9 +28,9 @@ async def clear_transient(cluster: Cluster, node: str, attribute: str) -> None:
 
 
 async def clear_transient_if_false(cluster: Cluster, node: str, attribute: str) -> None:
-    """Delete a false transient node attribute, which would override the permanent one of the same name.
+    """Delete a node's transient attribute unless its value is true. Raises HashellError.
 
-    Raises HashellError.
+    For example, a transient `standby=off` would otherwise override a permanent `standby=on`.
     """
     pairs = find_transient_pairs(await cluster.newest(), node, attribute) if cluster.live else []
     if not all(is_true(pair.get("value")) for pair in pairs):

@@ -27,7 +27,7 @@ def nodes_to_ask(settings: NodeSettings) -> tuple[str, ...]:
 
 
 def resource_hosts(hosts: Sequence[Host]) -> list[Host]:
-    """Return the hosts that are not voters. Raises HashellError."""
+    """Return the hosts that can run resources, omitting quorum-only nodes (voters). Raises HashellError."""
     text = read_local_conf(NodeSettings())
     voters = text.voters() if text is not None else []
     return [host for host in hosts if host.name not in voters]

@@ -1,4 +1,4 @@
 """Cluster setup: creating, joining and changing clusters.
 
-Each operation builds a plan, which `plan.execute_plan` executes.
+Each operation first builds a list of the steps to perform on the hosts. `plan.execute_plan` then runs the steps.
 """

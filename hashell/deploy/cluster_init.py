@@ -66,7 +66,10 @@ def read_existing_cluster() -> CorosyncText | None:
 
 
 def check_stopped(old: CorosyncText | None) -> None:
-    """Raise HashellError if a cluster is running on this host; `old` is its corosync.conf."""
+    """Raise HashellError if a cluster is running on this host.
+
+    `old` is the host's existing corosync.conf, if any. It supplies the cluster name for the error message.
+    """
     settings = NodeSettings()
     if is_cluster_running(settings):
         raise failed(
@@ -117,9 +120,10 @@ def prepare_other_hosts(tell: ProgressCallback, options: Options) -> list[Host]:
 def _links(addresses: Sequence[str], named: Mapping[str, str], hosts: Sequence[Host]) -> list[dict[str, str]]:
     """Choose the nodes' addresses for a new cluster, and return one name-to-address mapping per Corosync link.
 
-    `addresses` holds the local address for each link. Every other host uses its address in the same subnet. `named`
-    maps the node names of `hosts`, in the same order, to their resolved addresses, which serve as the fallback for the
-    first link. For any further link, a host without an address in the subnet raises HashellError.
+    `addresses` has this host's address for each link. Each of the other `hosts` uses its address in the same subnet.
+
+    `named` maps those hosts' node names, in the same order, to the addresses that the names resolve to. A host outside
+    the subnet of link 0 uses that address. A host outside the subnet of any other link causes HashellError.
     """
     links = []
     for number, own in enumerate(addresses):
@@ -174,9 +178,10 @@ def _addresses_of(hosts: Sequence[Host], *, ipv6: bool) -> dict[str, str]:
 
 
 def new_conf(tell: ProgressCallback, options: Options, hosts: Sequence[Host]) -> CorosyncText:
-    """Generate a new cluster's corosync.conf from its hosts' addresses and scheduling latency.
+    """Generate the corosync.conf for a new cluster. Raises HashellError.
 
-    Raises HashellError.
+    The links are derived from the hosts' IP addresses. The token timeout is chosen by measuring the hosts' CPU
+    scheduling latency.
     """
     with ThreadPoolExecutor(max_workers=1) as beside:
         watched = beside.submit(scheduling_latency.measure_latency, [this_host(), *hosts])

@@ -227,7 +227,11 @@ def _check_resources_can_move(
     witness: PeerCib | None,
     _tell: ProgressCallback,
 ) -> None:
-    """Raise HashellError if no remaining full node responds, or if resources would stay active on a removed node."""
+    """Raise HashellError unless the cluster can take all resources off the nodes being removed (`gone`).
+
+    `servers` are the remaining nodes that can run resources. `witness` holds the CIB from one of them, or is None if
+    none responded, which is an error too.
+    """
     if witness is None:
         raise failed(
             f"the cluster is not responding on any remaining node ({' '.join(host.name for host in servers)}): "

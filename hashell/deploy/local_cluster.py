@@ -1,4 +1,7 @@
-"""The interface through which setup operations use the running local cluster. Their caller implements it."""
+"""The interface that cluster setup code uses to query and configure the cluster running on this host.
+
+The code that starts a setup operation supplies the implementation of `LocalCluster`.
+"""
 
 from __future__ import annotations
 
@@ -33,13 +36,13 @@ class LocalCluster(Protocol):
         """Return whether the local node is online in a quorate partition."""
 
     def node_state(self, name: str) -> str:
-        """Return a node's state as `status` shows it, or "unknown" if there is no such node."""
+        """Return a node's state as `hashell status` displays it, or "unknown" if there is no such node."""
 
     def check_leaves_nothing(self, cib: etree._Element, node: str) -> None:
         """Raise HashellError if the CIB shows that removing a node would leave resources running on it."""
 
     def is_idle(self) -> bool:
-        """Return whether the cluster is running with no active resources."""
+        """Return whether the cluster daemons are running but no resource is active."""
 
 
 def configuration(running: LocalCluster) -> Configuration:

@@ -39,7 +39,7 @@ class Options:
 
     @property
     def cluster(self) -> str:
-        """The name of a new cluster."""
+        """The name for the cluster being created: the one that the user gave, or `hacluster`."""
         return self.name or "hacluster"
 
     def set_option(self, name: str, value: str) -> None:

@@ -16,7 +16,7 @@ from hashell.model.text.xml_format import parse
 
 @dataclass(frozen=True)
 class PeerCib:
-    """A running node and its CIB."""
+    """A CIB fetched from a running cluster node, together with the host that supplied it."""
 
     host: Host
     cib: etree._Element

@@ -38,7 +38,7 @@ class Step:
 
 
 def note_step(message: str) -> Step:
-    """Return a step that only reports `message`."""
+    """Return a cluster setup step that shows `message` to the user and changes nothing."""
     return Step("", lambda tell: note(tell, message))
 
 
@@ -73,7 +73,7 @@ def execute_plan(plan: Plan, tell: ProgressCallback) -> ExitCode:
     held: list[Diagnostic] = []
 
     def hold_changes(event: Diagnostic) -> None:
-        """Forward a progress event, but buffer "host changed" events while the plan may still be rolled back."""
+        """Report a setup step's progress, but hold back "host changed" messages, which a rollback could invalidate."""
         if isinstance(event, HostChanged):
             held.append(event)
         else:

@@ -15,7 +15,7 @@ def note(tell: ProgressCallback, message: str) -> None:
 
 
 def mark_changed(tell: ProgressCallback) -> None:
-    """Report that a host was modified."""
+    """Notify the progress callback `tell` that a host was modified, so that the command reports `changed`."""
     tell(HostChanged())
 
 

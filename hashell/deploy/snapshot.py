@@ -119,7 +119,7 @@ class Snapshot:
 
 
 def _stop_node(host: Host) -> None:
-    """Stop a host's cluster services, even during startup. Raises HashellError if they may still be running."""
+    """Run `cluster stop` on a host, even if its daemons are still starting. Raises HashellError on failure."""
     program = shlex.join(python_command("hashell.cli")) if host.local else "hashell"
     result = replace(host, seconds=NODE_SECONDS).run(f"{program} -y cluster stop")
     if result.returncode:

@@ -1,4 +1,4 @@
-"""Runs the storage tools whose output the exporter converts to metrics."""
+"""Runs `sbd` and `drbdsetup` with a timeout, so that the Prometheus exporter can read their output."""
 
 from __future__ import annotations
 

@@ -99,7 +99,7 @@ class AgentDirectory(Protocol):
 
 
 class NoAgents:
-    """An empty agent directory, in which every lookup finds nothing."""
+    """A stand-in for resource agent lookups when no agent information is available. It never finds anything."""
 
     def providers(self, agent: str) -> list[str]:
         return []

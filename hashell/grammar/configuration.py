@@ -1,4 +1,7 @@
-"""The objects of a CIB as text or XML (docs/reference/crm-language.md 3.1 and 4)."""
+"""Rendering of a CIB's resources, constraints and other objects as crm statements or XML.
+
+See docs/reference/crm-language.md 3.1 and 4.
+"""
 
 from __future__ import annotations
 
@@ -206,10 +209,10 @@ class Configuration(Cib):
 
 
 def render_object(bare: Element, element: Element, style: Style, keyword: str) -> RenderedStatement:
-    """Render a configuration object as a crm statement.
+    """Render a configuration object as a crm statement, omitting default attributes.
 
-    `element` is the object in its CIB, and `bare` is a detached copy without default attributes. Normally the copy is
-    rendered. A fencing topology is rendered from `element`, because rendering it requires the CIB's list of nodes.
+    The caller supplies `bare`, a detached copy of `element` without those attributes. Only a fencing topology is
+    rendered from `element` itself, because it needs the node list of the enclosing CIB.
     """
     return render(element if keyword == "fencing_topology" else bare, style, keyword)
 

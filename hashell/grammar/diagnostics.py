@@ -110,7 +110,7 @@ class WordedFault(SourceDiagnostic):
 
 
 class ObjectFault(WordedFault):
-    """An operation on configuration objects is not possible."""
+    """The error for a request that cannot be carried out on a resource, constraint or other CIB object."""
 
     code: ClassVar[str] = "H210"
 
@@ -189,7 +189,10 @@ class UnusableValue(CheckError):
 
 
 class OneNodeOnly(CheckError):
-    """A cloned resource is unsafe to run on several nodes. If it is already committed, this is only a warning."""
+    """A resource is cloned although it is unsafe to run on several nodes at once.
+
+    This is an error for a new clone, and a warning for a clone that is already in the cluster's configuration.
+    """
 
     code: ClassVar[str] = "H229"
 

@@ -130,7 +130,7 @@ def find_changed_objects(config: Configuration, original: Configuration) -> list
 
 
 def find_indirectly_affected(config: Configuration, original: Configuration) -> list[Element]:
-    """Return the unchanged resources whose container or constraint was modified or removed."""
+    """Return the unchanged resources whose group, clone, bundle or constraint was modified or removed."""
     names: dict[str, None] = {}
     for element in find_changed_objects(original, config):
         names |= dict.fromkeys(object_id(each) for each in element.iter("primitive", "group"))

@@ -153,10 +153,10 @@ def keyword_of(element: etree._Element) -> str:
 
 
 def keyword_of_xml(element: etree._Element, keyword: str) -> str:
-    """Return the crm keyword for an object given as raw XML.
+    """Return the crm keyword for an object given as raw XML, distinguishing `op_defaults` from `rsc_defaults`.
 
-    A <meta_attributes> element is `op_defaults` if it has an operation expression, else `rsc_defaults`. For any other
-    tag, the given keyword is returned.
+    Both use <meta_attributes>, so such an element counts as `op_defaults` only if it has an <op_expression>. For any
+    other tag, `keyword` is returned unchanged.
     """
     if element.tag != "meta_attributes":
         return keyword

@@ -39,7 +39,7 @@ class _NoDialogue:
         """Discard progress messages."""
 
     def out(self, text: str) -> None:
-        """Discard output."""
+        """Discard text meant for the user, because health checks validate the configuration silently."""
 
     def insist(self, question: str) -> bool:
         return False

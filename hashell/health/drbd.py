@@ -1,4 +1,7 @@
-"""The shell test for whether DRBD's fence-peer handler can identify its own node."""
+"""A health check that DRBD's fence-peer handler will not ban promotion on its own node.
+
+That happens if the node's name in the cluster differs from `uname -n`.
+"""
 
 from __future__ import annotations
 
@@ -11,9 +14,9 @@ _OPTIONS = ("-a ", "--fencing-attribute ", "--fencing-attribute=")
 def build_handler_test(config: str, node: str, attributes: Iterable[str]) -> str:
     """Return a shell test that fails if DRBD's fence-peer handler would ban promotion on its own node.
 
-    The handler bans promotion on every node whose cluster name differs from the local `uname -n`. If the local node's
-    two names differ, it therefore bans that node too. The test still passes if the handler is configured to identify
-    the node by one of its node `attributes` instead. `config` is the path of the DRBD configuration file.
+    The handler bans every node whose name differs from the local `uname -n`. It therefore bans its own node too if the
+    cluster knows that node (`node`) by another name. A handler that identifies the node by one of the node attributes
+    in `attributes` is safe. `config` is the path of the DRBD configuration file.
     """
     accepted = [f" {option}{name} " for name in attributes if not name.startswith("#") for option in _OPTIONS]
     patterns = " ".join(f"-e {quote(text)}" for text in accepted)

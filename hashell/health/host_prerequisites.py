@@ -75,10 +75,10 @@ class Requirements:
         self._has_managed_interfaces = may_have_unknown_interfaces(Cib(query.root))
 
     def list_for(self, resource: _Element) -> Iterator[Requirement]:
-        """Yield the agents, tools and files that a host needs to run a top-level resource, as shell tests.
+        """Yield checks that a host has the agents, tools and files needed to run a top-level resource.
 
-        For a bundle, only the container runtime is required. The primitive inside the bundle gets its prerequisites
-        from the container image.
+        Each check is a shell command. For a bundle, only the container runtime is checked, because the container image
+        supplies the rest.
         """
         if resource.tag == "bundle":
             for tag in (str(each.tag) for each in resource.iterchildren("docker", "podman")):

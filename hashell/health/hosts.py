@@ -48,9 +48,10 @@ def check_hosts(context: Context) -> Iterator[Check]:
 
 
 def inspect_hosts(context: Context, access: Mapping[str, Host | str]) -> tuple[list[Check], set[str]]:
-    """Run the host checks in parallel; return the results that are not OK and the ids of the checks run.
+    """Check in parallel that each node's host meets the cluster's prerequisites and has an accurate clock.
 
-    `access` maps each node to its host or its login error.
+    `access` maps each node name to a `Host` on which to run commands, or to the reason why login failed. Return the
+    problems found and the ids of all checks that were run.
     """
     hosts = {node: host for node, host in access.items() if isinstance(host, Host)}
     plans = {node: list(_list_requirements(context, node, host)) for node, host in hosts.items()}

@@ -26,10 +26,10 @@ def find_latent_faults(connection: Connection, subject: str) -> list[Check]:
 
 
 def inspect_subject(context: Context, subject: str) -> list[Check]:
-    """Return the host problems, such as missing agents or files, that affect one node or resource.
+    """Return the host problems, such as missing agents or files, that affect the node or resource `subject`.
 
-    For a resource, the nodes that may run it are inspected. A resource with a recorded failure is skipped, because that
-    failure must be reported first. Raises HashellError.
+    For a resource, a limited number of the nodes that may run it are inspected. Nothing is returned if the CIB already
+    records a failure of the resource, because the user should see that failure first. Raises HashellError.
     """
     online, resources = context.list_online("member", "remote", "voter"), members(context.cib, subject)
     if subject in online:

@@ -18,9 +18,10 @@ def commands_in(text: str) -> list[str]:
 
 
 def translate_commands(text: str, called: Callable[[str], str]) -> str:
-    """Replace each backtick-quoted command in a hint with the wording that a callback returns for it.
+    """Adapt the backtick-quoted shell commands in a hint to another front end, such as `hashell monitor`.
 
-    A preceding "run" becomes "use" if the replacement is not a command, as in "use key c".
+    The callback `called` returns the replacement for each command. For example, "run `resource cleanup web`" may become
+    "use key c on web".
     """
 
     def translate(found: re.Match[str]) -> str:

@@ -38,22 +38,27 @@ _LEAST_GRACE, _GRACE_PER_NODE = 0.030, 0.002
 
 
 def allows_early_exclusion(token: float, consensus: float) -> bool:
-    """Return whether a majority may exclude an unresponsive node before the consensus timeout expires.
+    """Return whether Totem's timeouts are short enough to exclude an unresponsive node before `consensus` ends.
 
-    The excluded node still waits for the full timeout, so it stays quorate for longer than the other nodes assume. sbd
-    and Pacemaker do not allow for that lag. Early exclusion is therefore allowed only if the token and consensus
-    timeouts are short.
+    The excluded node itself still waits for the full consensus timeout, and considers itself quorate until then. sbd
+    and Pacemaker do not expect that lag, so it must be small.
     """
     return token + consensus <= SHORTCUT_LIMIT
 
 
 def compute_least_grace(nodes: int) -> float:
-    """Return the minimum time, in seconds, that a cluster of this size needs to exchange join messages."""
+    """Return the minimum seconds to wait for an unresponsive node before forming a membership without it.
+
+    The time grows with the number of nodes, because all of them must exchange Totem join messages.
+    """
     return max(_LEAST_GRACE, _GRACE_PER_NODE * nodes)
 
 
 def compute_grace(token: float, nodes: int) -> float:
-    """Return the seconds to wait for an unresponsive node after a majority agrees on a new membership."""
+    """Return the extra seconds that an unresponsive node gets to answer before it is excluded from the cluster.
+
+    The period begins when a majority of the nodes has agreed on a new membership.
+    """
     return max(token / _GRACE_PARTS, compute_least_grace(nodes))
 
 

@@ -94,11 +94,13 @@ def redact_named_values(
     signs: str = "=:",
     stars: Callable[[patterns.Match], str] | None = None,
 ) -> str:
-    """Redact URL passwords and the values of the named parameters in a text. Raises PatternError.
+    """Redact URL passwords and the values of the named parameters in a text, preserving its number of lines.
 
-    It recognizes nvpairs, NAME=VALUE and NAME: VALUE, and preserves the number of lines. Names are globs (`passw*`) or
-    regular expressions (`passw.*`). The `stars` callback builds the replacement from a match whose groups are the
-    prefix, the value and the suffix.
+    It recognizes nvpairs, NAME=VALUE and NAME: VALUE. Names are globs (`passw*`) or regular expressions (`passw.*`); an
+    invalid one raises PatternError.
+
+    To customize the replacement, pass a function as `stars`. It receives a regex match with three groups: the text
+    before the secret, the secret and the text after it.
     """
     stars = stars or _replace_with_placeholder
     text = text.encode("utf-8", "replace").decode()  # RE2 cannot take the escapes of undecodable bytes
@@ -145,9 +147,10 @@ def _replace_each_character(found: patterns.Match) -> str:
 
 
 def _name_regex(pattern: str) -> str:
-    """Convert a glob or regex for secret parameter names into a regex whose wildcards stay within one name.
+    """Convert a pattern for secret parameter names, such as `passw*`, to a regex that finds such names in text.
 
-    A pattern counts as a glob if it has only name characters, `*` and `?`.
+    Wildcards match only letters, digits, `_` and `-`, so that they cannot run past the end of a name. A pattern with
+    only those characters, `*` and `?` is read as a glob, and any other as a regex.
     """
     if re.fullmatch(r"[\w*?-]*", pattern):
         return "".join(r"[\w-]*" if c == "*" else r"[\w-]" if c == "?" else re.escape(c) for c in pattern)

@@ -22,7 +22,7 @@ _DEFAULT_OPERATION_TIMEOUT = 20.0
 
 
 class UnsafeTiming(Diagnostic):
-    """These timeouts could let a resource run twice or prevent fencing from succeeding."""
+    """A warning that the configured timeouts could let a resource run on two nodes or make fencing fail."""
 
     code: ClassVar[str] = "H552"
     severity: ClassVar[Severity] = Severity.WARNING

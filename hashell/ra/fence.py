@@ -66,9 +66,9 @@ def _directories(search_path: str) -> list[Path]:
 
 
 class FenceAgents:
-    """Finds and runs this node's fence agents: `fence_*` in PATH and sbin, plus the bundled ones.
+    """Finds and runs this node's fence agents: `fence_*` in PATH and sbin, plus those bundled with hashell.
 
-    The `record` argument tracks the running agent processes.
+    `record`, if given, keeps an on-disk list of the agent processes that are running.
     """
 
     def __init__(

@@ -42,7 +42,7 @@ class AgentRecord:
             )
 
     def ended(self, pid: int) -> None:
-        """Delete the record of an agent that has exited."""
+        """Delete the PID file of an agent that has exited, so that a restarted daemon does not try to kill it."""
         with contextlib.suppress(OSError):
             (self._folder / str(pid)).unlink()
 

@@ -115,9 +115,10 @@ class RunningProcess:
         user: str | None = None,
         record: AgentRecord | None = None,
     ) -> RunningProcess:
-        """Start `argv`, optionally as `user` with that user's groups, which requires root.
+        """Start the command `argv` in a new process group.
 
-        `stdin` is input data or a file descriptor. `record` tracks the process until it exits.
+        With `user`, it runs as that user and with that user's groups, which requires root. `stdin` is input data or a
+        file descriptor. The PID is registered in `record`, so that a restarted daemon can kill leftover agents.
         """
         account = pwd.getpwnam(user) if user else None
         with _usual_priority():

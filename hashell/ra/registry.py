@@ -137,7 +137,10 @@ class AgentRegistry:
         return self._parse(agent, await self.metadata_text(agent, fresh=fresh))
 
     def known_metadata(self, agent: AgentId) -> AgentMetadata | None:
-        """Return the cached metadata without running the agent, or None. Raises HashellError."""
+        """Return a resource agent's parsed metadata if it is cached, or else None. The agent is never run.
+
+        Raises HashellError, for example if the metadata is invalid.
+        """
         with suppress(OSError):
             if text := self._known(agent):
                 return self._parse(agent, text)

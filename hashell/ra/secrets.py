@@ -43,7 +43,10 @@ def decode_secret(data: bytes, sign: bytes) -> str | None:
 
 
 def resolve(params: Mapping[str, str], resource: str, folder: Path) -> dict[str, str]:
-    """Return the parameters with their secrets substituted. Raises SecretMissing."""
+    """Return a resource's parameters with each `lrm://` placeholder replaced by the secret stored in `folder`.
+
+    Raises SecretMissing.
+    """
     found = dict(params)
     for name, value in params.items():
         if value == PLACEHOLDER:

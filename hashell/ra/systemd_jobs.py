@@ -113,11 +113,10 @@ class UnitJobs:
         return f"{setting}={programs.pop()}" if len(programs) == 1 else setting
 
     async def _find_failed_dependency(self, path: str, journal: UnitJournal) -> str:
-        """Return the name of a failed dependency that kept a systemd unit from starting, or "".
+        """Return the failed direct or indirect dependency that kept a systemd unit from starting, or "".
 
-        Dependencies of inactive dependencies are searched too. The search is done only if the unit itself did not run.
-        That is assumed if it is inactive, or if it is `failed` without new journal messages, since that state may
-        remain from an earlier crash.
+        No dependency is blamed if the unit itself ran. A `failed` unit without new journal messages counts as not
+        having run, because that state may remain from an earlier crash.
         """
         state = await self._property(path, "ActiveState")
         paths = [path] if state == "inactive" or (state == "failed" and not journal.output) else []
@@ -316,10 +315,10 @@ class UnitJobs:
         return self._override_folder / f"{unit}.d" / _OVERRIDE
 
     async def _adopt_overrides(self) -> None:
-        """Update existing systemd drop-ins so that their units keep running until hashell stops them at shutdown.
+        """Keep systemd from stopping cluster-managed units at shutdown before hashell has stopped them.
 
-        This extends the `Before=` lines in drop-ins left by Pacemaker or an earlier hashell release. Only the first
-        call has an effect.
+        This extends the `Before=` lines in drop-in files left by Pacemaker or an earlier hashell release. Only the
+        first call has an effect.
         """
         if not self._has_adopted:
             self._has_adopted = True

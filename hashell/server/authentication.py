@@ -28,7 +28,10 @@ log = logging.getLogger(__name__)
 
 @dataclass(frozen=True)
 class Caller:
-    """An authenticated client. Only a browser session has a `nonce` and an expiry time."""
+    """An authenticated HTTP client, identified by its access token.
+
+    A browser session also has an expiry time and a `nonce`, from which its CSRF token is derived.
+    """
 
     token: Token
     nonce: str = ""

@@ -1,4 +1,4 @@
-"""Follows the CIB and the daemons' state, and keeps each user's view of them."""
+"""Keeps the HTTP server's cluster status up to date, filtered for each user according to the ACLs."""
 
 from __future__ import annotations
 

@@ -27,7 +27,10 @@ class Observation:
     is_blocked: bool = False
 
     def find_obstacle(self) -> str:
-        """Return why all load balancer role checks must fail on this node, such as "no-quorum", or ""."""
+        """Return why this node must fail load balancer health checks for all resources, or "" if it need not.
+
+        The reason is "no-quorum", "peer-not-fenced" or "lease-expired".
+        """
         if not self.is_quorate:
             return "no-quorum"
         if self.local.unfenced and not self.has_majority:  # with two_node, both sides of a split have quorum
@@ -62,7 +65,10 @@ class RoleGate:
         self._expires = observation.started + self.max_age
 
     def record_disconnect(self) -> None:
-        """Fail all role checks after losing the connection to the daemons, until their state is read again."""
+        """Make load balancers' checks of resource roles fail, because the connection to the cluster was lost.
+
+        The checks keep failing until the cluster state has been read again.
+        """
         self._obstacle = "not-connected"
 
     def check_node(self, now: float) -> str:

@@ -23,7 +23,7 @@ _SWITCH_SECONDS = 0.0005
 
 
 def main(argv: list[str]) -> int:
-    """Run the command and return its exit code."""
+    """Run the HTTP API server, or its `token` subcommand for managing access tokens, and return the exit code."""
     is_token_command = argv[:1] == ["token"]
     try:
         options = build_token_parsers()[0].parse_args(argv[1:]) if is_token_command else _parse_server_options(argv)

@@ -22,7 +22,7 @@ _DISRUPTIONS = {"choices": tuple(sorted(api.DISRUPTIONS))}
 
 @dataclass(frozen=True)
 class Login:
-    """A token to exchange for a session cookie."""
+    """The body of an HTTP login request, which exchanges an API access token for a session cookie."""
 
     token: str
 
@@ -59,9 +59,10 @@ class EditPlanRequest:
 
 @dataclass(frozen=True)
 class EditRequest(EditPlanRequest):
-    """The body of a request to commit an edited configuration.
+    """The body of an HTTP request to commit an edited configuration.
 
-    `allow` lists the permitted disruptions, and `expect` is the id of the plan that the client reviewed.
+    `allow` lists the service disruptions that the client accepts. If the client previewed the edit's effects first,
+    `expect` is the id of that preview (the plan).
     """
 
     allow: tuple[str, ...] = field(default=(), metadata=_DISRUPTIONS)

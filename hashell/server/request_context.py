@@ -32,7 +32,7 @@ CSRF_HEADER = "X-CSRF-Token"
 
 @dataclass
 class Services:
-    """The state that all requests share."""
+    """The objects that all HTTP request handlers share, such as the authenticator and the worker threads."""
 
     source: LiveSource
     authenticator: Authenticator

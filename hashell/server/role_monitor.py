@@ -1,4 +1,7 @@
-"""Polls the local daemons several times a second, to keep load balancer role checks up to date."""
+"""Tracks which resources are active or promoted on this node, to answer load balancers' health checks.
+
+The local daemons are polled several times a second.
+"""
 
 from __future__ import annotations
 
@@ -50,7 +53,10 @@ async def monitor_roles(settings: NodeSettings, gate: RoleGate) -> None:
 
 
 class _Observer:
-    """One set of connections to the local daemons."""
+    """Polls the local daemons for this node's resource roles, which load balancer health checks report.
+
+    An instance is used until one of its daemon connections fails.
+    """
 
     def __init__(self, settings: NodeSettings, gate: RoleGate) -> None:
         self._gate = gate
@@ -83,10 +89,10 @@ class _Observer:
                         await self._changed.wait()
 
     async def _observe(self) -> Observation | None:
-        """Read this node's resource roles, quorum and fencing lease state for load balancer checks.
+        """Read this node's resource roles, quorum and fencing lease state for load balancer health checks.
 
-        A peer is contacted before anything is read, because its reply proves that the local state is current. Return
-        None if the state looks healthy but none of the node's peers replied.
+        A node that has just been cut off from the cluster may still look healthy locally. Its peers are therefore
+        contacted first. Return None if the node looks healthy but none of its peers replied.
         """
         started = read_clock()
         is_confirmed = await self._reach_any_peer()

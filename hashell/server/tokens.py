@@ -51,7 +51,7 @@ class Token:
 
 
 def default_token_file(settings: NodeSettings) -> Path:
-    """Return the token file of a node. The nodes of an embedded cluster share one."""
+    """Return the default path of the HTTP API's access token file. An embedded cluster's nodes share one."""
     return settings.state_dir.parent.parent / "tokens.json" if settings.embedded else SYSTEM_TOKEN_FILE
 
 
@@ -69,7 +69,7 @@ def derive_session_secret(secret: str) -> str:
 
 
 class TokenStore:
-    """A token file, reread whenever it changes. Methods raise HashellError."""
+    """The HTTP API's access tokens, kept in a file that is reread when it changes. Methods raise HashellError."""
 
     def __init__(self, path: Path) -> None:
         self.path = path

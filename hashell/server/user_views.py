@@ -88,11 +88,17 @@ class Backlog:
         return f"{self.series}-{self.count}"
 
     def extend(self, events: list[bytes]) -> Backlog:
-        """Return the backlog with `events` appended."""
+        """Return a copy of this buffer of recent events with `events` added, dropping the oldest if it is full.
+
+        The buffer lets a client resume an interrupted event stream.
+        """
         return Backlog(self.series, self.count + len(events), (*self.recent, *events)[-limits.RESUMABLE_EVENTS :])
 
     def list_after(self, event_id: str) -> list[tuple[str, bytes]] | None:
-        """Return the ids and data of the events after `event_id`, or None if some may be missing."""
+        """Return (id, data) for each event after `event_id`, so that a client can resume its event stream.
+
+        Return None if the id is unknown, or so old that later events have been dropped from the buffer.
+        """
         series, _, text = event_id.partition("-")
         try:
             number = int(text)
@@ -106,7 +112,10 @@ class Backlog:
 
 @dataclass(frozen=True)
 class View:
-    """An immutable picture of the cluster for one user. `restricted` means that ACLs hide a part of it."""
+    """An immutable snapshot of the cluster status and events that the HTTP server may show to one user.
+
+    `restricted` is true if ACLs hide part of the cluster from that user.
+    """
 
     unredacted: Snapshot
     status: api.Status

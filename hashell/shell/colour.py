@@ -29,7 +29,10 @@ class Scheme:
 
     @classmethod
     def of(cls, text: str) -> Scheme:
-        """Parse five comma-separated colour names. Return the default scheme if they are invalid."""
+        """Parse a syntax highlighting colour scheme, or return the default scheme if the text is invalid.
+
+        The text has five comma-separated colour names: for keywords, ids, attribute names, values and references.
+        """
         found = [_CODES.get(word) for word in text.split(",")]
         return cls(*(n for n in found if n is not None)) if len(found) == 5 and None not in found else cls()
 

@@ -22,7 +22,10 @@ _ALL_NODES_OPTION = "--all"
 
 
 def classify_command(words: list[str]) -> CommandTraits:
-    """Classify the arguments of a `hashell` call. Raises HashellError for an ambiguous abbreviation."""
+    """Determine what kind of command a `hashell` command line is, such as read-only or a CIB edit.
+
+    The command is not run. Raises HashellError for an ambiguous abbreviation.
+    """
     session = Session()
     for index, word in enumerate(words):
         if word in HELP:

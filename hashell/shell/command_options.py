@@ -32,7 +32,7 @@ class Option(NamedTuple):
         return next((name for name in self.names if name.startswith("--")), self.names[0])
 
     def usage(self) -> str:
-        """Return the main spellings and the placeholder, as in `-n, --name NAME`."""
+        """Format this option for help text, as in `-n, --name NAME`."""
         names = ", ".join(dict.fromkeys((self.names[0], self.name)))
         return f"{names} {self.value if self.implied is None else f'[{self.value}]'}".rstrip()
 
@@ -157,13 +157,12 @@ def count_leading_options(options: Sequence[Option], words: Sequence[str]) -> in
 
 
 def find_form(words: Sequence[str], *, argv: bool = False) -> tuple[str | None, set[int]]:
-    """Find `--output-as` in a command line, and return the format it selects and the indexes of its words.
+    """Return the format that `--output-as` selects in a command line, and the option's indexes in `words`.
 
     The format is None if the option is absent. If the option is repeated, the last one wins.
 
-    In a command that ends with `set NAME VALUE`, VALUE is treated as data even if it looks like this option. There is
-    one exception. If `argv` is true, the words are the program's own arguments, and `--output-as=FORMAT` always counts
-    as the option.
+    Set `argv` if the words are the program's own arguments. This matters only for a command that ends in `set NAME
+    --output-as=FORMAT`. With `argv`, the last word is the option; without it, the last word is the value to set.
     """
     form, used = None, set()
     for index, word in enumerate(words):

@@ -1,4 +1,4 @@
-"""Determine and report the outcome of a command: its errors, the wait for the cluster, and its JSON or XML document."""
+"""Wrappers for shell commands that print errors, wait for the cluster (-w) and emit JSON or XML results."""
 
 from __future__ import annotations
 

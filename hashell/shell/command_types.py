@@ -102,11 +102,10 @@ class Command:
         return given
 
     def choose_misuse_code(self, words: Sequence[str]) -> ExitCode:
-        """Return the exit code for a command line with a missing argument or an invalid `--output-as`.
+        """Choose exit code 64 (usage error) or 1 for a missing argument or an invalid `--output-as`.
 
-        Commands that parse their options strictly or check their own usage exit with 64 (usage error). Other commands
-        exit with 64 only if the number of words is wrong, and otherwise with 1. Options count as words here, except -y
-        and --force. This distinction is kept because scripts rely on stable exit codes.
+        The code is 64 if the command parses its options strictly, checks its own usage, or was given the wrong number
+        of words. Options other than -y and --force count as words. Both codes are kept because scripts rely on them.
         """
         from hashell.model.exit_codes import ExitCode
 
@@ -213,14 +212,17 @@ class Level:
         return found.summary if found else ""
 
     def walk(self, path: tuple[str, ...] = ()) -> Iterator[tuple[tuple[str, ...], Level]]:
-        """Yield (path, level) for this level and all its descendants."""
+        """Yield (command path, level) for this shell command level, such as `configure`, and all its sublevels."""
         yield path, self
         for level in self.levels:
             yield from level.walk((*path, level.name))
 
 
 def iter_unique_levels(root: Level) -> Iterator[tuple[tuple[str, ...], Level]]:
-    """Yield (path, level) once for each level, with its shortest path."""
+    """Yield (path, level) once for each shell command level, such as `configure` or `resource`.
+
+    The path is the shortest sequence of command words that enters the level.
+    """
     seen: set[str] = set()
     for path, level in sorted(root.walk(), key=lambda item: len(item[0])):
         if level.name not in seen:

@@ -62,7 +62,11 @@ def print_plan(session: Session, plan: Plan, *, replace: bool = False) -> None:
 
 
 def warn_of_duplicate_starts(session: Session, before: _Element, after: _Element) -> bool:
-    """Warn about resources that would run twice because their remote node changes host. Return whether any would."""
+    """Warn if changing a remote node's address would start its resources twice, and return whether it would.
+
+    This happens if the cluster node connected to it runs Pacemaker, which switches to the new address without stopping
+    the resources on the old host.
+    """
     from hashell.status.remote_address_changes import find_readdressed_remotes, warning
 
     found = list(find_readdressed_remotes(before, after))

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 class SessionValues:
-    """A source of completion candidates that reads them on demand."""
+    """Supplies a shell session's tab completions, such as resource ids, agents and files, on demand."""
 
     def __init__(self, session: Session) -> None:
         self._session = session

@@ -18,7 +18,7 @@ Element = etree._Element
 
 
 class WouldInterrupt(HashellError):
-    """The new configuration omits a running resource."""
+    """A configuration change was refused because it would delete a running resource."""
 
 
 def find_running(session: Session, names: Collection[str]) -> str:
@@ -30,12 +30,13 @@ def find_running(session: Session, names: Collection[str]) -> str:
 
 
 def refuse_deleting_running(session: Session, before: Element, forced: str = "", *, fencing: bool = True) -> None:
-    """Raise HashellError if an edit has deleted a running resource from the working copy.
+    """Raise HashellError if a running resource is in the CIB `before` but no longer in the working copy.
 
-    The global option -F does not override this check, because the user may have left the resource out by mistake.
+    The error suggests the command line `forced` for deleting the resource anyway, by default `configure delete
+    --force`. The global option -F does not override the check, because the user may have left the resource out by
+    mistake.
 
-    `forced` is the command that the error suggests for deleting the resource anyway, by default `configure delete
-    --force`. If `fencing` is false, running fence devices may be deleted, since they leave no service behind.
+    Pass `fencing=False` to allow deleting running fence devices, which leave no service behind.
     """
     devices = [] if fencing else [e.get("id", "") for e in find_fence_primitives(CibQuery(before))]
     gone = deleted_resources(before, session.workspace.config.root)

@@ -31,7 +31,8 @@ _STARTS = {"subprocess.Popen": 1, "os.posix_spawn": 1}  # index of argv among th
 def enter_sandbox(words: list[str]) -> int:
     """Sandbox this process for a dry run, so that it can write only in the directory of $CIB_file.
 
-    Return 0, or a usage exit code if the command may do more than edit the CIB.
+    Return 0 on success. The command in `words` can be previewed only if it does nothing but edit the CIB. For any other
+    command, print an error and return the usage exit code.
     """
     if not classify_command(words).edits:
         print("cannot preview this command: it may do more than change the configuration", file=sys.stderr)
@@ -42,7 +43,11 @@ def enter_sandbox(words: list[str]) -> int:
 
 
 def build_audit_hook(folder: Path) -> Callable[[str, tuple[Any, ...]], None]:
-    """Return an audit hook that denies any effect outside a directory."""
+    """Return a hook for `sys.addaudithook` that keeps a dry run from changing the system.
+
+    Files may be modified only inside `folder`, and programs may be run only to get agent metadata. The hook raises
+    PermissionError for a forbidden call.
+    """
     inside = os.path.realpath(folder)
 
     def is_inside(path: object) -> bool:

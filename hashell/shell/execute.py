@@ -49,7 +49,10 @@ _GLOBAL_COMMAND_HELP = {
 
 
 def run_line(session: Session, line: LogicalLine) -> ExitCode:
-    """Run one input line, print any errors, and return the exit code. A command leaves the current level unchanged."""
+    """Run one line of shell input, print any errors, and return the exit code.
+
+    A command such as `resource start web` runs without moving the shell into the `resource` level.
+    """
     if session.options.echo:
         session.out(f".INP: {_redact(line)}")
     began = time.monotonic()
@@ -163,9 +166,10 @@ def _run_in_form(session: Session, command: Command, words: list[Word], start: l
 
 
 def _run_command(session: Session, command: Command, words: list[Word], start: list[Level]) -> ExitCode:
-    """Run a command, restore the previous shell level, then wait if requested and report the result.
+    """Run a shell command, report its result in the selected output format, and return the exit code.
 
-    The level is restored first because leaving `configure` may commit changes.
+    After the command, the shell returns to the level where the user typed it. Only then does -w wait for the cluster to
+    settle, because leaving the `configure` level may commit changes.
     """
 
     def run() -> ExitCode:
@@ -200,9 +204,9 @@ def _run_command(session: Session, command: Command, words: list[Word], start: l
 
 
 def _has_own_form(command: Command, words: list[Word]) -> bool:
-    """Return whether a command's handler produces its own JSON or XML output.
+    """Return whether a command, run with these arguments, produces its own JSON or XML output.
 
-    If the command changes the cluster's hosts, its handler produces such output only when `--check` is given.
+    For example, commands that modify the cluster's hosts can do so only with `--check`.
     """
     if command.forms and command.changes_hosts:
         try:
@@ -245,15 +249,15 @@ def _navigate(session: Session, word: str, arguments: list[str]) -> ExitCode:
 
 
 def leave_all(session: Session) -> ExitCode:
-    """Leave all levels, which commits pending changes. Raises HashellError."""
+    """Return to the shell's top level, committing any pending `configure` changes. Raises HashellError."""
     return _run_navigation(session, lambda: leave(session, 1), ups=len(session.stack))
 
 
 def _run_navigation(session: Session, move: Callable[[], object], *, ups: int) -> ExitCode:
-    """Change the shell's command level, and handle the commit that leaving `configure` may cause.
+    """Run a shell navigation command such as `up`, which may commit pending changes by leaving `configure`.
 
-    As with an explicit `commit`, the result is reported and -w waits for the cluster. `move` is a callback that changes
-    the level, and `ups` is the number of levels that it leaves.
+    Such a commit is reported like an explicit one, and honours the -w (wait) option. The callback `move` does the
+    navigation, which exits `ups` command levels.
     """
     space = session.working_copy
     if space is None or not any(level.leave for level in session.stack[::-1][:ups]):
@@ -315,7 +319,7 @@ def _is_abbreviation(text: str, name: str) -> bool:
 
 
 def call(session: Session, command: Command, words: list[Word]) -> ExitCode:
-    """Parse the arguments and run the handler."""
+    """Run one hashell command with the typed arguments, or print its help, and return the exit code."""
     if session.one_line and session.has_raw_quotes and (command.statement or command.edits):
         words = [word.named(_unquote(word.text)) for word in words]
     given = [w.text for w in words[1:]]
@@ -447,7 +451,7 @@ def help_text(command: Command) -> str:
 
 
 def level_help(level: Level) -> str:
-    """Return the help page of a level, which lists its commands with their summaries."""
+    """Return the help page of a shell level such as `resource`, listing its commands with their summaries."""
     lines = [f"{level.name}: {level.summary}", ""]
     if level.help:
         lines += [level.help, ""]

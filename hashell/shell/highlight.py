@@ -37,11 +37,14 @@ class _LineHighlighter:
         self._last: Word | None = None
 
     def _typing(self, word: Word) -> bool:
-        """Return whether the user is still typing this word."""
+        """Return whether `word` is the last word of the command line and may still be incomplete."""
         return word is self._last and not self._finished
 
     def read(self, words: list[Word], level: Level) -> Level | None:
-        """Highlight the words of a command line, and return the shell level that it would enter, or None."""
+        """Mark the words of a shell command line for syntax highlighting.
+
+        If the line only enters a shell level, as `configure` does, return that level. Otherwise return None.
+        """
         self._last = words[-1] if words else None
         words = strip_program_name(words)
         for index, word in enumerate(words):

@@ -1,6 +1,6 @@
 """The interactive prompt, built on prompt_toolkit: completion, highlighting, history search and a toolbar.
 
-No keystroke reads a file or queries a daemon; all data comes from the cache in `authoring.knowledge`.
+Typing never waits for a file or a daemon. All data comes from a `CompletionCache`, which a background thread fills.
 """
 
 from __future__ import annotations
@@ -78,7 +78,10 @@ class PromptLexer(Lexer):
         self._spans: list[Span] = []
 
     def look(self, text: str) -> list[Span]:
-        """Return the highlighted spans of the text, cached until the text or the cluster data changes."""
+        """Return the syntax highlighting for the command line that the user is typing.
+
+        The result is cached until the line, the shell level or the cluster data changes.
+        """
         key = (text, self._session.level.name, self._knowledge.version)
         if key != self._of:
             try:
@@ -103,7 +106,7 @@ class PromptLexer(Lexer):
 
 
 class TableCompleter(Completer):
-    """Completes words from the command table or, during a history search, whole lines from the history."""
+    """Completes commands and arguments at the shell prompt, or earlier command lines during a history search."""
 
     def __init__(self, session: Session, source: Source) -> None:
         self._session, self._source = session, source
@@ -141,7 +144,11 @@ def fuzzy_search(pattern: str, lines: list[str]) -> list[str]:
 
 
 def _match_width(wanted: list[str], line: str) -> int | None:
-    """Return the width of the shortest part of a line that has the search letters in order, or None."""
+    """Score a line for fuzzy search: lower is a closer match, and None is no match.
+
+    The line must contain the `wanted` characters in sequence, possibly with gaps. The score is the shortest distance
+    from the first matched character to the last.
+    """
     if not wanted:
         return 0
     best: int | None = None
@@ -185,7 +192,7 @@ class PrivateHistory(FileHistory):
 
 
 def _keep_private(path: str | bytes | os.PathLike[str] | os.PathLike[bytes]) -> None:
-    """Create the file if needed and set its mode to 0600. Raises OSError."""
+    """Make the shell's history file private to its owner (mode 0600), creating it if needed. Raises OSError."""
     handle = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
     try:
         os.fchmod(handle, 0o600)
@@ -239,7 +246,7 @@ def _continuation_prompt(width: int, number: int, wrapped: int) -> str:
 
 
 class Prompt:
-    """The prompt of one session."""
+    """The interactive shell's line editor, with completion, highlighting, history and a status toolbar."""
 
     def __init__(self, session: Session) -> None:
         self._session = session

@@ -1,4 +1,4 @@
-"""Reads cluster data for the prompt, in the background thread of `authoring.knowledge`."""
+"""Reads the cluster's status and configuration in the background, for the shell's prompt and completion."""
 
 from __future__ import annotations
 

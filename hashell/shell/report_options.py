@@ -22,7 +22,10 @@ COMPRESSION_BY_SUFFIX = {".tar.gz": "gz", ".tgz": "gz", ".tar.bz2": "bz2", ".tar
 
 @dataclass
 class ReportOptions:
-    """The contents and destination of a report. start, end: epoch seconds."""
+    """The options of `hashell report`: which diagnostic data to collect, and where to write it.
+
+    `start` and `end` limit the time range, in epoch seconds.
+    """
 
     start: float
     end: float
@@ -95,7 +98,7 @@ def _apply_option(found: ReportOptions, letter: str, value: str, now: float) -> 
 
 
 def _set_default_name(found: ReportOptions, now: float) -> None:
-    """Add a timestamped default name if the destination is missing or is a directory."""
+    """Name the report `hashell-report-DATE-TIME` if the user gave no output path, or only a directory."""
     name = time.strftime("hashell-report-%Y%m%d-%H%M%S", time.localtime(now))
     if not found.dest:
         found.dest = name

@@ -152,7 +152,10 @@ class Session(Context):
                 self.output.tell(diagnostic, self.adapt_hint)
 
     def adapt_hint(self, hint: str) -> str:
-        """Rewrite the commands in a hint so that they work at the user's current level."""
+        """Rewrite the commands that a message suggests, so that the user can type them exactly as shown.
+
+        The right form depends on the current shell level, such as `configure`, and on whether the shell is interactive.
+        """
         from hashell.shell.hints import adapt_hint_to_batch, adapt_hint_to_level
 
         hint = hint if self.interactive else adapt_hint_to_batch(hint)
@@ -234,7 +237,7 @@ class Session(Context):
             self.confirm("There is no quorum, so the change may be discarded when other nodes rejoin. Make it anyway")
 
     def _warn_if_asked(self, warning: Diagnostic) -> None:
-        """Print a warning if a user's command caused it, but not for the prompt's background cluster queries."""
+        """Print a warning only while a user's command is running, so that background queries stay quiet."""
         if self.command:
             self.tell(warning)
 
@@ -263,7 +266,7 @@ class Session(Context):
         return {name: value for name, value in self._environ().items() if name != "CIB_shadow"}
 
     def _environ(self) -> dict[str, str]:
-        """Return the environment, with HASHELL_TALK_TO set from -N."""
+        """Return the process environment, with HASHELL_TALK_TO naming the node to connect to if -N selected one."""
         return {**os.environ, **({"HASHELL_TALK_TO": self.options.node} if self.options.node else {})}
 
     @property

@@ -76,10 +76,10 @@ def _print_survival(options: argparse.Namespace, cib: _Element, now: DateTime) -
 
 
 def _read_membership(options: argparse.Namespace) -> RingView | None:
-    """Return the live cluster's membership for a failure simulation, or None if it cannot be used.
+    """Read the live cluster's Corosync membership, as the starting point for a failure simulation.
 
-    The result is None if the CIB does not come from the live cluster, or if the simulation brings nodes up or overrides
-    quorum.
+    Return None if the live membership does not apply: the CIB comes from a file or a pipe, or the options bring nodes
+    up or override quorum.
     """
     import asyncio
 

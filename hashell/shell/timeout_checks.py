@@ -13,9 +13,9 @@ from hashell.shell.session import Session
 
 
 def check_cluster_timing(session: Session) -> TimingReport | None:
-    """Check the running cluster's fencing and ticket timeouts for unsafe combinations.
+    """Check the running cluster's fencing and ticket timeouts for unsafe combinations, and return a report.
 
-    Return None for a CIB file, or if none of the cluster's decisions relies on a timeout.
+    Return None if there is nothing to check: the session uses a CIB file, or no relevant setting is configured.
     """
     source, settings = session.cluster().source, read_settings(CibQuery(session.cib().root))
     if not isinstance(source, LiveSource) or settings == TimingSettings():
@@ -24,7 +24,7 @@ def check_cluster_timing(session: Session) -> TimingReport | None:
 
 
 def warn_of_unsafe_timing(session: Session) -> None:
-    """Warn of unsafe fencing and ticket timeouts, after a timeout outside the CIB has changed."""
+    """Warn if fencing or ticket timeouts are unsafe after a change to corosync.conf or the SBD settings."""
     with suppress(HashellError):  # a voter has no CIB
         if report := check_cluster_timing(session):
             session.tell(*report.hazards)

@@ -24,7 +24,7 @@ def voters_by_id(session: Session) -> dict[str, str]:
 
 
 def servers_by_id(session: Session) -> dict[str, str]:
-    """Return the names of the nodes that can run resources by node id, from corosync.conf rather than the CIB."""
+    """Map node ids to names for the nodes in corosync.conf, omitting quorum-only nodes."""
     return _read_node_names(session, voting=False)
 
 
@@ -41,7 +41,10 @@ def _read_node_names(session: Session, *, voting: bool) -> dict[str, str]:
 
 
 def explain_voter_errors(session: Session, told: Iterable[Diagnostic]) -> Iterator[Diagnostic]:
-    """Yield the diagnostics, replacing "no such node" with an explanation where the node is a voter."""
+    """Yield the diagnostics, rewording "no such node" errors that refer to a quorum-only node (voter).
+
+    Such a node belongs to the cluster but is not in the CIB, so the original error would mislead the user.
+    """
     for one in told:
         if isinstance(one, NoNode) and one.node in voters_by_id(session).values():
             message = f"{one.node} is a voter: it runs no resources and is never fenced"

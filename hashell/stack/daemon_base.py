@@ -60,7 +60,7 @@ Owned = TypeVar("Owned", bound=Part)
 
 
 class TimerTable:
-    """Implements one core's SetTimer and CancelTimer effects on the running loop."""
+    """Runs the named timers of a daemon's state machine on the asyncio loop, calling `fire(name)` on expiry."""
 
     def __init__(self, fire: Callable[[str], None]) -> None:
         self._fire = fire
@@ -85,11 +85,14 @@ class TimerTable:
 
 
 class Daemon(Generic[Core]):
-    """Base class of the daemons. `clock()` supplies the time that is passed to the core.
+    """Base class of the daemons, which connects an I/O-free state machine (core) to peers, clients and timers.
 
-    In `__init__`, a subclass calls `join` for a peer group, `serve` for client services and `own` for components to
-    close, and adds `actions` for its effects. `run` does the rest. Inputs reach the core as `timer`, `peer_message`,
-    `client_request` and `client_closed`; override the corresponding method here to do more.
+    In `__init__`, a subclass calls `join` for a process group, `serve` for IPC services and `own` for components to
+    close on exit. It adds a handler to `actions` for each kind of I/O that its core requests. `run` then runs the
+    daemon.
+
+    The methods `timer`, `peer_message`, `client_request` and `client_closed` pass events to the core, and may be
+    overridden. `clock()` supplies the time of each event.
     """
 
     # Extra attributes of every acknowledgement.
@@ -131,9 +134,9 @@ class Daemon(Generic[Core]):
     # -- subclass interface ----------------------------------------------------------------------------------
 
     def make_core(self) -> Core:
-        """Create the daemon's I/O-free state machine.
+        """Create the daemon's I/O-free state machine. Subclasses must implement this.
 
-        This is called on the first event, when a daemon with peers already knows its node name.
+        The call is deferred until the first event, so that the daemon can learn its node name first.
         """
         raise NotImplementedError
 
@@ -299,7 +302,11 @@ class Daemon(Generic[Core]):
         return None
 
     def refused(self, client: Client, request: Request, verdict: Verdict) -> None:
-        """Answer a denied or invalid request in the service's own protocol."""
+        """Send a client the error reply for an unauthorized or invalid IPC request.
+
+        This default acknowledges only requests that have a `crm_task` attribute. A daemon with another message format
+        must override it.
+        """
         if request.element.get("crm_task"):
             client.ack(request, ExitCode.INSUFFICIENT_PRIV if verdict is Verdict.DENIED else ExitCode.INVALID_PARAM)
 

@@ -104,7 +104,10 @@ class AskCib(Effect):
 
 @dataclass(frozen=True, slots=True)
 class RunAgent(Effect):
-    """Run an agent; its result arrives through `agent_ended(run, result, …)`."""
+    """Effect: run an agent in the background.
+
+    When the agent exits, the daemon calls the state machine's `agent_ended` with the id `run` and the result.
+    """
 
     run: int
     job: AgentJob

@@ -155,13 +155,20 @@ def uses_corosync(settings: NodeSettings, arguments: argparse.Namespace) -> bool
 
 
 def choose_daemons(*, with_corosync: bool, only_ring: bool = False) -> tuple[DaemonSpec, ...]:
-    """Return the daemons to run, not including the quorum device client."""
+    """Return the daemons that the supervisor must run on this node, apart from the quorum device client.
+
+    `with_corosync` omits the membership daemon, because Corosync does its job. `only_ring` omits all other daemons, as
+    on a quorum-only node.
+    """
     left_out = with_corosync, only_ring
     return tuple(spec for spec in DAEMONS if not left_out[spec.name != MEMBERSHIP])
 
 
 def become_remote(settings: Path | None) -> NoReturn:
-    """Replace this process with `hashell-remoted`, which needs few of the modules imported so far."""
+    """Replace this process with `hashell-remoted`, the daemon for remote nodes.
+
+    Starting a new interpreter frees the memory of modules that only cluster nodes need.
+    """
     options = ["--settings", str(settings.absolute())] if settings else []
     os.execve(
         sys.executable, [*python_command("hashell.stack.remoted.main"), *options], with_hashell_pythonpath(os.environ)
@@ -169,7 +176,11 @@ def become_remote(settings: Path | None) -> NoReturn:
 
 
 def release_addresses(settings: NodeSettings) -> None:
-    """Remove the lease filter left by a stopped node. Raises HashellError."""
+    """Remove the packet filter that keeps blocking virtual IPs after the cluster has stopped on this node.
+
+    Raises HashellError if the node is running, if one of those addresses is still assigned here, or if the removal
+    fails.
+    """
     from hashell.stack.lease.filter_cleanup import release
 
     startup_checks.check_not_running(settings)
@@ -232,9 +243,9 @@ def is_configured_as_voter(settings: NodeSettings) -> bool:
 
 
 def _query_conf(settings: NodeSettings, question: Callable[[Conf, ConfNode], bool]) -> bool:
-    """Return whether corosync.conf and this node's entry in it satisfy a predicate.
+    """Parse corosync.conf in a child process, and return the result of `question(conf, local_node)`.
 
-    The check runs in a child process, and gives False if the file is unusable.
+    Return False if the file is unreadable or invalid, or does not list this node.
     """
 
     def check() -> list[Diagnostic]:

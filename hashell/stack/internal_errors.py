@@ -1,14 +1,14 @@
 """Handling of internal errors: the daemon exits immediately and is restarted.
 
-A core that raised is in an unknown state, so nothing more may reach the cluster or the disk. The next process rebuilds
-its state from the disk, its peers and the agents. This is the last line of defence after input validation.
+After an unexpected exception, the daemon's state is unknown, so nothing more may reach the cluster or the disk. The
+next process rebuilds its state from the disk, its peers and the agents.
 
-An input that crashes a daemon twice is refused for a while; otherwise repeating it could keep a daemon, or with a
+An input that crashes a daemon twice is refused for a while. Repeating it could otherwise keep a daemon, or with a
 broadcast the whole cluster, out of service. An unprivileged user who causes two crashes is refused too, because the
 input could simply be varied.
 
-The scheduler is exempt, since it keeps no state between inputs. On an error, it saves the input and replies without a
-transition.
+The scheduler does not exit, since it keeps no state between inputs. On an error, it saves the input and replies without
+a transition.
 """
 
 from __future__ import annotations
@@ -43,9 +43,9 @@ T = TypeVar("T")
 
 
 def internal_error(error: BaseException, doing: str, blamed: Input | None = None) -> None:
-    """Report an unexpected exception to the running loop. In a daemon process, this does not return.
+    """Pass an unexpected exception to asyncio's exception handler. In a daemon, this call does not return.
 
-    `blamed` is the input that caused it.
+    `doing` describes the activity that failed. `blamed` identifies the input that caused the exception, if known.
     """
     context = {"message": doing, "exception": error, BLAMED: blamed}
     asyncio.get_running_loop().call_exception_handler(context)
@@ -121,17 +121,26 @@ def is_user_refused(settings: NodeSettings, user: str) -> bool:
 
 
 class CrashingInputs:
-    """The supervisor's record of the inputs that crashed one daemon. Times are monotonic seconds."""
+    """Tracks which requests or users crashed a daemon, so that repeated causes are refused after its restart.
+
+    The supervisor keeps one such record per daemon. Times are monotonic seconds.
+    """
 
     def __init__(self) -> None:
         self._deaths: dict[str, list[float]] = {}
 
     def died(self, blamed: str, now: float) -> None:
-        """Record a daemon crash against the blocklist key of the request or user that caused it."""
+        """Record that the request or user identified by `blamed` crashed a daemon.
+
+        After repeated crashes, the restarted daemon temporarily refuses that request or user.
+        """
         self._deaths = {name: times for name, times in self._deaths.items() if now - times[-1] < REFUSED_SECONDS}
         self._deaths[blamed] = [*self._deaths.get(blamed, []), now]
 
     def refused(self, now: float) -> dict[str, float]:
-        """Return the blocklist of crash-causing inputs that the restarted daemon must refuse, with expiry times."""
+        """Return the messages that repeatedly crashed a daemon, and that it must therefore refuse after a restart.
+
+        The result maps each message's identifying key to the time at which the refusal ends.
+        """
         ends = {name: times[-1] + REFUSED_SECONDS for name, times in self._deaths.items() if len(times) >= _DEATHS}
         return {name: end for name, end in ends.items() if end > now}

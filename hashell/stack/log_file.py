@@ -219,5 +219,5 @@ class LogFile(logging.Handler):
 
 
 def _gap(missing: int, reason: str) -> bytes:
-    """Return the log line that marks lost lines, or b"" if none were lost."""
+    """Return a log line stating how many lines could not be written and why, or b"" if `missing` is 0."""
     return f"({missing} lines are missing here: {reason})\n".encode() if missing else b""

@@ -1,6 +1,7 @@
 """Reading of local files with a size limit.
 
-It is separate from text decoding, which the daemons' I/O-free cores import.
+These functions are kept out of the text decoding module, so that the daemons' state machines can import that module
+without importing file I/O.
 """
 
 from __future__ import annotations

@@ -39,7 +39,10 @@ _CONSEQUENCES: Final[Mapping[str, str]] = {
 
 
 def is_overdue(wait: Wait) -> bool:
-    """Return whether the DC has waited for an event beyond its deadline and cannot recover by itself."""
+    """Return whether the DC has waited so long for an event that the administrator should be alerted.
+
+    Waits that the DC ends by itself at their deadline never count.
+    """
     return wait.expiry == Expiry.ALERT and wait.remaining <= 0
 
 

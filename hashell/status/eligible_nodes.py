@@ -1,4 +1,4 @@
-"""Finds the nodes on which the configuration allows each resource to run, regardless of node state."""
+"""Finds the nodes that each resource's constraints allow, whether or not those nodes are online."""
 
 from __future__ import annotations
 
@@ -34,7 +34,10 @@ def find_eligible_nodes(ws: WorkingSet) -> dict[str, set[str]]:
 
 
 def find_missing_replicas(ws: WorkingSet) -> Iterator[tuple[Resource, list[str]]]:
-    """Yield each running clone that has a stopped instance, with the available nodes that should run one."""
+    """Yield (clone, node names) for each partly running clone that is missing from nodes where it could run.
+
+    Clones with a colocation constraint that could explain the missing instances are skipped.
+    """
     short = [
         top
         for top in ws.resources
@@ -63,7 +66,10 @@ def _is_active(instance: Resource) -> bool:
 
 
 def _list_temporary_locations(ws: WorkingSet) -> Iterator[str]:
-    """Yield the ids of temporary location constraints and of their rules."""
+    """Yield the ids of location constraints whose effect may not last, and the ids of their rules.
+
+    These are constraints from a move or ban (`cli-*`), and those that depend on the date or a transient node attribute.
+    """
     query = CibQuery(ws.cib)
     transient = {pair.get("name") for pair in ws.cib.iterfind("status/node_state/transient_attributes//nvpair")}
     for location in ws.cib.iterfind("configuration/constraints/rsc_location"):
@@ -96,10 +102,11 @@ def _apply_locations(ws: WorkingSet, top: Resource, temporary: set[str]) -> set[
 
 
 def _list_colocations(ws: WorkingSet) -> Iterator[tuple[Resource, Resource, bool, bool]]:
-    """Yield each pair of top-level resources that must, or must not, run on the same node.
+    """Yield (dependent, primary, together, needs_role) for top-level resources with a mandatory colocation.
 
-    Items are (dependent, primary, whether they must be together, whether the constraint requires a specific role of the
-    primary). The members of resource sets count as depending on each other.
+    `together` is false for an anti-colocation. `needs_role` is true if `with-rsc-role` is other than Started. Members
+    of resource sets count as depending on each other. Constraints on a promoted dependent or with a custom
+    `node-attribute` are skipped.
     """
     query = CibQuery(ws.cib)
     tops = {base_name(part.id): top for top in ws.resources if not top.removed for part in top.walk()}

@@ -45,10 +45,10 @@ _REMEDIES = {
 
 @dataclass(frozen=True, slots=True)
 class Takeover:
-    """Describes how one resource or group fails over when its node is lost.
+    """A prediction of how one resource or group would fail over if its node were lost.
 
-    `covered` is true if a fencing lease lets it fail over without waiting for fencing. `starts` is the number of
-    seconds that it took to start, as last measured.
+    `covered` is true if the resource may start elsewhere once the node's fencing lease expires, without waiting for
+    fencing. `starts` is the resource's last measured start duration in seconds.
     """
 
     resource: str
@@ -128,12 +128,15 @@ def changed_takeovers(before: _Element, after: _Element, lease: LeaseView) -> li
 
 
 def _comparison_key(takeover: Takeover, lease: LeaseView) -> tuple[object, ...]:
-    """Return a key for comparing failover behaviour that ignores durations."""
+    """Return a key for detecting changes in whether resources can fail over before their node is fenced.
+
+    Failover durations are left out, so that a difference in timing alone does not count as a change.
+    """
     return lease.held, lease.reason, takeover.covered, takeover.obstacle
 
 
 def _start_times(cib: _Element) -> dict[str, float]:
-    """Return how many seconds each resource takes to start, using the slowest start recorded on any node."""
+    """Map each resource id to the duration in seconds of its slowest start in the CIB's operation history."""
     found: dict[str, float] = {}
     for record in cib.iterfind("status/node_state/lrm/lrm_resources/lrm_resource/lrm_rsc_op[@operation='start']"):
         id = record.get("id", "").removesuffix("_last_0")

@@ -77,9 +77,10 @@ def _failure_key(failure: FailureView) -> tuple[str, str, str]:
 
 
 def _load_saved_snapshot(source: Source, start: float, names: Collection[str]) -> list[FailureSnapshot]:
-    """Load the named resources' failures from the earliest saved scheduler input that records any.
+    """Load earlier failures of the named resources, as the baseline for computing their failure rate.
 
-    Inputs older than `start` are ignored. The result is [(time, failures)], or empty.
+    They come from the first scheduler input saved since the time `start` that records any. The result is [(time,
+    failures)], or empty.
     """
     from hashell.status.history.history_files import PeInput, read_input
     from hashell.status.history.replay import replay_of

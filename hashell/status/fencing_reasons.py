@@ -38,16 +38,19 @@ _HISTORY_TIMEOUT = 2.0
 
 
 class FencingReasons:
-    """Annotates the fencing history with the resource failures observed over one cluster connection."""
+    """Adds to each fencing history entry the resource failure that caused the fencing, if there was one.
+
+    Only failures that this client has seen while connected to the cluster are known.
+    """
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self._known: dict[tuple[str, int], str] = {}  # by node and completion time (0 while pending)
 
     async def told(self, events: Iterable[FencingEvent]) -> tuple[FencingEvent, ...]:
-        """Return the fencing events, with each missing reason set to the resource failure that triggered it.
+        """Return the fencing events, filling in a missing reason where a resource failure caused the fencing.
 
-        Most nodes are fenced because they were lost, so unrelated earlier failures are not given as the reason.
+        Other events, such as the fencing of a lost node, are returned unchanged.
         """
         return tuple([event if event.reason else replace(event, reason=await self._reason(event)) for event in events])
 
@@ -91,7 +94,7 @@ def _fencing_failure(
 
 
 class FencingWatch:
-    """Detects nodes that are fenced while a cluster operation is in progress."""
+    """Detects nodes that are fenced unexpectedly while an administrator's command is running."""
 
     def __init__(self, cluster: Cluster, before: Iterable[FencingEvent], cib: etree._Element) -> None:
         self._cib = cib
@@ -151,9 +154,10 @@ def _identity(event: FencingEvent) -> tuple[str, str, int]:
 
 
 def diagnose_fencing(what: str, events: Iterable[FencingEvent]) -> list[Diagnostic]:
-    """Return an error diagnostic that names the fenced nodes and the reasons; empty if none was fenced.
+    """Build the error for a command that was interrupted by fencing, naming each fenced node and the reason.
 
-    `what` names the interrupted operation in the message.
+    `what` describes the command and begins the message. Return a list with that error, or [] if no node was or is being
+    fenced.
     """
     said: dict[str, str] = {}
     for event in events:

@@ -22,7 +22,7 @@ _INTERRUPTING = ("start", "stop", "demote", "migrate_to", "migrate_from")
 
 @dataclass(frozen=True)
 class LocalRoles:
-    """The roles in which a node runs each resource, and which of its peers are online or lost but unfenced."""
+    """The state from which a node answers load balancer checks: its resources' roles and its peers' status."""
 
     roles: Mapping[str, frozenset[str]]  # for every configured resource; empty if the node does not serve it
     promotions: Mapping[str, str]  # for each resource promoted here, a key that changes with every new promotion
@@ -96,7 +96,11 @@ def _is_hosted_by(resource: Resource, location: Node, node: str) -> bool:
 
 
 def _exceeds_promoted_max(instance: Resource) -> bool:
-    """Return whether more instances are promoted than allowed, so that none of them can be trusted."""
+    """Return whether this instance's clone has more promoted instances than `promoted-max` allows.
+
+    The rightful one is then unknown, so the caller reports none as promoted. The result is also True if the top-level
+    resource is not a clone.
+    """
     clone = instance.top()
     promoted = sum(
         leaf.orig_role == Role.PROMOTED and bool(leaf.active_nodes) and base_name(leaf.id) == base_name(instance.id)
@@ -106,9 +110,9 @@ def _exceeds_promoted_max(instance: Resource) -> bool:
 
 
 def _list_promotions(cib: etree._Element, resource: Resource, node: str) -> Iterator[str]:
-    """Yield an identifier for each promotion of the resource that is currently in effect on the node.
+    """Yield an id for each promoted instance of a resource on a node, to distinguish successive promotions.
 
-    It is the transition key of the promoted primitive's last non-recurring operation.
+    The id is the transition key of the instance's last non-recurring operation.
     """
     for leaf in _walk(resource):
         if leaf.variant != Variant.PRIMITIVE or PROMOTED not in _find_roles(leaf, node):

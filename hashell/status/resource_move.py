@@ -65,19 +65,19 @@ class Move:
         await self._cluster.change(self._edit)
 
     async def take_back(self) -> None:
-        """Restore the location constraints that existed before this resource move.
+        """Remove a resource move's temporary location constraints, and restore those that existed before.
 
-        This also works if `begin` was interrupted. It does nothing if `self.holds` is true, which means that the move's
-        constraints are meant to stay.
+        This is safe even if the move was interrupted while being set up. Constraints that are meant to stay
+        (`self.holds`) are not touched.
         """
         if self._begun and not self.holds and self._restore_constraints(Cib(await self._cluster.newest())):
             await self._cluster.change(self._restore_constraints)
 
     async def leave(self) -> list[Diagnostic]:
-        """Let the cluster finish the move without waiting, and return messages for the user.
+        """Stop waiting for a resource move, let the cluster finish it, and return messages for the user.
 
-        The constraint stays for now: without it, a resource already stopped for the move would restart on its old node
-        after a needless outage.
+        The move's location constraint stays for now. Without it, a resource already stopped for the move would restart
+        on its old node after a needless outage.
         """
         try:
             if not self._begun or not self._changed_constraints(Cib(await self._cluster.newest())):

@@ -23,9 +23,10 @@ LEAVING = ("stop", "demote", "migrate_to")
 
 
 def restore_start_records(cib: _Element, tasks: Collection[str]) -> None:
-    """Restore the start records in the CIB that pending operations of the given types have overwritten.
+    """Add start entries to a CIB's history, so that resources with a pending operation still show as running.
 
-    A successful start is inserted as the resource's oldest record, so all other records still apply.
+    A pending stop, demote or migration overwrites the resource's start entry. `tasks` selects which of these operations
+    to handle. The added start is the oldest entry, so it overrides no other result.
     """
     for state in filter(is_member, cib.iterfind("status/node_state")) if tasks else ():
         for pending in [each for each in state.iterfind(_PENDING) if each.get("operation") in tasks]:

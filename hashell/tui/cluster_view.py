@@ -20,9 +20,9 @@ from hashell.tui.sources.targets import MonitorTarget
 
 
 class ClusterView:
-    """The data that the monitor displays for one cluster.
+    """The data that `hashell monitor` displays for one cluster: status, events and problems.
 
-    `shown` is the live status snapshot, a saved scheduler input or a simulation result.
+    The displayed status, `shown`, is the live one unless the user is viewing a past or simulated state.
     """
 
     def __init__(self, watched: MonitorTarget) -> None:
@@ -95,7 +95,7 @@ class ClusterView:
         return self._problems if self.other is None else add_start_times(problems_of(self.other.board), self.events())
 
     def notices(self) -> list[Problem]:
-        """Return the notices: intentional conditions, such as a resource being stopped or unmonitored."""
+        """Return status entries that need no immediate action, such as a deliberately stopped resource."""
         return self._notices if self.other is None else add_start_times(notices_of(self.other.board), self.events())
 
     @property

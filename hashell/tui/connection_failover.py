@@ -33,7 +33,10 @@ class EndpointSelector:
         self._next_round = 0.0
 
     async def open(self) -> SnapshotSource:
-        """Connect through the preferred endpoint or, failing that, another node. Raises HashellError."""
+        """Connect the terminal UI to the cluster, trying other nodes if its usual connection is unavailable.
+
+        Raises HashellError if no connection succeeds.
+        """
         failure: HashellError | None = None
         if self._view.live.cib is None:  # at startup, accept the preferred node even if it has only just joined
             try:
@@ -77,8 +80,8 @@ class EndpointSelector:
     def _others(self, why: str = "does not answer") -> list[MonitorTarget]:
         """Return the other nodes through which the monitor can connect if its preferred node is unavailable.
 
-        The monitor shows past cluster states from saved scheduler inputs. If another node's inputs are not accessible,
-        those of the preferred node are used.
+        `why` describes the preferred node's problem for display. The list is empty until the next round of connection
+        attempts is due.
         """
         if time.monotonic() < self._next_round:
             return []
@@ -92,7 +95,10 @@ class EndpointSelector:
 
 
 async def check_reachable(watched: MonitorTarget) -> None:
-    """Check that any node of a cluster is reachable. If none is, raise the preferred node's HashellError."""
+    """Raise HashellError unless the monitor can connect to at least one node of the cluster.
+
+    The error raised is the one from the first node tried.
+    """
     try:
         await (await watched.connect()).close()
     except HashellError as error:
@@ -125,7 +131,10 @@ async def _connect_to_member(way: MonitorTarget, *, with_quorum: bool) -> Snapsh
 
 
 async def _connect_best(ways: Sequence[MonitorTarget]) -> tuple[MonitorTarget, SnapshotSource]:
-    """Connect to the first quorate endpoint, or else to any. Raises HashellError if all fail."""
+    """Connect to one of the candidate nodes in `ways` to read cluster status, preferring one with quorum.
+
+    Return the chosen candidate and its connection. Raises HashellError if none can be reached.
+    """
     try:
         return await _connect_first(ways, with_quorum=True)
     except HashellError:

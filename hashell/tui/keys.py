@@ -1,4 +1,4 @@
-"""The monitor's command table, from which key bindings, help, the find box and documentation are generated."""
+"""The terminal UI's commands, from which its key bindings, help, command search and docs are generated."""
 
 from __future__ import annotations
 
@@ -170,7 +170,11 @@ def build_key_hints(actions: Mapping[str, str], commands: Sequence[Command]) -> 
 
 
 def find_key_hint(command: str, ways: Mapping[str, str]) -> str:
-    """Return the key hint equivalent to a hashell command, or '' if there is none."""
+    """Return text that names the keyboard shortcut for a hashell command, or '' if there is none.
+
+    `ways` maps command prefixes to such texts. A `{}` in a prefix matches any word, which is then inserted into the
+    text.
+    """
     words = command.removeprefix("hashell ").split()
     for begins, way in ways.items():
         pairs = list(zip(begins.split(), words))
@@ -218,7 +222,7 @@ def with_key(command: str) -> str:
 
 
 def replace_commands_with_keys(text: str) -> str:
-    """Replace the hashell commands suggested in `text` with their equivalent keys, where they exist."""
+    """Replace the hashell commands suggested in `text` with the UI's keyboard shortcuts, where they exist."""
     return translate_commands(text, lambda command: find_key_hint(command, _KEY_HINTS) or f"`{command}`")
 
 

@@ -1,4 +1,4 @@
-"""Construction of the monitor from its command-line options."""
+"""Startup of the cluster monitor (the terminal UI): selects the clusters to show and builds the app."""
 
 from __future__ import annotations
 
@@ -44,7 +44,10 @@ def build(options: argparse.Namespace, source: Source) -> Monitor:
 
 
 def prepare_monitor(options: argparse.Namespace, source: Source) -> Callable[[], int]:
-    """Return a function that runs the monitor and returns its exit code. Raises HashellError if it cannot connect."""
+    """Set up the `hashell monitor` interface, and return a function that runs it and returns the exit code.
+
+    Raises HashellError if the cluster cannot be reached.
+    """
     if not options.plain:
         monitor = build(options, source)
         return lambda: monitor.run() or 0

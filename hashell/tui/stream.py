@@ -59,7 +59,7 @@ async def _write_snapshots(shots: SnapshotSource) -> str:
 
 
 async def _write_heartbeats(shots: SnapshotSource) -> str:
-    """Write heartbeat frames for as long as the cluster responds."""
+    """Write periodic keepalives to the output of `monitor --stream` for as long as the cluster responds."""
     while True:
         await shots.alive()
         _write(KEEPALIVE_FRAME)

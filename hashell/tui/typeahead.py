@@ -75,7 +75,7 @@ class TypeAhead(App[int]):
     async def _dispatch_buffered_keys(self, event: events.Event, place: MessagePump, before: Screen[Any]) -> None:
         """Deliver buffered key presses one at a time, each after the previous one has taken effect.
 
-        `before` is the screen that received the initial key.
+        `event` is the key press that was just delivered, to the widget `place` on the screen `before`.
         """
         try:
             while True:
@@ -125,7 +125,7 @@ def _is_escape(event: events.Event) -> bool:
 
 
 async def _drain_messages(pump: MessagePump) -> None:
-    """Wait until a message pump has processed its current queue or has stopped."""
+    """Wait until a Textual app or widget has handled the messages now in its queue, or has stopped."""
     reached = asyncio.Event()
     if pump.is_running and pump.call_later(reached.set):
         while not reached.is_set() and pump.is_running:

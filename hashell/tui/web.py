@@ -1,4 +1,4 @@
-"""`hashell monitor --web`: the same monitor in a browser, through textual-serve, behind a token."""
+"""`hashell monitor --web`: serves the terminal UI to browsers via textual-serve, requiring an access token."""
 
 from __future__ import annotations
 
@@ -102,13 +102,16 @@ def guarded_server(command: str, host: str, port: int, token: str, public_url: s
 
     class GuardedServer(PlainServer):
         def initialize_logging(self) -> None:
-            """Disable request logging, because URLs contain the token."""
+            """Disable HTTP request logging, because URLs contain the secret access token."""
 
         async def on_startup(self, app: web.Application) -> None:
             verify_authentication(app)
 
         async def handle_index(self, request: web.Request) -> web.Response:
-            """Serve hashell's own page, because textual-serve's stays blank without internet access."""
+            """Serve the HTML page that shows `hashell monitor` in a browser.
+
+            It replaces the default page of the textual-serve library, which stays blank without internet access.
+            """
             return web.Response(text=PAGE.read_text(encoding="utf-8"), content_type="text/html")
 
         async def handle_websocket(self, request: web.Request) -> web.WebSocketResponse:
@@ -124,9 +127,10 @@ def guarded_server(command: str, host: str, port: int, token: str, public_url: s
             return await PlainServer.handle_websocket(own, request)
 
         async def _process_messages(self, websocket: web.WebSocketResponse, app_service: AppService) -> None:
-            """Relay messages until the page closes, then stop its monitor and discard the remaining output.
+            """Relay a browser's messages to its `hashell monitor` process, and stop that process when the page closes.
 
-            A monitor that is still starting may miss the quit message, so its stdin is closed too.
+            A process that is still starting may miss the quit message, so its stdin is closed too. Its remaining output
+            is discarded.
             """
             try:
                 await super()._process_messages(websocket, app_service)

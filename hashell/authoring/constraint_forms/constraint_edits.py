@@ -68,10 +68,9 @@ def subject_of(values: Values) -> str:
 
 
 def _primary_resources(values: Values) -> str:
-    """Return the resource that the other one depends on in a colocation or order constraint.
+    """Return B for a two-resource constraint "A with B" or "A after B", and '' for any other constraint.
 
-    For "A with B" or "A after B", that is B. Return '' unless the constraint is a colocation or order between exactly
-    two resources.
+    `values` holds the fields of the constraint's form.
     """
     if values["keyword"] not in ("colocation", "order") or not is_pair(values):
         return ""

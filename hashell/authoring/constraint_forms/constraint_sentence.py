@@ -83,9 +83,10 @@ class Sentence:
         return slot_field(self.config, self.values, slot)
 
     def offered(self, slot: str) -> tuple[Choice, ...]:
-        """Return the choices to offer for one field of a constraint sentence.
+        """Return the values that the user may pick for one field in the constraint editor.
 
-        Resources used in other fields are omitted, as are their parents and children. Fence devices come last.
+        A resource field omits the resources used elsewhere in the constraint, and their parents and children. Fence
+        devices come last.
         """
         field = self.slot(slot)
         if field.kind != "resources":
@@ -97,7 +98,10 @@ class Sentence:
         return tuple(sorted(found, key=lambda choice: is_fence_agent(choice.about)))
 
     def with_value(self, slot: str, value: str) -> Sentence:
-        """Return a copy of this constraint sentence with one field changed, which may add or remove other fields."""
+        """Return a copy of the constraint being edited, with the field `slot` set to `value`.
+
+        The new value may add or remove other fields.
+        """
         if slot == "id":
             return replace(self, values={**self.values, "id": value}, named=True)
         if slot == MORE and value in _RARE:
@@ -121,9 +125,10 @@ class Sentence:
         return text
 
     def faults(self) -> dict[str, str]:
-        """Validate the edited constraint, and return the error messages by field key.
+        """Validate the constraint being edited, and return an error message per invalid form field, by field key.
 
-        Unchanged values are not checked, so they cannot block other edits.
+        An invalid value that the user has not changed is ignored, so that it cannot block other edits. A resource that
+        depends on itself is always an error.
         """
         found = {}
         for each in self.fields:

@@ -1,4 +1,4 @@
-"""The whole configuration as masked text, and the replacement of the configuration with an edited version of it."""
+"""Editing of the whole configuration as crm text: rendering it with secrets masked, and applying the edits."""
 
 from __future__ import annotations
 

@@ -170,10 +170,10 @@ def _collect_options(config: Configuration, statements: Sequence[Statement]) -> 
 
 
 def _reconcile_omitted_options(block: Element, specified: dict[str, str], leftovers: Leftovers, *, prune: bool) -> None:
-    """Keep or delete the cluster properties or defaults that are in the CIB but not in the applied files.
+    """Handle cluster properties or defaults that are in the CIB but not in the files given to `hashell apply`.
 
-    Options that operators, daemons or agents set at run time are always kept. Any other option is deleted if `prune` is
-    set. Without `prune`, it is kept and listed in `leftovers.extra`.
+    With `prune` they are deleted. Otherwise they are added to `leftovers.extra` for reporting. Options that operators,
+    daemons or agents set at run time are never deleted.
     """
     for pair in block.findall("nvpair"):
         name = pair.get("name", "")
@@ -209,9 +209,10 @@ def _keep_settings(old: Element, new: Element, ids: IdStore) -> Iterator[Element
 
 
 def _keep_inherited(old: Element, new: Element, ids: IdStore) -> Iterator[Element]:
-    """Preserve a resource's inherited stopped or unmanaged state when it leaves its group or clone.
+    """Keep a resource stopped or unmanaged when it leaves the group or clone that made it so.
 
-    Yield the meta attributes that were copied to it.
+    The former parent's `target-role`, `is-managed` or `maintenance` setting is copied to the resource, unless the new
+    configuration sets that attribute. Yield each nvpair that was copied.
     """
     lineage = [new, *new.iterancestors(*CONTAINERS)]
     for container in old.iterancestors(*CONTAINERS):
@@ -231,9 +232,10 @@ def _keep_inherited(old: Element, new: Element, ids: IdStore) -> Iterator[Elemen
 
 
 def _warn_of_overrides(target: dict[Key, Element], named: set[Key], leftovers: Leftovers) -> Iterator[CheckWarning]:
-    """Yield a warning when a resource's preserved meta attribute overrides that of its group or clone.
+    """Yield a warning for each meta attribute that `apply` keeps although it overrides a setting in the files.
 
-    For example, a member keeps target-role=Stopped although the applied configuration files start its group.
+    For example, an operator set target-role=Stopped on a group member. That member stays stopped even though the
+    applied files set Started on the group.
     """
     kept = {
         (owner, pair.get("name", "")): pair.get("value", "")

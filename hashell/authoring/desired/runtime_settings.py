@@ -1,4 +1,7 @@
-"""The settings in a configuration that operators, daemons and agents make while the cluster runs."""
+"""Identifies CIB settings that are made at run time rather than declared in configuration files.
+
+Examples are `target-role`, maintenance mode, and the constraints that `move` and `ban` create.
+"""
 
 from __future__ import annotations
 
@@ -43,7 +46,8 @@ def list_runtime_constraints(cib: Element) -> list[Element]:
 def find_lost_constraints(before: Element, after: Element) -> Iterator[tuple[str, list[str]]]:
     """Find the constraints created at run time, such as bans, that vanish with a deleted group or clone.
 
-    Yield each constraint's id with the surviving member resources, to which it no longer applies.
+    Yield (constraint id, primitive ids). The primitives are the former members that still exist and have lost the
+    constraint.
     """
     remaining = {
         each.get("id") for path in ("resources//*", "constraints/*") for each in after.iterfind(f"configuration/{path}")

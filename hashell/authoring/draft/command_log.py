@@ -43,12 +43,15 @@ def format_script(done: Iterable[LoggedCommand], undone: Iterable[float] = ()) -
 
 
 def _command_running_at(ordered: Sequence[LoggedCommand], moment: float) -> int:
-    """Return the index of the last logged command that was running at the given time, or -1."""
+    """Return the index of the shell command in `ordered` that was running at the time `moment`, or -1.
+
+    If several commands were running, the last one in the list is chosen.
+    """
     return max((number for number, one in enumerate(ordered) if one.when <= moment <= one.ended), default=-1)
 
 
 def join_commands(done: Iterable[LoggedCommand]) -> str:
-    """Join logged commands into one shell script."""
+    """Join the commands recorded for a draft configuration's edits into one shell script."""
     return _NEXT.join(one.command for one in done)
 
 
@@ -84,7 +87,10 @@ def _atomic_script(drawn: Sequence[LoggedCommand], *, is_committed: bool) -> str
 
 
 def _chain_on_success(step: str) -> str:
-    """Append `&&` to a command's first line, before any here-document."""
+    """Add `&&` to a shell command, so that the next command in the script runs only if this one succeeds.
+
+    The operator goes on the first line, because the remaining lines may be a here-document.
+    """
     first, *read = step.splitlines()
     return "\n".join([f"{first} &&", *read])
 

@@ -1,4 +1,4 @@
-"""The data source of the editor's completion cache, used from the cache's thread."""
+"""Loads agent names and metadata in a background thread, for completion in the configuration editor."""
 
 from __future__ import annotations
 

@@ -1,7 +1,9 @@
-"""The draft: a working copy of the configuration for an interactive editor.
+"""The draft: the uncommitted copy of the configuration in an interactive editor.
 
-It extends `authoring.workspace` with change markers, findings per object, a log of equivalent commands, and trial
-application of statements. Methods may block on the cluster or on agents, so call them from a worker thread.
+It builds on `authoring.cib_working_copy`. It tracks which objects have changed or have validation errors, and logs each
+edit as the equivalent shell command. It can also try out crm statements without keeping them.
+
+Methods may block on the cluster or on agents, so call them from a worker thread.
 """
 
 from __future__ import annotations
@@ -126,11 +128,13 @@ class Draft:
     def put(
         self, text: str, instead: str = "", written: Element | None = None, *, settled: bool = False
     ) -> DraftConflict | None:
-        """Apply crm statements to the draft, optionally replacing the existing object whose id is `instead`.
+        """Apply crm statements to the uncommitted configuration. Return None on success, or a merge conflict.
 
-        `written` is the CIB as it was when the user began editing the text. Changes made to the object since then are
-        merged with the statements. If they conflict, the draft stays unchanged and the conflict is returned. With
-        `settled`, the statements win any conflict. Return None on success.
+        `instead` is the id of an existing object that the statements replace. `written` is the merge base: the CIB as
+        it was when the user began editing that object.
+
+        If the object has changed in a conflicting way since then, nothing is applied. Pass `settled=True` to resolve
+        conflicts in favour of the statements.
         """
         statements = self._statements(text)
         trial, renamed, clashes = self._try_statements(statements, instead, written)
@@ -152,9 +156,12 @@ class Draft:
     def _try_statements(
         self, statements: Sequence[Statement], instead: str, written: Element | None
     ) -> tuple[Configuration, bool, tuple[MergeConflict, ...]]:
-        """Apply crm statements to a copy of the draft, resolving conflicts in favour of the statements.
+        """Try out crm statements on a copy of the uncommitted configuration.
 
-        Return the copy, whether the replaced object was renamed, and the conflicts.
+        `instead` is the id of the object that the statements replace, or ''. `written` is the CIB against which the
+        replacement was written. Changes made since then are merged in, and the statements win any conflict.
+
+        Return (the copy, whether the object was renamed, the conflicts).
         """
         now = self.config.root
         if written is None or not instead:
@@ -256,7 +263,7 @@ class Draft:
 
     @property
     def done(self) -> tuple[LoggedCommand, ...]:
-        """The session's edits as timestamped hashell commands, with one entry per commit."""
+        """The timestamped hashell commands that are equivalent to the user's edits so far, grouped by commit."""
         return tuple(group_by_commit(self._done))
 
     def findings(self) -> list[Finding]:
@@ -312,7 +319,10 @@ class Draft:
         return self._space.present()
 
     def disconnect_if_source_changed(self) -> None:
-        """Close the draft's cluster connection if the UI has switched to another node, as the old one may be down."""
+        """Close the configuration editor's cluster connection if the UI now reaches the cluster via another node.
+
+        The previously used node may be down.
+        """
         opened = self._connection.opened
         if opened is not None and opened.source != self._connection.place():
             self._connection.end()
@@ -394,6 +404,6 @@ class Draft:
 
 
 def _sort_findings(found: Iterable[Diagnostic]) -> list[Finding]:
-    """Convert diagnostics into findings without duplicates, errors first."""
+    """Pair each distinct validation message with the id of the object that it concerns, listing errors first."""
     listed = [Finding(getattr(one, "owner", ""), one) for one in dict.fromkeys(found)]
     return sorted(listed, key=lambda finding: not finding.is_error)

@@ -40,7 +40,7 @@ def put_statements(config: Configuration, statements: Sequence[Statement], inste
 
 
 def _name(statement: Statement) -> str:
-    """Return the id of a statement's object, or '' for an attribute set whose id is assigned later."""
+    """Return the id of the object that a crm statement defines, or '' if it has no id yet."""
     return object_id(statement.element) if statement.keyword == "fencing_topology" else statement.id
 
 

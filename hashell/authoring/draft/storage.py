@@ -1,7 +1,7 @@
-"""Storage of uncommitted drafts between sessions, as changes instead of whole configurations.
+"""Saves a user's uncommitted configuration edits (a draft), so that a later session can resume them.
 
-Each user has one private file per cluster or CIB file, in the format of the change history. An open draft is autosaved
-next to it under its process id, and becomes the saved draft if that process dies.
+Only the differences are stored, in one private file per user and cluster or CIB file. A running editor also autosaves
+to a file named after its process id. If the editor dies, that file becomes the saved draft.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ class DraftStore:
     def write(self, before: Element, after: Element, command: str, others: tuple[str, ...] = ()) -> None:
         """Save uncommitted configuration changes for the next session, and delete this process's autosave file.
 
-        `others` names any co-authors of the changes. Raises HashellError.
+        The current user and the users in `others` are recorded as the authors of the changes. Raises HashellError.
         """
         self._write(self._path, before, after, command, others)
         self.release()

@@ -63,6 +63,6 @@ def _later_group_members(cib: Cib, name: str) -> Iterator[str]:
 
 
 def _primitive_ids(cib: Cib, name: str) -> list[str]:
-    """Return the ids of the primitives in a resource, or the name itself if it is unknown."""
+    """Return the ids of all primitives in the resource `name`, or `[name]` if the CIB has no such resource."""
     element = cib.find(name)
     return [name] if element is None else [object_id(each) for each in element.iter("primitive")]

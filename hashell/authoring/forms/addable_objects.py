@@ -60,10 +60,12 @@ class CatalogueEntry:
 
 
 def list_catalogue(config: Configuration, installed: Iterable[str] = (), *, only: bool = False) -> list[CatalogueEntry]:
-    """List everything that a user can add: wizards, well-known and installed agents, and other object types.
+    """List everything that a user can add to the configuration: wizards, agents and other object types.
 
-    Set `only` if the agents in `installed` are known to be the only ones available, as in a running cluster. Entries
-    that need any other agent are then marked as absent, and adding a node is not offered.
+    Well-known agents are listed even if they are not in `installed`.
+
+    Set `only` for a running cluster, where `installed` is complete. Entries that need a missing agent are then marked
+    as absent, and adding a node is not offered.
     """
     known, there = purposes(), set(installed)
     places = {name: place for place, name in enumerate(known)}
@@ -130,10 +132,10 @@ def _kind(name: str) -> str:
 
 
 def search_catalogue(things: Sequence[CatalogueEntry], text: str) -> list[CatalogueEntry]:
-    """Search the addable wizards, agents and object types for all words of a query, best match first.
+    """Search the wizards, agents and object types that the user can add, and return the best matches first.
 
-    An empty query lists all, wizards first. Agents that are not installed come last, as do legacy plugins unless
-    searched for. If nothing matches, typos are tolerated.
+    An entry must match every word of `text`. If none does, typos are tolerated. Agents that are not installed come
+    last. An empty query matches everything, with wizards first and legacy cluster-glue fence plugins last.
     """
     words = text.lower().split()
     scored = _score_entries(things, words, _match_score) or _score_entries(things, words, _fuzzy_match_score)
@@ -167,7 +169,10 @@ def _match_score(thing: CatalogueEntry, word: str) -> int:
 
 
 def _fuzzy_match_score(thing: CatalogueEntry, word: str) -> int:
-    """Return the match score of a search word, tolerating a typo."""
+    """Score how well a search word matches an entry in the catalogue of objects to add; 0 means no match.
+
+    A word of four or more letters also matches if it is slightly misspelled.
+    """
     names = [thing.name.lower().rpartition(":")[2], *thing.words.lower().split()]
     near = len(word) > 3 and difflib.get_close_matches(word, names, 1, 0.8)
     return _match_score(thing, word) or (20 if near else 0)

@@ -1,4 +1,7 @@
-"""The generic form for one configuration object. Content without a field is preserved."""
+"""The generic form for editing one configuration object, such as a resource.
+
+Any XML of the object that the form does not show is left unchanged.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,7 @@ Element = etree._Element
 
 @dataclass(frozen=True)
 class Slot:
-    """A form field and the binding that locates its value in the XML."""
+    """A form field, paired with the object that reads and writes the field's value in the CIB XML."""
 
     field: Field
     place: FieldBinding

@@ -96,9 +96,10 @@ def _remove_and_prune(part: Element) -> None:
 
 
 def _set_for(element: Element, tag: str) -> Element:
-    """Find or create the attribute set of a configuration object in which to store a new nvpair.
+    """Find or create the attribute set, such as `meta_attributes`, in which to store an object's new nvpair.
 
-    A newly created set goes last, so that it takes precedence.
+    Sets with a rule or `id-ref` are not used. A new set is placed after the existing ones, because the last set wins
+    when scores are equal.
     """
     if element.tag == tag:
         return element

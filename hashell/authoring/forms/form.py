@@ -18,7 +18,7 @@ class Form(Protocol):
 
     @property
     def about(self) -> str:
-        """A short description of the form's subject."""
+        """A short description of the configuration object that this form edits."""
 
     @property
     def subject(self) -> str:
@@ -29,7 +29,7 @@ class Form(Protocol):
 
     @property
     def values(self) -> Mapping[str, str]:
-        """The initial values by field key."""
+        """The values that the form shows when it opens, by field key."""
 
     def statement(self, values: Mapping[str, str]) -> str:
         """Convert the values entered in this form to crm statements. Raises HashellError.

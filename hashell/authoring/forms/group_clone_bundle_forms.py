@@ -121,7 +121,10 @@ def _members(config: Configuration, element: Element) -> Slot:
 
 @dataclass(frozen=True)
 class Runtime:
-    """A field binding for a bundle's container runtime, which is stored as an element name."""
+    """Reads and writes a bundle's container runtime for a form field.
+
+    The CIB stores the runtime as the tag of a child element, such as `<docker>` or `<podman>`.
+    """
 
     def read(self, element: Element) -> str:
         return next((tag for tag in (*_RUNTIMES, "rkt") if element.find(tag) is not None), "")

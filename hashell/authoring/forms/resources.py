@@ -45,7 +45,10 @@ def resource_form(config: Configuration, agents: AgentDirectory, element: Elemen
 
 
 def _conditional_parameters_note(config: Configuration, element: Element) -> str:
-    """Return a note on parameters that also have rule-dependent values, which the form does not show."""
+    """Return a note for a resource's edit form that names the parameters set by CIB rules, or '' if none are.
+
+    The form itself does not show values that depend on rules.
+    """
     names = config.query.parameters(element).conditional_names()
     return f"; rules also set {', '.join(names)}: key v shows all values" if names else ""
 
@@ -57,7 +60,11 @@ def _about(agent: Agent, info: AgentInfo) -> str:
 def new_resource_form(
     config: Configuration, agents: AgentDirectory, what: str, keyword: str = "primitive"
 ) -> ElementForm:
-    """Return the form for a new resource of an agent or a template (@NAME). Raises HashellError if it is unknown."""
+    """Return the editor form for creating a resource.
+
+    `what` names the resource agent, or a resource template as @NAME. Raises HashellError if that agent or template does
+    not exist.
+    """
     element = etree.Element("template" if keyword == "rsc_template" else "primitive", id="")
     if what.startswith("@"):
         element.set("template", object_id(config.get(what[1:])))

@@ -26,7 +26,10 @@ class WizardForm:
         self.values: Mapping[str, str] = {field.key: "" for field in self.fields}
 
     def statement(self, values: Mapping[str, str]) -> str:
-        """Return the wizard's statements for these values. Raises HashellError if any is invalid."""
+        """Generate crm configuration text from the values that the user entered in a wizard's form.
+
+        Empty fields get their defaults. Raises HashellError if a value is invalid.
+        """
         require_valid_values(self, values)
         given = {field.name: values.get(field.key, "") or field.default for field in self.fields}
         return self._wizard.generate({name: value for name, value in given.items() if value})

@@ -38,7 +38,11 @@ def pair_instances(instances: Sequence[Instance]) -> list[list[Instance]]:
 
 
 def report_conflicts(unit: Sequence[Instance], hosts: Sequence[str], *, named: bool) -> Iterator[Warned]:
-    """Yield a warning for each difference between matched VRRP instances that is lost in translation."""
+    """Yield warnings where hosts configure one VRRP instance differently in their keepalived.conf files.
+
+    Only differences that the generated cluster configuration cannot preserve are reported. `unit` holds each host's
+    version of the instance.
+    """
     for instance in unit:
         for message, hint in _find_conflicts(instance, unit, hosts, named):
             yield Warned(message=f"{instance.name}: {message}", hint=hint, place=instance.place)

@@ -28,7 +28,10 @@ class Item:
         self.unused = self.words[count:]
 
     def reject(self, hint: str) -> None:
-        """Mark this line or block as untranslatable, with a hint to show in the warning."""
+        """Mark this keepalived.conf line or block as not convertible to cluster configuration.
+
+        `hint` is shown to the user in the resulting warning.
+        """
         self.unused, self.hint = None, hint
 
     def find(self, name: str) -> Item | None:

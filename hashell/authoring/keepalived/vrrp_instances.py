@@ -119,7 +119,7 @@ class HostConfiguration:
 
 
 def _find_obstacle(command: str, service: str, settings: Sequence[Item]) -> str:
-    """Return why a tracking script cannot become a cluster service, or ""."""
+    """Return why the service that a keepalived `vrrp_script` checks cannot be imported as a resource, or ""."""
     if not service:
         return f"it runs {command}; monitor the service with a resource agent instead: `ra list ocf`"
     if not is_safe_to_manage(service):
@@ -133,7 +133,11 @@ def _find_obstacle(command: str, service: str, settings: Sequence[Item]) -> str:
 
 
 def _open_blocks(parent: Item, *names: str) -> Iterator[Item]:
-    """Yield the entries of the named keepalived.conf blocks, marking the block headers as translated."""
+    """Yield the entries inside the named keepalived.conf blocks.
+
+    Each block's opening line is marked as handled, so that the conversion to crm syntax does not report it as
+    untranslated.
+    """
     for block in parent.inside:
         if block.name in names:
             block.consume()
@@ -141,7 +145,10 @@ def _open_blocks(parent: Item, *names: str) -> Iterator[Item]:
 
 
 def _consume_value(parent: Item, name: str, pattern: re.Pattern[str]) -> str:
-    """Return the last valid value of a keepalived setting, or "", and mark its line as translated."""
+    """Return the last valid value of the setting `name` in a keepalived.conf block, or "" if there is none.
+
+    That line is marked as converted to cluster configuration. Invalid and overridden lines are marked for a warning.
+    """
     value = ""
     for item in reversed(parent.inside):
         if item.name != name:

@@ -163,11 +163,10 @@ def device_users(root: Element, wall: float) -> Users:
 
 
 def _with_transient(part: Element, root: Element) -> Element | None:
-    """Return a copy of a reduced CIB with the transient node attributes that its location rules test added.
+    """Add transient node attributes to a copy of the CIB excerpt used to check where fence devices can run.
 
-    `part` is the reduced CIB, which holds only the configuration that affects fence devices. The attributes are read
-    from the full CIB, `root`, and are added as permanent attributes. Return None if the rules test no transient
-    attribute.
+    `part` is the excerpt, and `root` is the full CIB that supplies the attributes. Only attributes used by the
+    excerpt's location rules are added, as permanent attributes. Return the copy, or None if there is nothing to add.
     """
     asked = {expression.get("attribute") for expression in part.iterfind(f"{_RULES}//expression")}
     pairs = [

@@ -58,7 +58,7 @@ class Copy:
 
 
 def read_copies(host: Host, secrets: Collection[Secret]) -> dict[Secret, Copy]:
-    """Return the node's copy of each secret. Raises HashellError."""
+    """Read each secret parameter's value file and checksum file from a node. Raises HashellError."""
     paths = [f"{secret.resource}/{secret.parameter}{suffix}" for secret in secrets for suffix in ("", SIGN_SUFFIX)]
     output = _run_script(host, "read", [_READ, *(shlex.join(["get", path]) for path in paths)])
     answers = [line.removeprefix(_TAG) for line in output.splitlines() if line.startswith(_TAG)]

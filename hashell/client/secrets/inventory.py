@@ -1,4 +1,4 @@
-"""A snapshot of the nodes' copies of secrets, and the choice of the valid value among them."""
+"""Reads each node's copy of secret resource parameters, to find missing, damaged or conflicting values."""
 
 from __future__ import annotations
 
@@ -18,7 +18,10 @@ OK = "ok"
 
 
 def find_holders(cib: etree._Element, nodes: Nodes, secrets: Collection[Secret]) -> dict[Secret, list[str]]:
-    """Return the nodes that must have each secret."""
+    """Map each secret parameter to the nodes that must store its value.
+
+    These are the cluster members, plus the remote nodes that need that secret.
+    """
     return {secret: [*nodes.members, *remote_nodes_needing(cib, secret)] for secret in secrets}
 
 
@@ -49,7 +52,7 @@ class Inventory:
 
     @classmethod
     def take(cls, cib: etree._Element, nodes: Nodes, secrets: Collection[Secret]) -> Inventory:
-        """Build a snapshot of the given secrets' files by reading them from every node that needs them."""
+        """Read the files of the given secret parameters from every node that needs them, and return the inventory."""
         return cls(cib, nodes, find_holders(cib, nodes, secrets))
 
     def reached(self, secret: Secret) -> list[str]:

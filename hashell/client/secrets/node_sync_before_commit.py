@@ -1,7 +1,7 @@
-"""Delivering secrets before a commit that makes a node depend on one.
+"""Copies secret parameter values to the nodes that will need them, before a CIB change is committed.
 
-Secret files are named after the primitive. A rename, a new user of a template, a new group member, a new remote node or
-a removed ban would otherwise leave a node without the value.
+Each node stores the values in files named after the primitive. New files can therefore be needed when a change renames
+a resource, uses a template, adds a group member or remote node, or removes a ban.
 """
 
 from __future__ import annotations
@@ -42,9 +42,10 @@ class SecretDelivery:
         self._before, self._after = required_secrets(old), required_secrets(new)
 
     def commit(self, draft: Element, commit: Callable[[], object]) -> None:
-        """Copy newly required secrets to the nodes, then commit the CIB change. Restore the files on failure.
+        """Copy secret parameters to the nodes that need them after a CIB change, then call `commit` to apply it.
 
-        Bans for nodes that could not receive a secret are added to `draft` before the commit.
+        If a node cannot receive a secret, a constraint that bans the resource from it is added to `draft`, the new CIB.
+        If copying or committing fails, the nodes' previous secret files are restored.
         """
         self._check_reused_names()
         had, needs = self._find_users(self._old, self._before), self._find_users(self._new, self._after)
@@ -92,9 +93,9 @@ class SecretDelivery:
         return {secret: [n for n in nodes if find_ban(cib, secret, n) is None] for secret, nodes in holders.items()}
 
     def _find_origins(self, secret: Secret) -> list[Secret]:
-        """Find the existing secrets whose stored value can be copied to a secret that the new CIB requires.
+        """Return the secret parameters of the old CIB that can supply the value for `secret` in the new CIB.
 
-        They are matched by nvpair id, which survives renaming a resource.
+        This lets a renamed resource keep its secrets. They are matched by nvpair id, which a rename preserves.
         """
         if secret in self._before:
             return [secret]
@@ -113,7 +114,10 @@ class SecretDelivery:
             self._refuse_or_warn(message, secret, "sync", allow=node not in self._known)
 
     def _refuse_or_warn(self, message: str, secret: Secret, remedy: str = "set", *, allow: bool) -> None:
-        """Raise HashellError for a problem with a secret, or only warn if it is tolerable or the commit is forced."""
+        """Refuse a commit, by raising HashellError, because a secret parameter is not stored properly on the nodes.
+
+        Only warn if `allow` is set or the commit is forced.
+        """
         if not (allow or self._force):
             raise failed(
                 f"{message}; nothing was committed",

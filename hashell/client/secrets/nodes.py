@@ -1,4 +1,4 @@
-"""The nodes that can hold secrets, and how each is reached."""
+"""Finds the nodes that store files with secret resource parameters, and how to run commands on each."""
 
 from __future__ import annotations
 

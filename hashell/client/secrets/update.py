@@ -1,4 +1,7 @@
-"""Replacing secret files on several nodes ahead of a CIB change, with rollback."""
+"""Writes secret parameter values to the nodes, then commits the CIB change that depends on them.
+
+If the update fails, the nodes' previous secret files can be restored.
+"""
 
 from __future__ import annotations
 

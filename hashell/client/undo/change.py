@@ -97,7 +97,7 @@ class Change:
 
 
 def is_past(version: CibVersion, cib: Element) -> bool:
-    """Return whether a recorded version (admin_epoch, epoch) is older than or equal to a CIB's version."""
+    """Return whether `cib` has reached or passed `version`, comparing only `admin_epoch` and `epoch`."""
     return version[:2] <= CibVersion.of(cib)[:2]
 
 
@@ -142,7 +142,10 @@ def effective_changes(changes: Iterable[Change]) -> list[Change]:
 
 
 def prune_unchanged(old: Element, new: Element) -> tuple[Element, Element]:
-    """Return copies of two CIBs without status, with all unchanged elements reduced to stubs."""
+    """Return compact copies of the CIBs before and after a change, to be stored for rolling it back.
+
+    The status section is omitted. Elements that the change did not touch are replaced by empty placeholders.
+    """
     before, after = etree.Element("cib"), etree.Element("cib")
     for cib, result in ((old, before), (new, after)):
         if schema := cib.get("validate-with"):
@@ -183,7 +186,10 @@ def _prune_pair(old: Element, new: Element) -> tuple[Element, Element]:
 
 
 def _stub(element: Element) -> Element:
-    """Return a placeholder for an unchanged XML element, keeping only its tag and its id or id-ref."""
+    """Return a placeholder for an unchanged XML element, to keep the stored undo history small.
+
+    The placeholder has only the element's tag and its id or id-ref.
+    """
     if not isinstance(element.tag, str):
         return copy.deepcopy(element)
     return etree.Element(
@@ -230,7 +236,7 @@ def _rank(part: tuple[Element | None, Element | None]) -> int:
 
 
 def _is_nvpair_set(element: Element) -> bool:
-    """Return whether an element is a set of nvpairs that can be described individually."""
+    """Return whether an XML element is an attribute set, or any other element that contains just nvpairs."""
     return is_set(element) or (len(element) > 0 and all(part.tag == "nvpair" for part in element))
 
 

@@ -54,7 +54,7 @@ def record_directory(environ: Mapping[str, str]) -> Path:
 
 
 def record_name(source: Source) -> str:
-    """Return the name of the record file for a cluster or CIB file."""
+    """Return the name of the file that stores the undo history of a cluster or CIB file."""
     if isinstance(source, FileSource):
         path = source.path.resolve()
         return f"file-{path.name}-{hashlib.sha256(os.fsencode(path)).hexdigest()[:12]}.xml"
@@ -82,7 +82,7 @@ class Record:
         return [change for change in self._read() if current is None or change.is_of(current)]
 
     def forget(self) -> None:
-        """Delete the rollback record when the cluster is recreated.
+        """Delete the user's saved history of configuration changes, because the cluster is being recreated.
 
         Errors are ignored: at worst, stale changes are offered for rollback.
         """
@@ -97,10 +97,11 @@ class Record:
         takes_back: tuple[str, ...] = (),
         failed: tuple[str, ...] = (),
     ) -> None:
-        """Add a committed CIB change to the user's rollback record.
+        """Save a committed CIB change in the user's change history file, so that it can be rolled back later.
 
         The commits of one command are merged into one entry, which is dropped if they cancel out. `failed` lists the
-        resources that had already failed. Never raises; the `problem` attribute describes any failure.
+        resources that had failed before the change. If the file cannot be written, the error is stored in
+        `self.problem` instead of being raised.
         """
         self.problem, self.has_noted = "", False
         ident, before, after = f"{time.time_ns():x}", old, new
@@ -124,9 +125,9 @@ class Record:
             self.problem = f"{self.path}: {error.strerror or error}"
 
     def rewrite(self, edit: Callable[[Change], Change | None]) -> None:
-        """Rewrite the rollback record by passing each change through a function. Raises OSError.
+        """Edit the user's saved history of configuration changes, which is kept for rollback. Raises OSError.
 
-        A change is dropped if the function returns None.
+        `edit` is called with each change, and returns its replacement, or None to drop it.
         """
         with self._locked():
             self._write([compact(change_to_xml(change)) for change in map(edit, self._read()) if change is not None])
@@ -135,9 +136,9 @@ class Record:
 
     @contextlib.contextmanager
     def _locked(self) -> Iterator[None]:
-        """Lock the rollback record's directory exclusively for the duration of a `with` block.
+        """Lock the directory of the user's configuration change history for the duration of a `with` block.
 
-        Raises OSError, also if the directory belongs to another user.
+        Raises OSError if the lock cannot be taken in time or the directory belongs to another user.
         """
         folder = self.path.parent
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -163,9 +164,9 @@ class Record:
         return found
 
     def _texts(self) -> list[str]:
-        """Split the rollback record into the XML text of each change.
+        """Read the undo history file, and return the XML text of each recorded configuration change.
 
-        The text is not parsed, because it may take megabytes. Each change starts on a new line.
+        The file may take megabytes, so it is split at the lines that start a change instead of being parsed.
         """
         try:
             text = read_owned_file(self.path).decode(errors="replace")

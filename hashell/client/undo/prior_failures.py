@@ -14,9 +14,10 @@ Element = etree._Element
 
 
 def find_prior_failures(old: Element, new: Element, status: Element) -> tuple[str, ...]:
-    """List the resources that a CIB change modifies and that were already down after a failure.
+    """List the resources in a CIB change that were already down after a failure, so that a rollback can warn.
 
-    Each entry reads "resource: reason". `status` is the CIB at the time of the change.
+    The change leads from the CIB `old` to `new`. `status` is a CIB with the operation history at the time of the
+    change. Each entry reads "resource: reason".
     """
     reasons: dict[str, str] = {}
     running: set[str] = set()

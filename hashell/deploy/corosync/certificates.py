@@ -80,7 +80,7 @@ def _sign_request(server: Host, cluster: str, request: bytes) -> bytes:
 
 
 def distribute(hosts: Sequence[Host], bundle: bytes) -> None:
-    """Write the certificate bundle to every host. Raises HashellError."""
+    """Copy the quorum device's TLS certificate bundle to every host. Raises HashellError."""
     for host in hosts:
         host.write(BUNDLE_PATH, bundle, 0o600)
 

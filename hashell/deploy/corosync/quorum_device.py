@@ -64,9 +64,10 @@ def _require_real_hosts(hosts: Sequence[Host]) -> Sequence[Host]:
 
 
 def plan(hosts: Sequence[Host], work: Callable[[CorosyncEditor], None], net: Mapping[str, str] | None = None) -> Plan:
-    """Return the plan that adds or removes the quorum device in every node's corosync.conf.
+    """Return the steps that add or remove the quorum device in every node's corosync.conf.
 
-    work: the function that edits the file. net: the settings of a new device. Raises HashellError.
+    The callback `work` edits the file's text. When a device is added, `net` holds its settings, and a step to set up
+    the quorum server comes first. Raises HashellError.
     """
     text = CorosyncEditor(local_or_first(hosts).conf())
     work(text)
@@ -78,7 +79,10 @@ def plan(hosts: Sequence[Host], work: Callable[[CorosyncEditor], None], net: Map
 
 
 def _restart_if_idle(tell: ProgressCallback, running: LocalCluster, hosts: Sequence[Host], done: str) -> ExitCode:
-    """Restart the cluster to apply a quorum device change, or only advise a restart if resources are running."""
+    """Apply a quorum device change by restarting the cluster, provided that no resources are running.
+
+    Otherwise advise the user to restart it. `done` describes the change for the progress message.
+    """
     names = ", ".join(h.name for h in hosts)
     if not running.is_idle():
         note(tell, f"{done} on {names}; `cluster restart --all` applies the change")
@@ -117,7 +121,10 @@ def server_status(hosts: Sequence[Host]) -> str:
 
 
 def server_setup_step(hosts: Sequence[Host], net: Mapping[str, str], cluster: str) -> Step:
-    """Return the step that starts the quorum server and has it sign the nodes' certificate."""
+    """Build the setup plan step that starts corosync-qnetd on the quorum server.
+
+    Unless TLS is off, the step also has the server sign a certificate, and copies that certificate to `hosts`.
+    """
     server = parse_ssh_host(net["host"], hosts[0].settings)
 
     def do(tell: ProgressCallback) -> None:

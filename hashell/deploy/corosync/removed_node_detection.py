@@ -37,7 +37,10 @@ def detect_removal(hosts: Sequence[Host]) -> Warned | None:
 
 
 def detect_local_removal(environ: dict[str, str]) -> Warned | None:
-    """Return a warning if this node was removed from the cluster that `environ` selects."""
+    """Return a warning if this node has been removed from its cluster, or None if not or if the check fails.
+
+    `environ` holds the environment variables that are used to locate the cluster.
+    """
     try:
         return detect_removal(all_hosts(environ))
     except HashellError:

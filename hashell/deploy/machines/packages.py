@@ -116,7 +116,10 @@ def _install(host: Host, place: Repository, program: str) -> None:
 
 
 def _add_repository(host: Host, place: Repository) -> None:
-    """Add the repository to the apt sources of another host. Raises HashellError."""
+    """Configure on another host the apt repository `place`, from which hashell is installed.
+
+    The signing key is copied too, and so are the files of a local repository. Raises HashellError.
+    """
     codename = host.run(_CODENAME).stdout.decode().strip()
     entry = place.entry.replace(place.debian, codename) if place.debian else place.entry
     host.write(_SOURCES / f"hashell{place.suffix}", entry.encode())

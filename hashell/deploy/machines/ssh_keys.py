@@ -67,7 +67,7 @@ def ensure_local_key(tell: ProgressCallback, *, agent: bool = True) -> None:
 def ensure_login(tell: ProgressCallback, host: Host, *, terminal: bool) -> None:
     """Ensure that passwordless ssh to `host` works. Raises HashellError.
 
-    terminal: ssh may prompt for the password once.
+    Set `terminal` if the user can be asked for a password. A denied login is then fixed by running ssh-copy-id.
     """
     reached = _try_login(host)
     if reached.returncode != _UNREACHED:

@@ -76,7 +76,10 @@ def write_unit(host: Host, unit: str, program: str) -> None:
 
 
 def _write_node_unit(host: Host) -> None:
-    """Install hashelld.service, the drop-ins and the generator on `host`. Raises HashellError."""
+    """Install hashell's systemd files on a host. Raises HashellError.
+
+    These are hashelld.service, a systemd generator, and drop-ins for the sbd, booth, corosync and pacemaker units.
+    """
     host.write(_UNIT_PATH, unit_text(_program(host)).encode())
     for name, unit in _DROP_IN_UNITS.items():
         place = _UNIT_PATH.with_name(f"{unit}.d") / "with-hashelld.conf"

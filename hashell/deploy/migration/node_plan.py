@@ -28,7 +28,7 @@ class NodeOperation(Protocol):
         """Return the cluster stack (hashell or Pacemaker) that the host runs after this operation."""
 
     def before(self, host: Host) -> Stack:
-        """Return the cluster stack (hashell or Pacemaker) that the host runs if this operation is rolled back."""
+        """Return the cluster stack (hashell or Pacemaker) that the host runs if its upgrade or migration is undone."""
 
     def is_done(self, host: Host) -> bool:
         """Return whether a host has already been upgraded or migrated and its node is running. Raises HashellError."""
@@ -43,7 +43,7 @@ class NodeOperation(Protocol):
         """
 
     def undo(self, host: Host) -> None:
-        """Roll back this operation on a host, even if it was only partly applied. Raises HashellError."""
+        """Roll back a host's upgrade or migration, even if it was only partly applied. Raises HashellError."""
 
 
 def plan(cluster: MonitoredCluster, host: Host, work: NodeOperation, ordered: RollingJob) -> Plan:
@@ -72,7 +72,7 @@ def _drain_node(
 ) -> None:
     """Put a node in standby before its upgrade or migration, and wait for its resources to move away.
 
-    Do nothing if the node is stopped or already done.
+    Do nothing if its cluster services are stopped, or if it has already been upgraded or migrated.
     """
     if stack_control.query_units(host).stack is None or work.is_done(host):
         return

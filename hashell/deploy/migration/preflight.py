@@ -97,9 +97,9 @@ def check_hosts(machines: Sequence[Facts]) -> Iterator[Diagnostic]:
 
 
 def check_boot_units(machines: Sequence[Facts]) -> Iterator[Diagnostic]:
-    """Yield an error for each node whose running cluster stack is not enabled at boot.
+    """Yield an error for each node whose running stack (hashell or Pacemaker) is not enabled at boot.
 
-    The rolling operation restarts a node with whichever stack is enabled.
+    A rolling upgrade or migration restarts each node with the stack that is enabled at boot, so the two must match.
     """
     for one in machines:
         stack = one.services.stack

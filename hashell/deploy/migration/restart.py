@@ -10,7 +10,10 @@ from hashell.deploy.progress_events import ProgressCallback
 
 
 class Restart:
-    """The per-node step of a rolling restart. It cannot be rolled back, so a failed start is retried once."""
+    """Restarts hashell on one node during a rolling restart, so that the node runs the installed release.
+
+    The previous release cannot be restored, so `undo` only tries to start hashell again.
+    """
 
     what = "the installed release is activated"
 

@@ -1,6 +1,7 @@
-"""The saved state of a rolling operation, kept on the initiating host so that an interrupted run can resume.
+"""The state file from which an interrupted rolling upgrade or migration can resume.
 
-It records the request and the initial state. Progress is determined by inspecting the hosts.
+It is kept on the host where the user ran the command, and records the request and the cluster's initial state. Progress
+is not saved, but determined by inspecting the hosts.
 """
 
 from __future__ import annotations

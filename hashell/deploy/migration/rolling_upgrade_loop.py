@@ -1,4 +1,7 @@
-"""The main loop of a rolling operation: change one node at a time while the cluster is healthy, resumably."""
+"""The main loop of a rolling upgrade or migration, which processes one node at a time.
+
+It continues only while the cluster is healthy. An interrupted run can be resumed.
+"""
 
 from __future__ import annotations
 
@@ -34,8 +37,9 @@ def finish_interrupted(
     """Finish upgrading or migrating any node that an interrupted run left half done. Raises HashellError.
 
     The interrupted run may have been started on another host. Call this before checking the cluster's health, because
-    the half-done node may be down and may even be the local node. Set `alone` if the caller already holds the
-    cluster-wide lock on the node list.
+    the half-done node may be down.
+
+    This takes the cluster-wide lock on the node list. A caller that already holds that lock must pass `alone=True`.
     """
     with _report_on_failure(tell, hosts, ordered), _lock(tell, hosts, alone):
         for host in hosts:
@@ -77,9 +81,10 @@ def change_remaining_nodes(
     *,
     alone: bool = False,
 ) -> None:
-    """Apply a rolling operation to each requested node that still needs it, one at a time.
+    """Upgrade or migrate the requested nodes one at a time, skipping those that are already done.
 
-    hosts: all hosts of the cluster. alone: the caller already holds the node list lock. Raises HashellError.
+    `hosts` must list all hosts of the cluster. Set `alone` if the caller already holds the lock against concurrent
+    changes to the node list. Raises HashellError.
     """
     with _report_on_failure(tell, hosts, ordered), _lock(tell, hosts, alone):
         with _maintenance(tell, cluster, ordered):
@@ -121,7 +126,10 @@ async def _nodes_marked_standby(cluster: Cluster) -> list[str]:
 
 
 def rank(cluster: MonitoredCluster, host: Host) -> tuple[int, bool]:
-    """Return the sort key that upgrades the nodes with the fewest resources first, to minimize resource moves."""
+    """Return a host's sort key for a rolling upgrade: hosts with fewer movable resources go first.
+
+    This order minimizes resource moves. Among equals, the local host goes last.
+    """
     return len(cluster.movable(host.name)), host.local
 
 
@@ -138,9 +146,10 @@ def _pending_hosts(
 
 @contextmanager
 def _maintenance(tell: ProgressCallback, cluster: MonitoredCluster, ordered: RollingJob) -> Iterator[None]:
-    """Keep the cluster in maintenance mode during a rolling operation, if the user requested that.
+    """Hold the cluster in maintenance mode for the `with` block of a rolling upgrade or migration.
 
-    Otherwise, clear any maintenance mode that an interrupted run left behind.
+    A job that puts nodes in standby needs no maintenance mode. For such a job, only end any maintenance mode that an
+    interrupted run left behind.
     """
 
     def change(edit: Callable[[Cib], object]) -> None:

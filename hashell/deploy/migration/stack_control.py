@@ -117,7 +117,7 @@ def exchange(host: Host, stack: Stack) -> None:
 
 @dataclass(frozen=True)
 class _Part:
-    """A shell script fragment and the error message for its failure."""
+    """One step of a shell script that controls a host's cluster stack, with the error to show if it fails."""
 
     script: str
     problem: str

@@ -34,8 +34,8 @@ def set_maintenance(cib: Cib, turn: RollingMarker) -> None:
 def _may_overwrite(pair: etree._Element | None) -> bool:
     """Return whether a rolling upgrade or migration may overwrite a standby or maintenance nvpair.
 
-    The result is False only if an administrator turned the setting on. A setting left by an interrupted rolling
-    operation may be overwritten, because that operation can be resumed from any node.
+    It may unless an administrator turned the setting on. An nvpair written by an interrupted upgrade or migration is
+    not protected, because any node may resume that work.
     """
     return pair is None or is_marker_id(pair.get("id", "")) or not is_true(pair.get("value"))
 

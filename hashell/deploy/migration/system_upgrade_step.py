@@ -34,7 +34,7 @@ class RunCommand:
     def after(self, host: Host) -> Stack:
         """Return the cluster stack (hashell or Pacemaker) to start after the upgrade: the one enabled at boot.
 
-        `preflight.check_boot_units` has verified that it is the one that was running.
+        The preflight checks have verified that the same stack was running before the upgrade.
         """
         return stack_control.query_units(host).starting or HASHELL
 

@@ -19,9 +19,10 @@ _RELEASE = re.compile(r"\d+(?:\.\d+)+")
 
 @dataclass(frozen=True)
 class Release:
-    """The hashell version installed on a host, or "" if there is none.
+    """The hashell version on the host `name`.
 
-    behind: the node was started before that version was installed.
+    `installed` is the version on disk, or "" if there is none. `behind` is true if the node's daemons were started
+    before that version was installed.
     """
 
     name: str

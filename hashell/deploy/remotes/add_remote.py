@@ -48,7 +48,7 @@ class RemoteOptions:
 
 @dataclass(frozen=True)
 class RemoteCandidate:
-    """An inspected host and the remote node that it will become."""
+    """A host that is to be added as a remote node: its current state and its intended settings."""
 
     host: Host
     found: RemoteHost
@@ -166,7 +166,10 @@ def _address(name: str) -> str:
 
 
 def plan(running: LocalCluster, adding: RemoteCandidate) -> Plan:
-    """Return the plan that adds the remote node."""
+    """Return the steps of `cluster add-remote`, without executing them.
+
+    They copy credentials to the host, start its Pacemaker Remote daemon, and create the connection resource.
+    """
     host, name, given = adding.host, adding.name, adding.credentials
     cib = configuration(running).root
     secrets = [secret for secret in required_secrets(cib) if can_run_remotely(cib, secret)]

@@ -68,10 +68,10 @@ def last_failure_reason(cib: etree._Element, name: str) -> str:
 
 
 def stop(running: LocalCluster, name: str, *, came: bool = True) -> None:
-    """Disconnect a remote node by stopping its connection resource. Raises HashellError.
+    """Disconnect a remote node by stopping its connection resource. Raises HashellError unless it goes offline.
 
-    The cluster first moves or stops the node's resources. `came` states whether the node ever came online. If it never
-    did, no resource can be running on it, so it is no error if the node ends up UNCLEAN instead of offline.
+    The cluster first moves or stops the node's resources. Pass `came=False` for a node that never came online. Such a
+    node runs no resources, so the final state UNCLEAN is accepted too.
     """
     running.ask(lambda cluster: cluster.change(lambda cib: set_target_role(cib, name, "Stopped")))
     running.settle()

@@ -29,10 +29,10 @@ class Credentials:
     new: bool = False  # the key was just generated
 
     def settings(self, machine: RemoteHost) -> Settings:
-        """Return a remote node's PCMK_* settings, updated to use the cluster's key or certificates.
+        """Return the PCMK_* settings that a remote node needs for the cluster's authentication method.
 
-        The settings are returned unchanged if the cluster uses certificates and the remote node already has
-        certificates of its own.
+        If the cluster uses a pre-shared key, the certificate settings are cleared. If it uses certificates, they are
+        filled in, unless the remote node already has its own.
         """
         if self.certificates and machine.settings.certificates:
             return machine.settings
@@ -47,7 +47,10 @@ class Credentials:
 
 
 def read_credentials(members: Sequence[Host]) -> Credentials:
-    """Read the cluster nodes' credentials, generating a key if there is none. Raises HashellError if keys differ."""
+    """Read the TLS certificates or pre-shared key that the cluster nodes use for Pacemaker Remote.
+
+    A new key is generated if there is neither. Raises HashellError if the nodes have different keys.
+    """
     local = local_or_first(members)
     settings = Settings(decode_text(local.read_optional(locate_settings(local)) or b""))
     if paths := settings.certificates:

@@ -36,7 +36,10 @@ true"""
 
 @dataclass(frozen=True)
 class RemoteHost:
-    """The remote daemon, TCP ports and settings found on a host."""
+    """The result of inspecting a host for use as a Pacemaker Remote node.
+
+    It records which remote daemon is installed, that daemon's state and settings, and the TCP ports in use.
+    """
 
     name: str  # short host name
     program: str  # the installed remote daemon, or ""
@@ -64,7 +67,10 @@ def locate_settings(host: Host) -> Path:
 
 
 def inspect_host(host: Host) -> RemoteHost:
-    """Inspect a host. Raises HashellError if it is unreachable."""
+    """Collect a host's Pacemaker Remote setup: the installed daemon, its settings and the TCP ports in use.
+
+    Raises HashellError if the host is unreachable.
+    """
     said = [line.split(" ") for line in host.run(_INSPECT_SCRIPT).stdout.decode("utf-8", "replace").splitlines()]
     text = decode_text(host.read_optional(locate_settings(host)) or b"")
     return parse_inspection(said, text)

@@ -15,12 +15,15 @@ _LINE = re.compile(r"(?m)^[ \t]*(?:export[ \t]+)?(PCMK_\w+)=(.*)$")
 
 @dataclass(frozen=True)
 class Settings:
-    """The text of a Pacemaker settings file."""
+    """The contents of the file that sets Pacemaker's PCMK_* variables, such as /etc/default/pacemaker."""
 
     text: str
 
     def get(self, name: str) -> str:
-        """Return the last value assigned to a variable, or ""."""
+        """Return a variable's value in a remote node's Pacemaker settings file, or "" if it is not set.
+
+        If the variable is assigned several times, the last assignment counts.
+        """
         found = [value for key, value in _LINE.findall(self.text) if key == name]
         try:
             return "".join(shlex.split(found[-1], comments=True)[:1]) if found else ""

@@ -199,9 +199,9 @@ def install_joining(here: Host, setup: Setup) -> None:
 
 
 def adjust_to_node_count(running: LocalCluster, hosts: Sequence[Host], gone: Sequence[str] = ()) -> None:
-    """Update the SBD timeouts and delays after the number of nodes has changed. Raises HashellError.
+    """Update the SBD timeouts and delays after nodes were added or removed. Raises HashellError.
 
-    gone: cleanly removed nodes, whose disk slots are freed.
+    Also free the SBD disk slots of the cleanly removed nodes named in `gone`.
     """
     settings = read_active_settings(hosts[0])
     for path in Variables(settings).devices:

@@ -1,4 +1,4 @@
-"""SBD device lists and interdependent timeouts. No I/O."""
+"""Validation of SBD device lists, and calculation of consistent SBD and fencing timeouts. No I/O."""
 
 from __future__ import annotations
 
@@ -44,7 +44,10 @@ class Timeouts:
         return replace(self, **derived)
 
     def fault(self) -> str:
-        """Return why these timeouts could let a fenced node keep running or cause a false disk failure, or ''."""
+        """Return why this combination of sbd timeouts is unsafe, or '' if it is safe.
+
+        For example, unless `msgwait` exceeds the watchdog timeout, a node could count as fenced while it still runs.
+        """
         if min(asdict(self).values()) < 1:
             return "sbd timeouts must be at least 1 second"
         if self.msgwait <= self.watchdog:

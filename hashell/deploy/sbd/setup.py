@@ -83,9 +83,10 @@ def new_setup_for_running_cluster(
 
 
 def with_watchdog(hosts: Sequence[Host], setup: Setup, watchdog: str) -> Setup:
-    """Return a copy of the SBD configuration that uses the given watchdog device or driver.
+    """Return a copy of the SBD configuration that uses the given watchdog.
 
-    The default is the configured device. Raises HashellError if a host lacks the watchdog.
+    `watchdog` is a device path, a kernel driver name, or "" to keep the configured device. Raises HashellError if a
+    host lacks the watchdog.
     """
     variables = Variables(setup.settings)
     driver = "" if watchdog.startswith("/") else watchdog
@@ -156,7 +157,10 @@ def inspect_disks(tell: ProgressCallback, hosts: Sequence[Host], devices: Sequen
 
 
 def _check_shared(seen: Mapping[str, host_operations.Disk]) -> None:
-    """Raise HashellError if the hosts do not all see the same disk."""
+    """Raise HashellError unless an SBD device path refers to the same shared disk on all hosts.
+
+    `seen` maps each host name to the disk's size, header and content as read on that host.
+    """
     first, *others = seen.items()
     for name, disk in others:
         same = disk.header == first[1].header and disk.content == first[1].content and disk.size == first[1].size

@@ -58,7 +58,7 @@ class ClusterSecrets:
         self._force = force
 
     def inspect(self, cib: Element, secrets: Collection[Secret]) -> Inventory:
-        """Return a snapshot of the given secrets' files, read from every node that needs them."""
+        """Inspect the files that store the given secret resource parameters, on every node that needs them."""
         return Inventory.take(cib, Nodes.find(cib, self._settings), secrets)
 
     def store(self, parameter: Parameter, value: str, seen: Element) -> Inventory:

@@ -31,10 +31,10 @@ class Parameter:
 
     @property
     def secret(self) -> Secret:
-        """The `Secret` identifier (resource id and parameter name) for this resource parameter.
+        """The key that identifies this parameter as a secret: the id of its resource, and the parameter name.
 
-        Secret files are stored per primitive. If the parameter belongs to a group, clone or template, no agent reads a
-        file under this identifier.
+        The resource may be a group, clone or template. Agents, however, read only the secret files stored under a
+        primitive's key.
         """
         return Secret(self.owner, self.name)
 
@@ -54,10 +54,10 @@ class Parameter:
         return {pair.get("value", "") for pair in self.find_pairs(cib)} - {PLACEHOLDER}
 
     def find_secrets(self, cib: Element) -> list[Secret]:
-        """Return the identifiers of the secrets that this parameter supplies, one for each primitive that uses it.
+        """Return the identifiers of the secrets for this resource parameter, one per primitive that uses it.
 
-        The parameter may name a resource, such as a group, that does not set it. In that case, return the secrets with
-        the same parameter name from the primitives in that resource.
+        If the resource sets the parameter, these are the primitives that take their value from that setting. Otherwise
+        they are the primitives inside the resource, such as a group's members, that have a secret of the same name.
         """
         required = required_secrets(cib)
         if own := {pair.get("id") for pair in self.find_pairs(cib)}:

@@ -40,9 +40,9 @@ _INTERFACE_AGENT_PREFIX = "iface-"
 
 
 def get_listen_parameter(kind: str) -> str:
-    """Return the name of the parameter that sets the listen address of a server's resource agent.
+    """Return the listen address parameter of an agent whose server listens only on loopback by default.
 
-    Return '' unless the agent is known to listen only on the loopback address by default.
+    Return '' for any other agent.
     """
     return _ADDRESS_PARAMETERS[kind] if kind in _DEFAULT_ADDRESSES else ""
 
@@ -179,7 +179,10 @@ def _missing_order_warning(server: Element, name: str) -> CheckWarning:
 
 
 def _is_standalone(address: set[str], links: Iterable[Link]) -> bool:
-    """Return whether a virtual IP is in no group or clone and has none of the given constraints."""
+    """Return whether no group, clone or constraint ties a virtual IP to another resource.
+
+    `address` holds the ids of the IP resource and its parents. `links` are the constraints to consider.
+    """
     return len(address) == 1 and not any({link.first, link.then} & address for link in links)
 
 
@@ -235,7 +238,10 @@ def check_required_addresses(config: Cib, elements: list[Element]) -> Iterator[C
 
 
 def _addresses(config: Cib, element: Element) -> Iterator[str]:
-    """Yield the IP addresses that a server needs, except loopback and wildcard addresses."""
+    """Yield the local IP addresses that a resource's parameters require, such as an iSCSI target's portals.
+
+    Loopback and wildcard addresses are omitted.
+    """
     if needed := _ADDRESS_PARAMETERS.get(_agent_type(config, element)):
         yield from filter(None, map(_address, _value(config, element, needed).split()))
 

@@ -37,10 +37,10 @@ def find_ignored_references(cib: Cib, elements: list[Element]) -> Iterator[Check
 
 
 def _find_id_ref_scope(cib: Cib, resource: Element) -> set[Element]:
-    """Return the XML elements within which the scheduler can resolve a resource's `id-ref` attributes.
+    """Return the XML subtrees to which the scheduler limits its lookup of a resource's `id-ref` targets.
 
-    This limit applies to templates, to resources that use a template, and to members of clones and bundles. For any
-    other resource, return an empty set, which means that there is no limit.
+    An empty set means that the whole CIB is searched. The lookup is limited for templates, for resources that use one,
+    and for members of clones and bundles.
     """
     if resource.tag == "template":
         return {resource}

@@ -29,7 +29,8 @@ _MAX_CYCLES = 20
 class _Event(NamedTuple):
     """A vertex in the graph that is used to detect cycles in order constraints.
 
-    It stands for the start or end of a resource action, or the point between two steps of a constraint.
+    It stands for the beginning or end of a resource action, or for the point between a constraint's `first` and `then`
+    actions.
     """
 
     owner: str
@@ -117,7 +118,10 @@ class _OrderGraph:
         return [parent.get("id", "") for parent in self._resources[name].iterancestors(*RESOURCES)]
 
     def read_stages(self, order: Element) -> Iterator[_Stage]:
-        """Yield the steps of an order constraint, earliest first; each holds resources that act in parallel."""
+        """Split an order constraint into batches of resources that act in parallel, and yield them earliest first.
+
+        For example, `A ( B C ) D` gives A, then B and C together, then D.
+        """
         if first := order.get("first"):
             action = order.get("first-action", "start")
             yield _Stage(self.expand(first), action)

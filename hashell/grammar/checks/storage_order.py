@@ -85,10 +85,10 @@ def _values(config: Configuration, element: Element) -> Iterator[str]:
 
 
 def _path_prefixes(value: str) -> set[str]:
-    """Return the prefixes of a path that could identify the storage resource that provides it.
+    """Return a path and its parent directories, for finding the storage resource that the path depends on.
 
-    These are the path itself and its parent directories. For a path such as /dev/mapper/vg-lv, the prefix that names
-    the LVM volume group is included too.
+    For example, /srv/db also gives /srv. An LVM path such as /dev/mapper/vg-lv also gives /dev/mapper/vg-, which stands
+    for the volume group.
     """
     parts = value.split("/")
     found = {value, *("/".join(parts[:n]) for n in range(2, len(parts)))}

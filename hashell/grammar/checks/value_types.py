@@ -25,7 +25,10 @@ class ValueType:
 
 
 def one_of(*words: str) -> ValueType:
-    """Return a type that accepts the given words case-insensitively, including legacy role names."""
+    """Return a validator for an option whose value must be one of `words`, ignoring case.
+
+    Legacy role names count as their current equivalents, such as Master for Promoted.
+    """
     lowered = {word.lower() for word in words}
     return ValueType(
         lambda value: _FORMER_ROLES.get(value.lower(), value.lower()) in lowered,

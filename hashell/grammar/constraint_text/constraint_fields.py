@@ -154,7 +154,11 @@ def _read_resources(element: Element, sets: list[Element]) -> dict[str, str]:
 
 
 def _read_set_mode(resource_set: Element) -> str:
-    """Combine a resource set's `sequential` and `require-all` options into one keyword; '' for the defaults."""
+    """Return the form field value that represents a resource set's `sequential` and `require-all` options.
+
+    It is '' if both are true and "one" if both are false. It is "any" if only `sequential` is false, and "one-in-turn"
+    if only `require-all` is false.
+    """
     sequential = boolean(resource_set.get("sequential")) is not False
     if boolean(resource_set.get("require-all")) is False:
         return "one-in-turn" if sequential else "one"

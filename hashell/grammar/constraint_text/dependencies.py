@@ -102,7 +102,10 @@ def _link(values: Values, part: str, first: str, then: str) -> Link:
 
 
 def notes_of(values: Values) -> Iterator[Note]:
-    """Yield the effect that a location or ticket constraint has on each resource that it names."""
+    """Yield a short description of a location or ticket constraint for each resource that it names.
+
+    For example, a `Note` may state that the resource `web` avoids `node1`, or that it needs a certain ticket.
+    """
     if values["keyword"] == "rsc_ticket":
         for part in list_resource_prefixes(values):
             for name in names_in(values, part):

@@ -30,7 +30,10 @@ def join_pieces(pieces: Iterable[Piece]) -> str:
 
 
 def key(part: str, name: str) -> str:
-    """Return the name of a constraint form field: `PART.NAME`, or just `NAME` without a prefix."""
+    """Return the full name of a constraint form field, such as `2.role` for `part` "2" and `name` "role".
+
+    If `part` is empty, return `name` alone.
+    """
     return f"{part}.{name}" if part else name
 
 

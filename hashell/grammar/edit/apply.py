@@ -101,7 +101,8 @@ class _Applier:
     def _constrained(self) -> set[str]:
         """The ids of all resources that appear in a constraint.
 
-        They are cached, so that most new groups and clones need no search of the constraints.
+        Creating a group or clone redirects its members' constraints to it. This cache avoids searching for the
+        constraints of members that have none.
         """
         constraints = self.config.section("constraints").iterchildren(*CONSTRAINTS)
         return {name for constraint in constraints for name in list_references(constraint)}
@@ -311,7 +312,11 @@ class _Applier:
         return element
 
     def _is_replaceable(self, old: Element, keyword: str) -> bool:
-        """Return whether a statement may replace an existing object: their types must be equal or compatible."""
+        """Return whether a crm statement of the type `keyword` may replace the existing object `old`.
+
+        The same type always may. Another type must belong to the same CIB section. A member of a group, clone or bundle
+        cannot change its type, and those containers can only become other containers.
+        """
         if keyword_of(old) == keyword:
             return True
         if (

@@ -85,7 +85,10 @@ def _is_any_of(holder: Element) -> bool:
 
 
 def _find_redundant(constraint: Element, name: str) -> Element | None:
-    """Return a constraint's duplicate reference to a resource, if removing it loses no dependency; else None."""
+    """Return a removable `resource_ref` from a constraint whose sets list the same resource twice, or None.
+
+    A reference is removable if the constraint expresses the same dependencies without it.
+    """
     is_order = constraint.tag == "rsc_order"
     qualifier, default = ("action", "start") if is_order else ("role", "Started")
     for earlier, later in pairwise(_find_references(constraint, name)):

@@ -1,4 +1,7 @@
-"""Warnings for constraints and meta attributes that stop applying when resources join or leave a container."""
+"""Warnings for edits after which a resource loses the constraints or meta attributes of its parent.
+
+For example, a resource that is taken out of a stopped group no longer inherits target-role=Stopped.
+"""
 
 from __future__ import annotations
 
@@ -23,16 +26,21 @@ _RESTRICTING_FLAGS = {"is-managed": False, "maintenance": True}
 
 
 class LostRestriction(CheckWarning):
-    """A warning that a resource no longer inherits the setting that kept it stopped or unmanaged."""
+    """A warning that a change to a group may make the cluster start or manage a resource unexpectedly.
+
+    The resource no longer inherits a setting such as `target-role=Stopped` or `is-managed=false`.
+    """
 
 
 @contextmanager
 def warn_of_lost_settings(cib: Cib, changed: Iterable[Element], ignored: Collection[str] = ()) -> Iterator[None]:
-    """Warn if edits in the `with` block make resources lose constraints or meta attributes of their parents.
+    """Warn if edits in the `with` block make a resource lose settings from its group, clone or bundle.
 
-    The only meta attributes considered are those that keep a resource stopped or unmanaged. The warnings are added to
-    `cib.notes`. `changed` lists the objects that the block edits or deletes. `ignored` lists constraints that need no
-    warning, because the user is changing them deliberately.
+    This covers constraints, and meta attributes that keep the resource stopped or unmanaged. Warnings go to
+    `cib.notes`.
+
+    `changed` lists the objects that the block edits or deletes. `ignored` lists constraints that the user is changing
+    deliberately.
     """
     members = [one.get("id", "") for each in changed if each.tag in CONTAINERS for one in each.iter("primitive")]
     before = _map_constraints(cib, members)

@@ -126,6 +126,6 @@ def _node_of(location: Element) -> str:
 
 
 def _same_container(cib: Cib, name: str, element: Element) -> bool:
-    """Return whether the named resource and the element have the same outermost container."""
+    """Return whether the resources `name` and `element` belong to the same top-level resource, such as a group."""
     other = next((e for e in cib.section("resources").iter(*RESOURCES) if e.get("id") == name), None)
     return other is not None and cib.top_of(other) is cib.top_of(element)

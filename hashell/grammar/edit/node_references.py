@@ -24,7 +24,7 @@ def find_exclusive_references(cib: Cib, name: str) -> list[str]:
 
 
 def find_shared_references(cib: Cib, name: str) -> list[str]:
-    """Return the ids of the fence devices and location constraints that refer to this node among others."""
+    """Return the ids of the fence devices and location constraints that cover both node `name` and other nodes."""
     return [object_id(element) for element in cib.objects() if _refers_only_to(cib, element, name) is False]
 
 

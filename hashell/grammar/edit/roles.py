@@ -25,10 +25,10 @@ _COMMANDS = {
 
 
 def set_meta(cib: Cib, name: str, attribute: str, value: str, *, follow: bool = True) -> None:
-    """Set a meta attribute on a resource or, if its direct parent is a clone or bundle, on that parent.
+    """Set a meta attribute on a resource, or on the clone or bundle that directly contains it.
 
-    A member resource with its own value for the attribute would override the new value. If `follow` is true, such
-    members are changed to follow the new value. Otherwise they are only reported to the user.
+    With `follow`, conflicting values on child resources, such as group members, are removed or overridden. Otherwise
+    they are kept, and a note warns the user about each.
     """
     owner = cib.command_target(name)
     against = find_overriding_members(cib, name, attribute, value)
@@ -62,8 +62,8 @@ def set_meta(cib: Cib, name: str, attribute: str, value: str, *, follow: bool = 
 def find_overriding_members(cib: Cib, name: str, attribute: str, value: str, *, itself: bool = False) -> list[Element]:
     """Return the members of a group, clone or bundle that set a meta attribute to something other than `value`.
 
-    If the named resource is directly inside a clone or bundle, that whole parent is searched. With `itself`, the
-    resource being searched is checked as well as its members.
+    Naming the direct child of a clone or bundle is the same as naming that parent. If `itself` is true, the enclosing
+    resource's own setting is checked too.
     """
     owner = cib.command_target(name)
     return [
@@ -74,7 +74,10 @@ def find_overriding_members(cib: Cib, name: str, attribute: str, value: str, *, 
 
 
 def _differs(cib: Cib, resource: Element, attribute: str, value: str) -> bool:
-    """Return whether the resource or its template sets the meta attribute to something other than `value`."""
+    """Return whether a resource or its template sets the meta attribute `attribute` to anything but `value`.
+
+    Case is ignored, and equivalent booleans such as `yes` and `true` are equal.
+    """
     values, flag = cib.query.attributes(resource, _META).possible(attribute), boolean(value)
     return any(each.lower() != value.lower() if flag is None else boolean(each) is not flag for each in values)
 

@@ -12,7 +12,10 @@ _SETS = ("instance_attributes", "meta_attributes", "utilization")
 
 
 def primitives(cib: Cib, names: list[str]) -> list[Element]:
-    """Return the named primitives. Raises HashellError unless all are primitives and there are at least two."""
+    """Look up the primitives named in the arguments of an `assist` command.
+
+    Raises HashellError if a name is not a primitive, or if fewer than two different ones are given.
+    """
     found = []
     for name in dict.fromkeys(names):
         element = cib.get(name)
@@ -57,7 +60,10 @@ def make_template(cib: Cib, names: list[str]) -> str:
 
 
 def _find_simple_set(element: Element, tag: str) -> Element | None:
-    """Return a resource's only attribute set of one kind, provided it has no rule or id-ref; else None."""
+    """Return a resource's attribute set with the given tag, such as `meta_attributes`.
+
+    Return None if there is not exactly one such set, or if the set has a rule or an id-ref.
+    """
     blocks = element.findall(tag)
     if len(blocks) != 1 or blocks[0].get("id-ref") or blocks[0].find("rule") is not None:
         return None

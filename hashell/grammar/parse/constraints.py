@@ -248,7 +248,7 @@ def _brace_set(text: str, loc: int, tokens: Any) -> Mark:
 
 
 class _SetMark(Mark):
-    """An intermediate parse result that holds the resource sets of a location constraint."""
+    """The parsed resource sets of a `location` statement, held until the parser builds the constraint."""
 
     def __init__(self, kind: str, value: str, sets: tuple[Elem, ...]) -> None:
         super().__init__(kind, value)

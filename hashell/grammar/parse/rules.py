@@ -156,5 +156,8 @@ def set_body(tag: str, one_rule: Parser, first: bool = False) -> Parser:
 
 
 def keyword_set(name: str, tag: str, one_rule: Parser) -> Parser:
-    """Build the parser for an attribute set that is introduced by the keyword `name`."""
+    """Build the parser for a keyword and its attributes, such as `params ip=192.0.2.1`.
+
+    `name` is the keyword, and `tag` is the XML element to produce. `one_rule` parses a rule within the set.
+    """
     return keyword(name) - set_body(tag, one_rule)

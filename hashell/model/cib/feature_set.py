@@ -40,10 +40,10 @@ def pinned_feature_set(cib: etree._Element) -> str:
 
 
 def feature_set_for_schema(schema: str) -> str:
-    """Return the CRM feature set for a new cluster, given the newest CIB schema that the installed tools know.
+    """Choose a CRM feature set for a new cluster that the installed Pacemaker tools can work with.
 
-    If that is also hashell's newest schema, return hashell's own feature set. Otherwise return the oldest supported
-    one.
+    `schema` is the newest CIB schema that those tools know. If it equals hashell's newest schema, return hashell's own
+    feature set. Otherwise return the oldest feature set that hashell supports.
     """
     return _OLDEST if schema != HIGHEST_SCHEMA else FEATURE_SET
 

@@ -61,9 +61,10 @@ def longest_tag(elements: Iterable[etree._Element]) -> int:
 def find_limit_violation(
     cib: etree._Element, changed: Iterable[etree._Element] | None = None, before: CibVersion | None = None
 ) -> str:
-    """Describe the version, depth or element size limit that a CIB exceeds, or return ''.
+    """Return an error text if a CIB's version counters, nesting depth or element sizes are too large, else ''.
 
-    changed: the subtrees whose element size is checked (default: all). before: the CIB's previous version.
+    If `changed` is given, sizes are checked only in those subtrees. A counter that has not grown since the version
+    `before` is accepted.
     """
     for name, old, new in zip(COUNTERS, before or (0, 0, 0), CibVersion.of(cib), strict=True):
         text = cib.get(name, "")

@@ -64,7 +64,7 @@ def changes_within(pairs: Sequence[tuple[etree._Element, etree._Element]]) -> li
 
 
 def build_create_change(element: etree._Element) -> etree._Element:
-    """Return the `<change>` that creates an element at its current position."""
+    """Build the patchset `<change>` that adds a copy of `element` to another CIB, at the same position."""
     parent = element.getparent()
     assert parent is not None  # the root is never created
     change = _change("create", element_path(parent), parent.index(element))
@@ -96,9 +96,9 @@ def create(
 
 
 def refresh_root(old: etree._Element, new: etree._Element, found: list[etree._Element]) -> list[etree._Element]:
-    """Return a list of patchset changes in which the change to the <cib> element's attributes is up to date.
+    """Return the patchset changes `found`, with the attribute differences of the <cib> element recomputed.
 
-    Use this if the new CIB's version counters or timestamps were updated after the changes in `found` were computed.
+    Use this if the version counters or timestamps of `new` changed after it was compared with `old`.
     """
     deletes = [change for change in found if change.get("operation") == "delete"]
     rest = [
@@ -131,9 +131,10 @@ def _compare(
 ) -> list[etree._Element]:
     """Recursively compare two XML elements, and return the patchset's create, modify and move changes.
 
-    Delete changes are appended to `deletes`, in the order of the old tree. As a shortcut, a child is skipped if its two
-    versions serialize to the same text. `unequal` is the number of top tree levels that are assumed to differ, where
-    the shortcut would only waste time and is not tried.
+    Delete changes are appended to `deletes` instead, in document order.
+
+    `unequal` only affects speed. The top `unequal` levels of the tree are assumed to differ, and skip the quick test
+    for identical subtrees.
     """
     result = compare_attributes(old, new, path)
     old_children, new_children = list(old), list(new)

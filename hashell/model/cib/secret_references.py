@@ -1,7 +1,8 @@
-"""Which secrets a CIB refers to, which nodes need them, and which nodes are known to lack them.
+"""Queries for the secret resource parameters in a CIB, the nodes that need them and those that lack them.
 
-A node that missed a change is recorded as a location constraint that bans the resource from it. Pacemaker and every
-release of hashell obey that, so neither the executor nor the fencer uses the outdated value.
+Secret values are stored in files on each node. If a node misses an update of a secret, a location constraint bans the
+resource from that node. Pacemaker and every hashell release obey the ban, so neither the executor nor the fencer uses
+the outdated value.
 """
 
 from __future__ import annotations
@@ -171,7 +172,10 @@ def remove_ban(cib: Element, secret: Secret, node: str) -> None:
 
 
 def remove_obsolete_bans(cib: Element) -> None:
-    """Remove the location bans that were added for outdated secrets, if those secrets are no longer used."""
+    """Remove the location constraints that guard secret parameters which no resource uses any more.
+
+    Such a constraint bans a resource from a node that missed an update of the resource's secret, such as a password.
+    """
     secrets = required_secrets(cib)
     for ban in list_bans(cib):
         if all(ban.get("id") != _ban_id(secret, ban.get("node", "")) for secret in secrets):

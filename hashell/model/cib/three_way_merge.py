@@ -46,7 +46,10 @@ class MergeConflict:
 
 @dataclass(frozen=True)
 class MergeResult:
-    """The result of a merge. `root` must not be used if there are conflicts."""
+    """The merged XML (`root`) and the conflicts (`clashes`) from a three-way merge of CIB configurations.
+
+    `root` must not be used if there are conflicts.
+    """
 
     root: Element
     clashes: tuple[MergeConflict, ...]
@@ -217,7 +220,11 @@ def are_elements_equal(one: Element | None, other: Element | None) -> bool:
 
 
 def is_set(element: Element) -> bool:
-    """Return whether the element is a set of nvpairs that can be merged independently."""
+    """Return whether the element is an attribute set whose concurrent edits are merged nvpair by nvpair.
+
+    This applies to cluster properties, meta attributes, utilization and node attributes, unless the set has a rule or
+    an `id-ref`.
+    """
     parent = element.getparent()
     of_node = element.tag == "instance_attributes" and parent is not None and parent.tag == "node"
     return (element.tag in _SETS or of_node) and element.find("rule") is None and element.get("id-ref") is None
@@ -249,7 +256,10 @@ def _empty_copy(element: Element) -> Element:
 
 
 def children_by_key(element: Element) -> dict[Key, Element]:
-    """Index an XML element's children by (tag, id, occurrence), to match them between the merged versions."""
+    """Index an XML element's children so that a three-way merge can match them across versions of the CIB.
+
+    The key is (tag, id, n), where n numbers the children that share a tag and id.
+    """
     found: dict[Key, Element] = {}
     for child in element:
         name = (child.get("id") or child.get("id-ref") or "") if isinstance(child.tag, str) else child.text or ""
@@ -271,9 +281,9 @@ def _is_moved(old: list[Key], ours: list[Key]) -> bool:
 
 
 def _order(order: list[Key], further: list[Key]) -> list[Key]:
-    """Insert the keys that occur only in `further` into the list `order`, and return that list.
+    """Merge two sequences of element keys by inserting those missing from `order`, and return `order`.
 
-    Each key is placed next to the key that is its neighbour in `further`.
+    Each new key stays next to its neighbour in `further`. For example, [a, c] and [a, b, c] give [a, b, c].
     """
     known = set(order)
     first = next((key for key in further if key in known), None)
@@ -317,7 +327,7 @@ def _build_conflict(mine: Element | None, theirs: Element | None) -> MergeConfli
 
 
 def _summarize(element: Element) -> str:
-    """Summarize an element's values, with secrets redacted."""
+    """Format an element's nvpairs and attributes for a merge conflict message, with secrets redacted."""
     values = [f"{pair.get('name')}={redact_pair_value(pair)}" for pair in element.iter("nvpair")]
     values += [f"{name!s}={value!s}" for name, value in element.items() if name not in ("id", "name")]
     return " ".join(values) or "there"

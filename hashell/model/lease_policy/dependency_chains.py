@@ -93,18 +93,19 @@ class Chains:
         return self._parts.get(id or "", [])
 
     def _constrain(self, constraint: _Element) -> None:
-        """Record that all resources in a constraint belong to the same dependency chain.
+        """Put all resources that a constraint names into one set of interdependent resources (a chain).
 
-        Direction is ignored, because the fencing lease covers a chain as a whole.
+        The constraint's direction is ignored, because the fencing lease covers either the whole set or none of it.
         """
         ids = [constraint.get(name) for name in ("first", "then", "rsc", "with-rsc")]
         ids += self.query.set_members(constraint)
         self._merge_chains([part for id in ids for part in self.named(id)])
 
     def _merge_chains(self, parts: list[str]) -> None:
-        """Record that the given primitives depend on each other, by merging their dependency chains.
+        """Put the given primitives into the same dependency chain, a set of resources that depend on each other.
 
-        Cloned primitives belong to no chain, and are recorded as dependencies of the merged one.
+        The chains that they already belong to are merged. A cloned primitive does not join the chain; the chain is
+        recorded as depending on it.
         """
         cloned = [part for part in parts if part in self.cloned]
         own = [part for part in parts if part not in self.cloned] if cloned else parts

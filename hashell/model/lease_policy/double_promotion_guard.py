@@ -22,10 +22,10 @@ _MAY_REST = etree.XPath("configuration/resources/*/group and .//nvpair[@name='ma
 
 
 def count_promoted_in_maintenance(cib: _Element) -> None:
-    """Make the scheduler count groups promoted on nodes in maintenance, to prevent a second promotion.
+    """Keep the scheduler from promoting a cloned group that is already promoted on a node in maintenance.
 
-    This adds a cluster option to the scheduler's copy of the CIB. The option is added only if the CIB has both a cloned
-    group and a `maintenance` or `is-managed` setting.
+    This adds an internal cluster option to the scheduler's copy of the CIB, which makes such an instance count towards
+    `promoted-max`. A CIB in which the situation cannot arise is left unchanged.
     """
     for options in cib.iterfind("configuration/crm_config") if _MAY_REST(cib) else ():
         block = etree.SubElement(options, "cluster_property_set", id=COUNT_RESTING)

@@ -28,9 +28,10 @@ _STARTING = etree.XPath("lrm/lrm_resources/lrm_resource/lrm_rsc_op[@operation='s
 
 
 def find_early_failover_candidates(cib: _Element) -> Iterator[str]:
-    """Yield the resources that may have failed over before fencing: uncloned and not known to be stateful.
+    """Yield the ids of the primitives that may have been started elsewhere before their lost node was fenced.
 
-    A stateful resource never starts before fencing. If one is active twice, the scheduler must handle that as an error.
+    Clones, fence devices and resources known to be stateful are excluded. A stateful resource always waits for fencing,
+    so finding one active on two nodes is a real error.
     """
     configuration = cib.find("configuration")
     if configuration is None:
@@ -56,12 +57,15 @@ def active_histories(state: _Element) -> list[_Element]:
 
 
 def starting_histories(state: _Element) -> list[_Element]:
-    """Return the operation histories (`lrm_resource` elements) of the resources starting on a node."""
+    """Return the `<lrm_resource>` elements in a `<node_state>` whose resources have a pending start."""
     return select_elements(_STARTING, state)
 
 
 def rewrite_as_succeeded(history: _Element, task: str) -> None:
-    """Replace a resource's operation history with one successful entry for the given action."""
+    """Rewrite a resource's history so that the scheduler sees only a successful `task`, such as "stop".
+
+    The entry for the last operation is overwritten, and all other entries are removed.
+    """
     id = history.get("id")
     for entry in list(history):
         if entry.get("id") == f"{id}_last_0":
@@ -75,10 +79,10 @@ def rewrite_as_succeeded(history: _Element, task: str) -> None:
 
 
 def find_failed_over(cib: _Element, node_id: int) -> list[str]:
-    """Return the resources that may have failed over from a lost node before it was fenced.
+    """Return the resources that may have failed over from a lost node before that node was fenced.
 
-    The result has every uncloned primitive that is active on another cluster member, except fence devices and resources
-    known to be stateful.
+    The result is an overestimate, because it ignores where each resource ran before. It has every uncloned primitive
+    that is active on another member, except fence devices and resources known to be stateful.
     """
     others = [state for state in cib.iterfind("status/node_state") if state.get("id") != str(node_id)]
     elsewhere = {each.get("id") for state in others if is_member(state) for each in active_histories(state)}

@@ -81,15 +81,19 @@ def coverage_of(cib: _Element) -> Coverage:
 
 
 def find_covered(cib: _Element) -> dict[str, str]:
-    """Map each primitive that may fail over on lease expiry, before fencing, to its virtual IP resource."""
+    """Find the primitives that may fail over without waiting for their lost node to be fenced.
+
+    For these, it is enough that the node's fencing lease has expired, which blocks traffic from its virtual IPs. The
+    result maps each primitive's id to the id of its virtual IP resource.
+    """
     return coverage_of(cib).covered
 
 
 def _assess_chain(chains: Chains, overrides: Overrides, ids: list[str]) -> tuple[Obstacle | None, list[str]]:
-    """Check whether a set of linked resources may fail over before their lost node is fenced.
+    """Check whether resources that depend on each other may fail over before their lost node is fenced.
 
-    Returns a pair. The first item is the main reason why they must wait for fencing, or None. The second lists the ids
-    of the virtual IP resources among them.
+    Return (obstacle, ids of the virtual IP resources among them). The obstacle is the main reason why they must wait
+    for fencing, or None if they need not.
     """
     obstacles, addresses = [], []
     for id in ids:
@@ -111,10 +115,11 @@ def _assess_chain(chains: Chains, overrides: Overrides, ids: list[str]) -> tuple
 
 
 def _obstacle(element: _Element, trait: Trait, requires: set[str], lease: set[str]) -> ObstacleReason | None:
-    """Return why a resource cannot fail over before its lost node is fenced, or None if it can.
+    """Return why a resource's failover must wait until its lost node is fenced, or None if it need not wait.
 
-    `lease` holds the values of its `fencing-lease` meta attribute, which can permit this for an unknown agent but never
-    for a stateful one.
+    `requires` and `lease` hold the values of the meta attributes `requires` and `fencing-lease`. With
+    `fencing-lease=yes`, a resource need not wait even if hashell does not know its agent. A stateful resource must
+    always wait.
     """
     if trait is Trait.DATA:
         return ObstacleReason.DATA
@@ -128,9 +133,10 @@ def _obstacle(element: _Element, trait: Trait, requires: set[str], lease: set[st
 
 
 def _find_global_obstacle(configuration: _Element) -> Obstacle | None:
-    """Return a cluster-wide reason why no resource may fail over before fencing, or None.
+    """Return a reason why all resources must wait for fencing instead of failing over on lease expiry, or None.
 
-    With unfencing or Pacemaker Remote, nodes may need fencing for reasons that only the scheduler can see.
+    The possible reasons are that the cluster uses unfencing, or has remote or guest nodes. In such a cluster, only the
+    scheduler can determine which nodes need fencing.
     """
     for node in remote_nodes(configuration):
         if node.kind is not NodeKind.BUNDLE:  # a bundle node delays only its own resources

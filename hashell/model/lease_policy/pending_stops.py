@@ -1,6 +1,7 @@
-"""Temporary constraints that keep resources off nodes where a clone that they need is still stopping.
+"""Temporary bans that keep a clone's dependent resources off a node where its instance is still stopping.
 
-They exist only in the scheduler's input. See `hashell.model.operation.in_flight_operations`.
+A node can rejoin during a slow stop, while its operation history still shows the instance as running. The bans are
+added to the scheduler's input only, never to the live CIB.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ _BAN: Final = "going-down."
 
 
 class PendingStopPolicy:
-    """Determines which resources should avoid a node on which a clone instance is still stopping."""
+    """Finds the resources to keep off a node because a clone instance that they need is still stopping there."""
 
     def __init__(self, configuration: _Element) -> None:
         self._chains = chains = Chains(configuration)
@@ -32,11 +33,11 @@ class PendingStopPolicy:
         self._chain = {id: frozenset(own) for own, _ in chains.all() for id in own}
 
     def find_movable_dependents(self, one: UnfinishedOperation) -> Iterator[str]:
-        """Yield the resources to keep off a node because a clone instance that they need is stopping there.
+        """Yield the resources to ban from a node while a clone instance that they need is stopping there.
 
-        Two conditions keep a healthy service from being moved. First, neither the resource nor any uncloned resource
-        tied to it by groups or mandatory constraints may be active on that node. Second, the resource must already run
-        elsewhere, or else its placement must not affect other services.
+        `one` is the unfinished stop. A resource is skipped if its ban could move a healthy service, which can happen in
+        two ways. The resource, or an uncloned resource tied to it, is active on that node. Or the resource is stopped,
+        and its placement affects other services.
         """
         name = base_name(one.resource)
         if name not in self._chains.cloned or one.task != "stop":
@@ -50,7 +51,7 @@ class PendingStopPolicy:
     def is_promotable_stop(self, one: UnfinishedOperation) -> bool:
         """Return whether an unfinished operation is the stop of a promotable clone instance.
 
-        The scheduler should not promote such an instance.
+        This is used to keep the scheduler from promoting an instance that is still stopping.
         """
         clone = self._chains.cloned.get(base_name(one.resource))
         return one.task == "stop" and clone is not None and self._query.is_promotable(clone)
@@ -61,10 +62,10 @@ class PendingStopPolicy:
 
     @cached_property
     def _resources_affecting_others(self) -> set[str]:
-        """The ids of the resources whose move could also move another service or a clone's promoted role.
+        """The ids of the resources whose move could, through a colocation, move other resources or a promoted role.
 
-        A service here is a set of resources tied by groups and mandatory constraints. All its resources are included if
-        a colocation links it to another service or to a promotable clone.
+        Resources tied together by groups and mandatory constraints count as one unit. The whole unit is included if it
+        is colocated with another unit or with a promotable clone.
         """
         found = set[str]()
         for colocation in self._configuration.iterfind("constraints/rsc_colocation"):
@@ -82,11 +83,10 @@ def _find_active(status: _Element) -> set[str]:
 
 
 def avoid_stopping_instances(cib: _Element) -> None:
-    """Add bans to the scheduler's input for the nodes on which a clone instance is still stopping.
+    """Add bans to a scheduler input so that a stopping clone instance is not promoted or given new dependents.
 
-    The bans keep the instance from being promoted, and keep resources that depend on it off its node. The instance
-    itself is not banned and still counts as running. Otherwise the scheduler would schedule its stop, and the clone's
-    starts on all nodes would wait for that stop.
+    The instance itself is not banned from its node and still counts as running. Banning it would schedule another stop,
+    and the clone's starts on all nodes would wait for that stop.
     """
     found, constraints = add_pending_entries(cib), cib.find("configuration/constraints")
     if not found or constraints is None:
@@ -114,8 +114,8 @@ def add_location_constraint(
 
 
 def stopping_resource_of_ban(constraint: str) -> str:
-    """Return the clone instance whose pending stop caused a temporary ban, given the constraint's id.
+    """Return the resource id in the id of a ban that keeps resources away from a stopping clone instance.
 
-    Returns '' for any other constraint.
+    For example, `going-down.3.db` gives `db`. Return '' for the id of any other constraint.
     """
     return constraint.removeprefix(_BAN).partition(".")[2] if constraint.startswith(_BAN) else ""

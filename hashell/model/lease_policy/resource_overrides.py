@@ -15,10 +15,10 @@ if TYPE_CHECKING:
 
 
 class Overrides:
-    """Reads the `requires`, `fencing-lease` and network namespace settings of resources.
+    """Reads the settings that affect whether a resource may fail over before its node is fenced.
 
-    Values are returned in lower case. For speed, the lookup is skipped for a setting that appears nowhere in the
-    configuration, which is the usual case.
+    These are `requires`, `fencing-lease` and the network namespace parameter. Values are returned in lower case. For
+    speed, a setting that appears nowhere in the configuration is not looked up per resource.
     """
 
     def __init__(self, configuration: _Element) -> None:
@@ -32,7 +32,10 @@ class Overrides:
         return {value.lower() for value in self._query.meta(primitive).possible("fencing-lease")}
 
     def requires(self, primitive: _Element) -> set[str]:
-        """Return all `requires` values of the resource and its operations. For safety, overridden ones count too."""
+        """Return every `requires` value set for a resource or its operations, including overridden values.
+
+        This errs on the side of caution when deciding whether the resource may fail over before fencing.
+        """
         if "requires" not in self._used:
             return set()
         values = [setting.value for setting in self._query.meta(primitive).settings("requires")]

@@ -1,4 +1,7 @@
-"""Adjustment of the scheduler's input to reflect the expired fencing leases of lost nodes."""
+"""Edits the scheduler's copy of the CIB so that eligible resources can fail over before fencing completes.
+
+This applies once the lost node's fencing lease has expired, which blocks the traffic of its virtual IPs.
+"""
 
 from __future__ import annotations
 
@@ -42,12 +45,12 @@ class SchedulerInputPreparer:
         self._strict = False  # any failure can cause fencing
 
     def prepare(self, cib: _Element, silent: Collection[int], returning: Collection[int] = ()) -> list[tuple[str, str]]:
-        """Adjust the scheduler's copy of the CIB so that eligible resources can fail over before fencing.
+        """Adjust the scheduler's input so that resources covered by a fencing lease can fail over before fencing.
 
-        `silent` holds the ids of the lost nodes whose fencing leases have expired. `returning` holds the ids of lost
-        nodes that have rejoined but have not reported their resources yet.
+        `silent` holds the ids of the lost nodes whose leases have expired. `returning` holds the ids of lost nodes that
+        have rejoined but have not reported their resources yet.
 
-        A resource that has already failed over is recorded as stopped on its lost node. Returns (node id, resource id)
+        A resource that has already failed over is recorded as stopped on its lost node. Return (node id, resource id)
         for each such resource.
         """
         self.ease(cib, silent)
@@ -80,16 +83,14 @@ class SchedulerInputPreparer:
         return True
 
     def taken_over(self, cib: _Element, returning: Collection[int] = ()) -> list[_Element]:
-        """Return the lost nodes' operation histories for resources that another node has taken over.
+        """Return the lost nodes' operation histories for resources that have already failed over to another node.
 
         These histories still show the resources as active, so the caller rewrites them as stopped. Otherwise the
-        scheduler would consider the resources multiply active. They would lose their stickiness, and be restarted after
-        fencing or stopped until then. The histories are returned even if a new DC does not know which fencing leases
-        expired, or if leases have since been disabled.
+        scheduler would consider the resources multiply active, and stop or restart them. The result does not depend on
+        which fencing leases expired, because a new DC may not know that.
 
-        `returning` holds the ids of lost nodes that are members again, but have no controller yet to report their
-        resources. It must not include a node where only the controller died, because that node's resources really are
-        running.
+        `returning` holds the ids of lost nodes that are members again but have no controller yet. They still count as
+        lost. Do not include a node where only the controller died, because its resources really are running.
         """
         states, back = cib.findall("status/node_state"), set(map(str, returning))
         if all(map(is_member, states)) and not back:
@@ -124,9 +125,9 @@ class SchedulerInputPreparer:
 
 
 def _find_default_requires(cib: _Element, ids: Collection[str]) -> Iterator[str]:
-    """Yield the ids of the given resources that do not set the `requires` meta attribute.
+    """Yield those of the resource `ids` that leave `requires` unset, so that the lease policy may set it.
 
-    A group or clone whose members all qualify is yielded in place of its members.
+    If that is true of every member of a group or clone, the parent's id is yielded instead of the members' ids.
     """
     configuration = cib.find("configuration")
     if configuration is None or not ids:

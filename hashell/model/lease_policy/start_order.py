@@ -19,10 +19,10 @@ _Pair = tuple[str | None, str | None]  # (first, then), with ids as written in c
 
 @dataclass
 class ResourceOrdering:
-    """The start and stop dependencies between primitives.
+    """The start and stop dependencies between primitives, derived from groups and constraints.
 
-    `below` maps each primitive to the primitives that must stop after it. `grounds` maps each primitive to those that
-    must start before it on the same node.
+    `below[id]` holds the primitives that must stop after the primitive `id`. `grounds[id]` holds those that must start
+    before it on the same node. In a group of `ip` followed by `web`, both are {"ip"} for `web`.
     """
 
     # The primitives that stop directly after this one. Asymmetrical orders do not count.
@@ -57,7 +57,7 @@ class ResourceOrdering:
 def find_colocated_dependents(configuration: _Element, chains: Chains, id: str) -> set[str]:
     """Return the primitives that must run on the same node as a resource, directly or transitively.
 
-    Only plain mandatory colocations are followed.
+    Only mandatory colocations count. Those with resource sets or a custom `node-attribute` are ignored.
     """
     beside: dict[str, set[str]] = {}
     for one, other in _colocation_pairs(configuration):
@@ -86,9 +86,10 @@ def in_start_order(ids: Sequence[str], before: Mapping[str, Collection[str]]) ->
 
 
 def _group_pairs(configuration: _Element, query: CibQuery, meta: str) -> Iterator[_Pair]:
-    """Yield the ids of each pair of consecutive members of the resource groups.
+    """Yield (id, next id) for adjacent members of each resource group that has the option `meta` enabled.
 
-    `meta` names a group option, `ordered` or `collocated`; groups in which it may be false are skipped.
+    `meta` is "ordered" or "collocated", both of which default to true. A group is skipped if a rule could turn the
+    option off.
     """
     for group in configuration.iterfind("resources/group"):
         if all(boolean(value) is not False for value in query.meta(group).possible(meta)):
@@ -108,7 +109,7 @@ def _start_order_pairs(configuration: _Element) -> Iterator[_Pair]:
 
 
 def _symmetrical_order_pairs(configuration: _Element, query: CibQuery) -> Iterator[_Pair]:
-    """Yield (first, then) start pairs from mandatory symmetrical order constraints."""
+    """Yield resource id pairs (A, B) where a mandatory, symmetrical order constraint starts A before B."""
     for order in filter(is_mandatory, configuration.iterfind("constraints/rsc_order")):
         if boolean(order.get("symmetrical")) is False:
             continue

@@ -28,10 +28,10 @@ _STOP_FAILED = etree.XPath(f"{_RECORDS}[@operation='stop']{_FAILED}")
 
 
 def find_possibly_unclean(cib: _Element, *, strict: bool) -> set[str]:
-    """Return the ids of the nodes that may be unclean, including those without a node_state.
+    """Return the ids of the nodes that the scheduler may consider unclean, and so in need of fencing.
 
-    A node with a failed stop is always included. If `strict` is true, a node with any failed operation is included. Set
-    it when the configuration can fence for such failures (see `any_failure_fences`).
+    These include nodes with a failed stop or without a node_state. With `strict`, any failed operation counts. Pass
+    `strict=True` if the configuration can fence for other failures too, as with `on-fail=fence`.
     """
     states = {state.get("id", ""): state for state in cib.iterfind("status/node_state")}
     unseen = {node.get("id", "") for node in cib.iterfind("configuration/nodes/node")} - set(states)
@@ -40,7 +40,7 @@ def find_possibly_unclean(cib: _Element, *, strict: bool) -> set[str]:
 
 
 def select_elements(path: etree.XPath, element: _Element) -> list[_Element]:
-    """Evaluate an XPath that selects elements."""
+    """Evaluate an XPath that is known to match only elements, and cast the result for the type checker."""
     return cast("list[_Element]", path(element))
 
 
@@ -50,10 +50,10 @@ def is_member(state: _Element) -> bool:
 
 
 def is_joining(state: _Element) -> bool:
-    """Return whether a node is a cluster member that has yet to finish joining the DC.
+    """Return whether a `<node_state>` describes a cluster member that has yet to finish joining the DC.
 
-    A node whose controller is offline counts only if its node_state has no `expected` attribute yet and it is not a
-    remote node.
+    This includes a new cluster node whose controller is not online yet. Such a node is recognized by its missing
+    `expected` attribute.
     """
     awaited = _is_flag_set(state, "crmd") or (state.get("expected") is None and not _is_flag_set(state, "remote_node"))
     return is_member(state) and awaited and state.get("join") != "member"

@@ -93,10 +93,10 @@ def causes_fencing(op: Operation) -> bool:
 
 
 def build_record(op: Operation, previous: Operation | None, node: str, now: float) -> etree._Element:
-    """Build the CIB status entry that keeps a failed operation on record after its node is fenced.
+    """Build the CIB status entry that preserves a failed operation when fencing erases its node's history.
 
-    `previous` is the resource's preceding operation. It is recorded too if it failed shortly before, as when a failed
-    monitor leads to a failed stop.
+    `previous` is the resource's operation before `op`. The entry includes `previous` if that also failed recently, as
+    when a failed monitor leads to a failed stop.
     """
     records = etree.Element("failure_records")
     kept = etree.SubElement(records, "failure_record", id=f"{node}-{op.key}-{int(now)}", node=node, time=str(int(now)))
@@ -111,9 +111,10 @@ def build_record(op: Operation, previous: Operation | None, node: str, now: floa
 
 
 def read_records(cib: etree._Element, node: str) -> Iterator[tuple[int, list[Event]]]:
-    """Yield (time, failure events) for each saved record of the failures that led to fencing a node.
+    """Yield (time, failures) for each occasion on which resource failures led to fencing the node.
 
-    The last event of a record is the one that required fencing. Records without readable failures are skipped.
+    The data comes from `<failure_records>` in the CIB's status section. The last failure in each list is the one that
+    required fencing.
     """
     for kept in cib.iterfind("status/failure_records/failure_record"):
         if kept.get("node") == node and (failures := [read_failure(entry, node) for entry in kept.iter("failed_op")]):

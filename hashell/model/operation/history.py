@@ -44,9 +44,10 @@ class AgentTraits:
 
     @classmethod
     def of(cls, metadata: etree._Element | None) -> AgentTraits:
-        """Extract the details needed for operation digests from an agent's metadata, which may be None.
+        """Read an agent's reload action and its non-reloadable and private parameters from its metadata.
 
-        If no parameter is marked private, `passwd` and `password` are treated as private.
+        Operation digests depend on these. If no parameter is marked private, `passwd` and `password` count as private.
+        If `metadata` is None, the result is empty.
         """
         if metadata is None:
             return cls()
@@ -182,10 +183,10 @@ def has_failed(resource: etree._Element) -> bool:
 
 
 def drop_resolved_failure(history: etree._Element) -> None:
-    """Remove the last failure from the scheduler's copy of the history of a resource that is starting again.
+    """Remove the last-failure entry from a restarting resource's history in the scheduler input.
 
-    The failure was already resolved by stopping the resource. The scheduler cannot see this, because the entry for the
-    new start has overwritten the entry for that stop.
+    A stop has already resolved the failure, but the new start has overwritten that stop in the history. The scheduler
+    would therefore consider the resource still failed.
     """
     for entry in [entry for entry in history if entry.get("id") == f"{history.get('id')}_last_failure_0"]:
         history.remove(entry)
@@ -201,7 +202,7 @@ def was_promoted(resource: etree._Element) -> bool:
 
 
 def may_be_promoted(resource: etree._Element) -> bool:
-    """Return whether a resource may be promoted or being promoted: True unless its history proves otherwise."""
+    """Return True unless a resource's operation history proves that it is neither promoted nor being promoted."""
     single = [entry for entry in resource if not integer_of(entry, "interval")]
     last = [entry for entry in single if "_last_failure_" not in entry.get("id", "")]
     return not last or was_promoted(resource) or has_failed(resource) or not all(map(_leaves_unpromoted, last))

@@ -1,10 +1,12 @@
 """Tracking of stops, migrations and role changes that were still in progress when their node joined the DC.
 
-An inquorate node stops its resources, and may rejoin before a slow one has stopped. The history shows that resource as
-running, so the scheduler would place an address with it. Similarly, a new DC could promote another instance next to the
-one that its predecessor chose. The joining node therefore marks such operations in the last history entry that it
-reports. Any later update of that entry invalidates the mark. Pacemaker nodes set no marks, so a hashell DC derives them
-from the node's previous state in the CIB. See docs/reference/daemons.md 3.4.
+For example, a node loses quorum, begins to stop a database, and rejoins before the stop ends. The history still shows
+the database as running, so the scheduler would start its virtual IP there. Similarly, a new DC that is unaware of a
+running promotion could promote a second instance.
+
+The joining node therefore marks the running operation in the resource's last history entry. Any later update of that
+entry invalidates the mark. Pacemaker nodes set no marks, so a hashell DC derives them from the node's previous state in
+the CIB. See docs/reference/daemons.md 3.4.
 """
 
 from __future__ import annotations
@@ -75,7 +77,7 @@ def find_last_entry(history: _Element) -> _Element | None:
 
 
 def find_unfinished_operations(cib: _Element) -> list[UnfinishedOperation]:
-    """Return the operations that the CIB marks as still running since their node joined the DC.
+    """Return the operations that were in progress when their node joined the DC and have no result in the CIB.
 
     Nodes whose controller is offline are skipped, because they will report no result.
     """
@@ -101,7 +103,8 @@ def has_ended(marked: _Element, task: str) -> bool:
 def find_stops_delaying_join(cib: _Element, node: str) -> tuple[str, ...]:
     """Return the resources that must finish stopping on a node before it can join the DC.
 
-    They are already reported as stopped, because the fencing lease blocks their traffic.
+    The CIB shows them as stopped although their stop operations are still running. That is safe because the node's
+    expired fencing lease already blocks their traffic.
     """
     return tuple(
         one.resource for one in find_unfinished_operations(cib) if one.node == node and one.is_reported_stopped

@@ -14,9 +14,10 @@ from hashell.model.values.scalars import boolean, scan_integer
 
 @dataclass(frozen=True)
 class Option:
-    """The definition of an option.
+    """The name, type, default value and help text of a configuration option such as `stonith-action`.
 
-    kind: boolean, interval, timeout, integer, score, choice or string. `choices` are case-insensitive.
+    `kind` is the type: boolean, interval, timeout, integer, score, choice or string. `choices` lists the allowed
+    values, which are case-insensitive except for `stonith-action`.
     """
 
     name: str

@@ -12,7 +12,11 @@ if TYPE_CHECKING:
 
 
 class Setting(NamedTuple):
-    """One configured value of an attribute, with the XML element and the object that define it."""
+    """One configured value of an attribute, and where in the CIB it is set.
+
+    `source` is the element that holds the value, such as an nvpair. `owner` is the object that it is set on, such as a
+    resource.
+    """
 
     value: str
     source: _Element  #: the `nvpair`, or the element that has the value as an XML attribute

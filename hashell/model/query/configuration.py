@@ -27,11 +27,11 @@ _IDENTITY = frozenset({"id", "class", "provider", "type", "template", "descripti
 class CibQuery:
     """A read-only view of a CIB that resolves templates, references, inheritance and defaults.
 
-    It accepts any element of a CIB, or a section that was fetched on its own. Creating a query costs nothing, and it
-    stays valid when the CIB is edited. Reuse one in loops: it indexes the targets of references on first use.
+    It accepts any element of a CIB, or a section that was fetched on its own. A query is cheap to create and stays
+    valid when the CIB is edited. Reuse one in loops, because it indexes the targets of references on first use.
 
-    With `now`, rules are evaluated as the scheduler does. Without it, values under rules on dates or on the attributes
-    of an unspecified node are conditional: see `Attributes`.
+    If the time `now` is given, rules are evaluated as the scheduler does. Otherwise, date rules and rules about an
+    unspecified node stay undecided, and the values that they guard are reported as conditional.
     """
 
     def __init__(self, element: _Element, now: DateTime | None = None) -> None:
@@ -46,7 +46,7 @@ class CibQuery:
         return self._references.resolve(element)
 
     def children(self, parent: _Element, tag: str) -> list[_Element]:
-        """Return the children with this tag, such as `rule` or `resource_set`, with references resolved."""
+        """Return the child elements of `parent` that have this tag, replacing each `id-ref` with its target."""
         return list(self._references.children(parent, tag))
 
     def rules(self, owner: _Element) -> list[_Element]:
@@ -140,7 +140,10 @@ class CibQuery:
         return any(role.lower() == "stopped" for role in self.meta(resource).possible("target-role"))
 
     def is_promotable(self, resource: _Element) -> bool:
-        """Return whether the resource is a promotable clone, or may be one under an unevaluated rule."""
+        """Return whether a resource is a promotable clone.
+
+        If `promotable=true` depends on a rule that this query does not evaluate, the clone counts as promotable.
+        """
         if resource.tag != "clone":
             return resource.tag == "master"
         return any(map(is_true, self.meta(resource).possible("promotable")))
@@ -168,7 +171,11 @@ class CibQuery:
         return self.find_operation(resource, "migrate") if name in ("migrate_to", "migrate_from") else None
 
     def operation_meta(self, resource: _Element | None, name: str, interval: int = 0) -> Attributes:
-        """Return an operation's options: the attributes of its `op`, its meta attributes, then `op_defaults`."""
+        """Return the effective options of a resource's operation, such as its timeout.
+
+        The XML attributes of the `<op>` take precedence over its meta attributes, which take precedence over
+        `op_defaults`.
+        """
         agent = None if resource is None else self.agent(resource)
         op = None if resource is None else self.find_operation(resource, name, interval)
         reader = SetReader(self._references, "meta_attributes", self._now, agent=agent, operation=(name, interval))

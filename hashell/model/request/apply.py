@@ -86,7 +86,7 @@ class CibRequest:
 
     @classmethod
     def of(cls, element: etree._Element) -> CibRequest:
-        """Parse a request element. Invalid call options are treated as 0."""
+        """Parse the XML of a request to the CIB manager. An invalid `cib_callopt` counts as no options."""
         holder = element.find("cib_calldata")
         inputs = [child for child in holder if isinstance(child.tag, str)] if holder is not None else []
         return cls(

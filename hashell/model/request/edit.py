@@ -127,7 +127,8 @@ def find_by_tag_and_id(where: etree._Element, payload: etree._Element) -> etree.
 def merge(target: etree._Element, payload: etree._Element, options: CallOption) -> None:
     """Recursively merge a request's XML into a CIB element, without removing attributes or children.
 
-    As in Pacemaker, score increments apply only to existing elements and are stored literally in new ones.
+    With the SCORE_UPDATE option, an expression such as `value++` increments the attribute of an existing element. In a
+    new element it is stored literally, as in Pacemaker.
     """
     scores = bool(options & CallOption.SCORE_UPDATE)
     for name, value in attributes(payload).items():
@@ -145,7 +146,7 @@ def merge(target: etree._Element, payload: etree._Element, options: CallOption) 
 
 
 def _comment(target: etree._Element, comment: etree._Comment) -> None:
-    """Add a comment unless the element already has the same one, ignoring case."""
+    """Append a copy of an XML comment to `target`, unless it has a comment with the same text, ignoring case."""
     wanted = (comment.text or "").lower()
     if not any((found.text or "").lower() == wanted for found in target.iterchildren(etree.Comment)):
         target.append(copy_tree(comment))

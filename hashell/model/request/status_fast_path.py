@@ -18,7 +18,10 @@ from hashell.model.request.apply import CibOutcome, CibRequest, RequestContext, 
 
 
 def execute_request(cib: etree._Element, request: CibRequest, around: RequestContext) -> CibOutcome:
-    """Execute a modifying request: in place if it changes only the status section, otherwise on a copy."""
+    """Apply a write request to the CIB and return the outcome.
+
+    For speed, a request that changes only the status section modifies `cib` in place. Other requests work on a copy.
+    """
     return perform_in_status(cib, request, around) or perform(cib, request, around)
 
 
@@ -84,7 +87,7 @@ def _modify_single_path(cib: etree._Element, status: etree._Element, request: Ci
 
 
 class _PathUpdate:
-    """The undo log of an in-place status update: the previous attribute values, and the element added."""
+    """An in-place edit of the CIB's status section that can be undone or turned into a patchset."""
 
     def __init__(self) -> None:
         self._changed: list[tuple[etree._Element, etree._Element]] = []
@@ -103,7 +106,7 @@ class _PathUpdate:
         parent.append(self._added)
 
     def is_within_limits(self) -> bool:
-        """Return whether the changed elements are within the CIB's depth and size limits."""
+        """Return whether the elements that this status update wrote respect the CIB's depth and tag size limits."""
         elements = [shallow_copy(target) for _, target in self._changed]
         if self._added is not None:
             elements.append(self._added)
@@ -135,7 +138,10 @@ class _PathUpdate:
 
 
 def _parts(request: CibRequest) -> list[CibRequest] | None:
-    """Split a CIB request into its individual operations; return None unless all are modify or delete."""
+    """Return the modify and delete operations that make up a CIB request or transaction.
+
+    Return None if it contains anything else, because the fast path for status updates supports only those two.
+    """
     if request.op in ("cib_modify", "cib_delete"):
         return [request] if request.data is not None or request.options & CallOption.XPATH else None
     parts = []
@@ -147,9 +153,9 @@ def _parts(request: CibRequest) -> list[CibRequest] | None:
 
 
 def _scopes(cib: etree._Element, status: etree._Element, part: CibRequest) -> list[etree._Element] | None:
-    """Return the subtrees of the CIB status section that a request may change.
+    """Return the subtrees of the CIB status section to back up before a request edits them in place.
 
-    Returns None if the request cannot be executed in place.
+    Return None if the request does not qualify for in-place editing, for example because it affects another section.
     """
     if part.options & CallOption.XPATH:
         if part.op != "cib_delete":
@@ -188,7 +194,10 @@ def _is_within(status: etree._Element, element: etree._Element) -> bool:
 
 
 class _StatusUpdate:
-    """An in-place status update, with a backup of each affected subtree. The subtrees never overlap."""
+    """An update that edits the CIB's status section in place, to avoid copying the whole CIB.
+
+    Each affected subtree is backed up first, so that the update can be rolled back. The backups never overlap.
+    """
 
     def __init__(self, cib: etree._Element, status: etree._Element) -> None:
         self._cib, self._status = cib, status
@@ -197,9 +206,10 @@ class _StatusUpdate:
         self._effective = False
 
     def carry_out(self, part: CibRequest) -> int | None:
-        """Apply one CIB operation to the status section in place, and return its result code.
+        """Apply one modify or delete request directly to the CIB's status section, and return its result code.
 
-        Returns None if earlier operations of the transaction rule out an in-place update.
+        Return None without changing anything if the request cannot be applied in place. For example, its XPath may
+        match outside the status section after earlier requests of the same transaction.
         """
         scopes = _scopes(self._cib, self._status, part)
         if scopes is None:
@@ -235,7 +245,7 @@ class _StatusUpdate:
         self._saved[scope] = copy
 
     def is_within_limits(self) -> bool:
-        """Return whether the changed subtrees are within the CIB's depth and size limits."""
+        """Return whether the subtrees that this status update changed respect the CIB's depth and tag size limits."""
         for scope in self._saved:
             if is_too_deep(scope, LEVELS - sum(1 for _ in scope.iterancestors())):
                 return False

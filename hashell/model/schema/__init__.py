@@ -232,7 +232,10 @@ def find_cib_problems(cib: etree._Element) -> list[CibProblem]:
 
 
 def is_valid(cib: etree._Element) -> bool:
-    """Return whether a CIB has no structural error. With validate-with="none", only root and limits are checked."""
+    """Return whether a CIB has no structural error, such as a missing section or required attribute.
+
+    With validate-with="none", any document with a `<cib>` root passes unless it exceeds the limits for reading it back.
+    """
     return next((p for p in _problems(cib) if p.severity is Severity.ERROR), None) is None
 
 

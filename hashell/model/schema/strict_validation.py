@@ -1,7 +1,7 @@
-"""Schema checks beyond the structure: enumerated values, and required combinations of attributes.
+"""CIB schema checks for enumerated attribute values and required combinations of attributes.
 
-Only rules that Pacemaker was observed to enforce are included. A CIB without validation is accepted, as are names from
-older schemas.
+Only rules that Pacemaker was observed to enforce are included. A CIB with validate-with="none" is not checked. Values
+from older schemas, such as the role `Master`, are accepted.
 """
 
 from __future__ import annotations

@@ -20,7 +20,10 @@ def sanitize_id(text: str) -> str:
 
 
 def sanitize_nvpair_id(text: str) -> str:
-    """Replace invalid characters in an id suffix, such as a node attribute's name (docs/reference/daemons.md 4)."""
+    """Make text, such as an attribute name, usable in an nvpair id by replacing invalid characters with dots.
+
+    See docs/reference/daemons.md 4.
+    """
     return _NOT_NAME.sub(".", text)
 
 

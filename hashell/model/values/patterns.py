@@ -52,9 +52,9 @@ def compile_posix(pattern: str) -> Pattern:
 
 
 def compile_re2(pattern: str, *, groups: bool = False) -> Pattern:
-    r"""Compile a Perl-style expression, with `\d` and `*?` but without lookaround. Raises PatternError.
+    """Compile a Perl-style regular expression with RE2, which has no lookaround. Raises PatternError.
 
-    groups: enable capturing. Use it only for expressions with few groups.
+    Parentheses capture only if `groups` is true. Set it only for expressions with few groups.
     """
     return _compile(_check_length(pattern), longest=False, groups=groups)
 

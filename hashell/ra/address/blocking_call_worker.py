@@ -16,7 +16,10 @@ _T = TypeVar("_T")
 
 
 class KernelCalls:
-    """Runs blocking calls in order on a single thread. The kernel serializes them anyway."""
+    """Runs blocking network configuration calls on a worker thread, one after another.
+
+    One thread is enough, because the kernel serializes these calls with its RTNL lock.
+    """
 
     def __init__(self) -> None:
         self._thread = ThreadPoolExecutor(1, "kernel")

@@ -11,17 +11,26 @@ SILENCED = "silent since this node was out of the ring; it has to be started ane
 
 
 class NotCovered(Exception):
-    """A virtual IP must not start on this node because the fencing lease refuses it; the message says why."""
+    """A virtual IP must not start because the fencing lease could not block it if this node were isolated.
+
+    The message gives the cause.
+    """
 
 
 class AddressGuard(Protocol):
-    """Tracks virtual IPs for the fencing lease. All methods except `knows` and `is_silenced` may block."""
+    """The interface for registering virtual IPs, so that their traffic stops when the fencing lease expires.
+
+    All methods except `knows` and `is_silenced` may do blocking I/O.
+    """
 
     def cover(self, address: str, card: str, ordered_at: int, resource: str) -> None:
-        """Register a virtual IP with the fencing lease before each start, even if it is already assigned.
+        """Register a virtual IP with the fencing lease, so that its traffic is blocked if this node is isolated.
 
-        `card` is the interface, or '' if no local network contains the address. `ordered_at` is when the start was
-        requested, in nanoseconds of CLOCK_BOOTTIME, or 0. Raises NotCovered.
+        Call this before every start, even if the address is already assigned. `card` is the network interface, or '' if
+        no local network contains the address. Raises NotCovered if registration fails.
+
+        `ordered_at` is when the start was requested, in nanoseconds of CLOCK_BOOTTIME, or 0 if unknown. The address
+        stays blocked if the node has been excluded from the cluster since then.
         """
         ...
 
@@ -33,7 +42,7 @@ class AddressGuard(Protocol):
         ...
 
     def knows(self, address: str) -> bool:
-        """Return whether a virtual IP is currently registered with the fencing lease."""
+        """Return whether a virtual IP is registered with the packet filter that enforces the fencing lease."""
         ...
 
     def is_silenced(self, address: str) -> bool:

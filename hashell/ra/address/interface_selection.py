@@ -14,9 +14,10 @@ from hashell.ra.address.parameters import AddressRequest
 
 
 def best_routes(address: Address, prefix: int, card: int, routes: Iterable[Route]) -> list[Route]:
-    """Return the most specific routes that contain a virtual IP's whole subnet.
+    """Return the most specific routes to a virtual IP's subnet, from which its network interface is chosen.
 
-    card: the index of the interface to search, or 0 for all.
+    `prefix` is the subnet's prefix length, or 0 to match only the address. `card` limits the search to the interface
+    with that index, unless it is 0.
     """
     longest = prefix or address.max_prefixlen
     found = [r for r in routes if address in r.to and r.to.prefixlen <= longest and card in (0, r.card)]

@@ -87,7 +87,10 @@ def _true(given: Mapping[str, str], name: str, default: str = "0") -> bool:
 
 
 def _address(text: str) -> Address | None:
-    """Parse an ordinary unicast address; return None for an invalid or special one."""
+    """Parse a virtual IP address, or return None if it is not an ordinary unicast address.
+
+    Invalid, loopback, link-local, multicast, unspecified and IPv4-mapped addresses all give None.
+    """
     try:
         address = ip_address(text)
     except ValueError:

@@ -35,10 +35,11 @@ class AddressDispatcher:
     async def run(
         self, job: AgentJob, agent: Callable[[AgentJob], Awaitable[OperationResult]], defaults: Mapping[str, str] | None
     ) -> OperationResult:
-        """Execute an OCF action: in-process for a supported virtual IP, otherwise through the `agent` callback.
+        """Execute an OCF action, and keep any virtual IP that it manages registered with the fencing lease.
 
-        `defaults` holds the agent's default parameter values for in-process execution. Pass None for a custom agent, so
-        that the agent itself always runs.
+        Supported IPaddr2 actions run in this process, with `defaults` as the agent's default parameters. All other
+        actions go to the `agent` callback, which runs the real agent. Pass `defaults=None` to always use the callback,
+        as a customized agent requires.
         """
         about = find_target(job)
         if about is None:
@@ -73,11 +74,11 @@ class AddressDispatcher:
         return result
 
     async def _notify_guard(self, job: AgentJob, about: Target) -> None:
-        """Update the fencing lease's list of virtual IPs after a successful stop or monitor.
+        """After a successful stop or monitor, update the list of virtual IPs that the fencing lease protects.
 
-        A stop removes the address from the list. A probe adds it, because the address may have been assigned before
-        tracking began. A recurring monitor adds it only if it is missing, which can happen if no resource was
-        configured with it for a while.
+        A stop unregisters the address. A probe registers the address, which may have been assigned before tracking
+        began. A recurring monitor registers only an unknown address, such as one that was dropped from the
+        configuration for a while.
         """
         address = str(about.address)
         with suppress(TimeoutError):  # the call still completes, ahead of later ones

@@ -102,7 +102,10 @@ def _describe_problem(problem: Problem) -> dict[str, Any]:
 
 
 def parse_remedy(command: str) -> dict[str, str] | None:
-    """Return the console action that does exactly what a shell command does, or None if there is none."""
+    """Convert a suggested fix, such as `resource cleanup db`, into an action that the web console can run.
+
+    Return None if the web console has no exact equivalent of the command.
+    """
     words = command.split()
     if any(word.startswith("-") or "=" in word for word in words):
         return None

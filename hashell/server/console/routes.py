@@ -23,7 +23,7 @@ _CACHED_VIEWS = 4
 
 
 def add_routes(app: web.Application) -> None:
-    """Serve the console at `/`."""
+    """Register the web console's HTTP routes: its page at `/`, its static files and its JSON endpoints."""
     for file in sorted(_STATIC.iterdir()):
         if content_type := _CONTENT_TYPES.get(file.suffix):
             path = "/" if file.name == "index.html" else f"/console/static/{file.name}"

@@ -44,7 +44,7 @@ class _Cursor:
     status: bytes = b""
 
     def advance(self, view: View) -> Iterator[bytes]:
-        """Yield the events and status update that the client has not received yet."""
+        """Yield the cluster events and status that this HTTP client has not yet received, as server-sent events."""
         events = view.backlog.list_after(self.last_id) if self.last_id else []
         self.last_id = view.backlog.last_id
         if events is None:

@@ -1,4 +1,4 @@
-"""The configure level: statements of the language and the commands on the working copy.
+"""The shell's `configure` subcommands: definitions such as `primitive`, and commands such as `commit`.
 
 See docs/reference/crm-language.md 5 and 8.
 """

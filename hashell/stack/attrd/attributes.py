@@ -31,9 +31,10 @@ class Value:
 
 @dataclass(slots=True)
 class Attribute:
-    """A node attribute with its settings and per-node values.
+    """A node attribute in the attribute manager, with its settings and its value on each node.
 
-    `dampening` is in seconds, `changed` means not yet written, and `writing` is the call id of the pending write.
+    `dampening` is the delay in seconds before a change is written to the CIB. `changed` is true while a change is
+    unwritten. `writing` is the call id of the CIB write in progress, or 0.
     """
 
     name: str

@@ -1,6 +1,6 @@
-"""Builds the requests that write node attributes to the CIB, without performing any I/O itself.
+"""The attribute manager's requests for writing node attributes to the CIB. No I/O.
 
-At most one transaction per attribute is pending at a time.
+An attribute is not written again until its previous write has finished.
 """
 
 from __future__ import annotations
@@ -35,7 +35,10 @@ class CibWrites:
         self._spared: dict[int, tuple[str, list[str]]] = {}  # node and retained names, by call id of the deletion
 
     def connected(self) -> list[Effect]:
-        """Handle a (re)connect to the CIB manager: forget pending writes and resume deleting stale values."""
+        """Handle a new connection to the CIB manager, and stop waiting for replies to earlier attribute writes.
+
+        An unfinished cleanup of this node's outdated transient attributes in the CIB is resumed.
+        """
         self._connected = True
         self._names.clear()
         for attribute in self._table:
@@ -72,9 +75,11 @@ class CibWrites:
     def delete_stale_values(self, host: str, doubted: str = "") -> list[Effect]:
         """Delete from the CIB this node's transient attributes that the attribute manager has no record of.
 
-        Any node may do this, not only the one elected to write attributes. An attribute that is recorded as unset is
-        normally skipped, because the elected writer deletes it. `doubted` names an attribute that the writer has
-        reported as possibly stale and no longer tracks. If that attribute is unset, it is deleted here too.
+        Any node may do this, not only the elected attribute writer. Attributes that are recorded as unset are left for
+        the writer to delete.
+
+        The writer may report a leftover attribute that it no longer tracks. Pass that name as `doubted` to have the
+        attribute deleted here if it is unset.
         """
         if (attribute := self._table.get(doubted)) and attribute.text(host) is None:
             attribute.values.pop(host.lower(), None)
@@ -128,7 +133,10 @@ class CibWrites:
         return [attribute for attribute in self._table if placed & {host.lower() for host in attribute.values}]
 
     def finished(self, number: int) -> Attribute | None:
-        """Mark a node attribute's CIB write as finished and return the attribute, or None for an obsolete write."""
+        """Mark the CIB write with call id `number` as finished, and return the node attribute that it wrote.
+
+        Return None if no attribute is waiting for that write any more.
+        """
         attribute = self._table.get(self._names.pop(number, ""))
         if attribute is None or attribute.writing != number:
             return None

@@ -121,11 +121,11 @@ class AttrdCore:
         return [self._writes.ask_for_values(self.node)] if now < self._looks_until else []
 
     def _refresh(self, now: float, *, wiped: bool) -> list[Effect]:
-        """Have all node attributes rewritten to the CIB.
+        """Trigger a rewrite of all transient node attributes to the CIB.
 
-        `wiped` means that this node's values were erased from the CIB. Only the elected writer can restore them, and
-        the protocol has no message to ask it to. This node therefore starts a writer election. The winner rewrites all
-        attributes, whether it runs hashell or Pacemaker.
+        Set `wiped` if this node's attributes were erased from the CIB. Only one elected node writes attributes, and the
+        protocol has no message to request a rewrite from it. This node therefore starts a new election, because the
+        winner rewrites all attributes, whether it runs hashell or Pacemaker.
         """
         busy = self.election.state in (ElectionState.WON, ElectionState.IN_PROGRESS)
         return self._start_election(now) if wiped and self.table.stays(self.node) and not busy else self._write_all()
@@ -504,7 +504,11 @@ class AttrdCore:
         )
 
     def timer(self, name: str, now: float) -> list[Effect]:
-        """Handle the expiry of the election timer, a dampening timer or the recheck of this node's values."""
+        """Handle the expiry of one of the attribute manager's timers.
+
+        A timer ends a writer election, ends an attribute's dampening delay, or rereads this node's attributes from the
+        CIB after a daemon restart.
+        """
         if name == _SECOND_LOOK:
             return [self._writes.ask_for_values(self.node)]
         if name == ELECTION_TIMER:

@@ -42,7 +42,7 @@ def protocol_broadcast(host: str, node_id: str) -> etree._Element:
 
 
 def sync_response(attributes: list[Attribute]) -> etree._Element:
-    """Build a sync message with all values of the given attributes."""
+    """Build the `sync-response` message that gives peer attribute managers all values of these attributes."""
     element = etree.Element("attrd_peer_sync", task="sync-response")
     for attribute in attributes:
         for value in attribute.values.values():

@@ -29,7 +29,10 @@ class Waitlist:
         return self._last
 
     def mark_applied(self, call: str) -> tuple[str, int] | None:
-        """Release and return the client, if any, that waits for an attribute update to be applied locally."""
+        """Record that an attribute update was applied on this node, and return the client request to answer now.
+
+        Return None if no client is waiting for the update `call` to reach the `local` sync point.
+        """
         waiter = self._waiters.get(call)
         if waiter is None or waiter.point != "local":
             return None

@@ -1,4 +1,8 @@
-"""Expanding a client's attribute update for broadcast: resolving patterns, the node and increments. Pure."""
+"""Converts a client's node attribute update into explicit updates for broadcast to peers. No I/O.
+
+A name pattern becomes one update per matching attribute. A missing node name becomes the local node. An increment such
+as `value++` becomes the resulting number.
+"""
 
 from __future__ import annotations
 
@@ -13,9 +17,10 @@ from hashell.stack.attrd.attributes import AttributeTable, expand
 def expand_update(
     part: etree._Element, table: AttributeTable, node: str, ids: Mapping[str, str]
 ) -> list[etree._Element]:
-    """Expand a client's update request into one update per attribute that it names or matches.
+    """Expand a client's attrd request into one update per node attribute that matches its name or regex.
 
-    Takes ownership of the element. `node` is the default node, and `ids` maps lower-case node names to node ids.
+    The request element `part` may be modified and returned as an update. `node` is used if the request names no node.
+    `ids` maps lower-case node names to node ids.
     """
     updates = _expand_pattern(part, table) if part.get("attr_regex") else [part]
     return [_resolve_node_and_value(update, table, node, ids) for update in updates]

@@ -39,21 +39,28 @@ def build_increment(version: CibVersion, fingerprint: str) -> etree._Element:
 
 
 def is_increment(message: etree._Element) -> bool:
-    """Return whether a message is a CIB manager's automatic request to increment `admin_epoch`."""
+    """Return whether a message is a CIB manager's automatic request to increment `admin_epoch`.
+
+    These increments make a quorate partition's CIB win when partitions merge.
+    """
     return _MEANT_FOR in message.attrib and "cib_clientid" not in message.attrib
 
 
 def is_for_other_copy(message: etree._Element, cib: etree._Element) -> bool:
-    """Return whether a message is an `admin_epoch` increment meant for a CIB with different content."""
+    """Return whether a request to increment `admin_epoch` was made for a CIB that differs from `cib`.
+
+    Such a request can carry a fingerprint of the CIB that it applies to. Other kinds of message give False.
+    """
     return is_increment(message) and message.get(_MEANT_FOR) not in ("", compute_fingerprint(cib))
 
 
 def update_saved_term(message: etree._Element, current: CibVersion, floor: int) -> None:
-    """Raise `admin_epoch` in a CIB uploaded by a client if only automatic increments have made it outdated.
+    """Update `admin_epoch` in a client's uploaded CIB, so that automatic increments do not get it rejected.
 
-    `floor` is the last `admin_epoch` that a user set explicitly. An upload is really outdated if its `admin_epoch` is
-    below `floor` or its `epoch` is below the current one. Such an upload is left unchanged, so that the usual version
-    check rejects it.
+    hashell may increment `admin_epoch` by itself between the client's reading the CIB and uploading it.
+
+    An upload that has missed a user's change is left for the version check to reject. Such an upload has an old
+    `epoch`, or an `admin_epoch` below `floor`, the last value that a user set.
     """
     request = CibRequest.of(message)
     root = request.data

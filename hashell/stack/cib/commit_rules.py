@@ -14,7 +14,7 @@ from hashell.stack.cib.replication_receipts import Receipt
 
 
 class Verdict(Enum):
-    """The decision on an unacknowledged CIB change, such as to commit it, keep waiting or fail it."""
+    """The CIB manager's next step for a change whose client awaits a reply, such as to wait or report success."""
 
     WAIT = auto()
     RAISE_TERM = auto()
@@ -93,15 +93,18 @@ class Tally:
 
     @property
     def capable(self) -> int:
-        """The number of members not known to run Pacemaker or an older hashell release.
+        """The number of cluster members that may be able to confirm storing a CIB with a raised `admin_epoch`.
 
-        Only these can confirm that they have stored a CIB with an incremented `admin_epoch`.
+        Members known to run Pacemaker or an older hashell release cannot, and are not counted.
         """
         return len(self.partition.members) - len(self.legacy)
 
     @property
     def lead(self) -> int:
-        """The increase in the CIB's `admin_epoch` version counter since the last membership change."""
+        """The amount by which this partition has raised the CIB's `admin_epoch` since the last membership change.
+
+        A higher `admin_epoch` makes this CIB win over those of absent nodes when they return.
+        """
         return self.own.version.admin_epoch - max(each.base_term for each in self.matching)
 
     @property
@@ -113,11 +116,13 @@ class Tally:
         )
 
     def judge_change(self, term: int, *, needs_disk: bool, waits_for_all: bool) -> Verdict:
-        """Decide whether a CIB change is committed, has failed, must wait or needs a higher `admin_epoch`.
+        """Decide whether enough nodes hold a CIB change for it to count as committed.
 
-        `term` is the `admin_epoch` at the time of the change. With `needs_disk`, a member counts only once it has
-        written the change to disk. `waits_for_all` is true until the time allowed for slow members to answer has run
-        out.
+        The verdict can also be to wait, to fail, or to raise `admin_epoch` first. A higher `admin_epoch` makes this CIB
+        win when partitions merge. `term` is the `admin_epoch` at the time of the change.
+
+        With `needs_disk`, a node counts only once it has written the change to disk. `waits_for_all` means that slow
+        nodes still have time to answer.
         """
         partition = self.partition
         if not partition.has_authority:
@@ -146,9 +151,10 @@ class Tally:
         return Verdict.WAIT if self.partition.is_quorate and not self.partition.is_settled else Verdict.PROVISIONAL
 
     def judge_departure(self) -> Verdict:
-        """Decide whether to increment the CIB's `admin_epoch` again after a node has left.
+        """Decide whether `admin_epoch` must be raised further so that a departed node's CIB cannot win on rejoin.
 
-        The local CIB must have the higher version when that node returns.
+        Return RAISE_TERM to increment it now, or WAIT if the peers must first catch up with this CIB. Return COMMITTED
+        if no further increment is needed or possible.
         """
         # Without a majority the absent node may run alone later. Its first commit must then outrank an idle copy.
         wanted = LEAD if self.partition.has_majority else LEAD - 1

@@ -31,7 +31,7 @@ TICKET_SECONDS = 5.0
 
 @dataclass(frozen=True, slots=True)
 class HeldChange:
-    """A client's CIB change that is applied locally, but whose reply is held until it is safely replicated."""
+    """An applied CIB change whose reply waits until neither a partition merge nor a power loss can undo it."""
 
     reply: etree._Element
     patch: etree._Element
@@ -41,9 +41,10 @@ class HeldChange:
 
 @dataclass(slots=True)
 class _Poll:
-    """One round of asking all members which CIB they have stored, with their answers so far.
+    """A query that asks all members which CIB version they have stored, with the replies received so far.
 
-    `change` is the client change to confirm, or None if the round is for raising `admin_epoch` after a node left.
+    `change` is the client's CIB change that is waiting for these replies. It is None if the CIB manager started the
+    query itself, to raise `admin_epoch` after a node left.
     """
 
     change: HeldChange | None
@@ -70,10 +71,10 @@ class Commits:
     # -- membership ------------------------------------------------------------------------------------------
 
     def set_members(self, names: Sequence[str], current_term: int, now: float, *, may_lead_alone: bool) -> list[Effect]:
-        """Record a new membership, and ask the members again to confirm the pending CIB changes.
+        """Record a new membership, and ask all members to confirm the pending CIB changes again.
 
-        Earlier confirmations are no longer valid. With `may_lead_alone`, a departure may raise `admin_epoch` even if no
-        majority of the nodes remains.
+        After a node leaves, a majority partition raises `admin_epoch` so that its CIB wins when that node returns.
+        `may_lead_alone` also allows this if the partition had quorum and a majority until the node left.
         """
         partition = self.partition
         self._run = self._run or f"{now:.3f}"
@@ -84,7 +85,7 @@ class Commits:
         return self._unsettle()
 
     def set_quorum(self, reachable: int, configured: int, *, is_quorate: bool) -> list[Effect]:
-        """Update the partition's size and quorum state."""
+        """Record the partition's node count and quorum, which determine when a CIB change counts as committed."""
         partition = self.partition
         if (reachable, configured, is_quorate) == (partition.reachable, partition.configured, partition.is_quorate):
             return []
@@ -99,9 +100,9 @@ class Commits:
         return [SetTimer(SETTLE_TIMER, _SETTLE_SECONDS), *self._repeat_all()]
 
     def settle(self) -> None:
-        """Mark the cluster membership as stable for committing CIB changes.
+        """Record that the cluster membership has been unchanged long enough to count as stable.
 
-        Called when SETTLE_TIMER expires without another membership change.
+        The CIB manager takes this into account when it decides whether enough nodes have stored a change to commit it.
         """
         partition = self.partition
         partition.is_settled = True
@@ -111,9 +112,10 @@ class Commits:
             self._is_term_due = False
 
     def outrank_departed(self, cib: etree._Element) -> list[Effect]:
-        """Start raising `admin_epoch` after a node left, so that this CIB wins when the node returns.
+        """Start an increment of `admin_epoch` if one is due because a node has left the cluster.
 
-        Only the primary CIB manager does so.
+        The higher version keeps that node's CIB from replacing this one when the node returns. Only the primary CIB
+        manager starts an increment.
         """
         partition = self.partition
         is_allowed = partition.has_authority and (partition.has_majority or self._may_lead_alone)
@@ -127,7 +129,7 @@ class Commits:
     # -- changes ---------------------------------------------------------------------------------------------
 
     def hold(self, change: HeldChange) -> list[Effect]:
-        """Delay the reply to a CIB change, and ask the members to confirm that they have stored it."""
+        """Withhold a client's reply while the cluster members are asked to confirm that they stored its CIB change."""
         return self._ask(_Poll(change))
 
     def recheck(self, cib: etree._Element) -> list[Effect]:
@@ -146,7 +148,10 @@ class Commits:
         return self._decide(label)
 
     def tick(self) -> list[Effect]:
-        """Time out overdue unacknowledged CIB changes, and poll the members again if their CIBs differed."""
+        """Check on the CIB changes that await peers' confirmation of replication, and fail the overdue ones.
+
+        If the peers have reported different CIBs, they are asked again.
+        """
         effects: list[Effect] = []
         for label, poll in list(self._polls.items()):
             poll.age += _TICK_SECONDS

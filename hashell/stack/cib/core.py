@@ -250,11 +250,11 @@ class CibCore:
     # -- peers -----------------------------------------------------------------------------------------------
 
     def peers(self, names: Sequence[str], now: float, fallen: Sequence[int] = ()) -> list[Effect]:
-        """Handle CIB managers joining or leaving their process group.
+        """Handle CIB managers joining or leaving their process group, and announce the CIB version to new ones.
 
-        `names` lists the current members, and `fallen` has the ids of the nodes that left the cluster. Every remaining
-        node handles this event after the same sequence of CIB changes, so they all reach the same decisions from the
-        CIB version.
+        `names` lists the current members. `fallen` has the ids of the nodes that left the cluster, which are reported
+        to subscribed clients together with the CIB version. That version is the same on every remaining node, because
+        all of them receive this event after the same CIB changes.
         """
         may_lead_alone = self._may_lead_alone()
         self._knows_terms &= {self.node, *names}
@@ -275,11 +275,11 @@ class CibCore:
         return effects + self._commits.set_members(names, version.admin_epoch, now, may_lead_alone=may_lead_alone)
 
     def _may_lead_alone(self) -> bool:
-        """Return whether a partition without a majority may increment the CIB's `admin_epoch` after nodes leave.
+        """Return whether a partition without a majority may raise `admin_epoch` so that its CIB wins a later merge.
 
-        This is allowed only if the CIB has geo cluster tickets. A restarted node's CIB has no ticket state, so it must
-        not win when that node returns. It is not allowed if the local CIB is outdated, or if a peer runs Pacemaker or
-        an older hashell release. Such a peer could never catch up with the new value.
+        This is done only to protect the state of geo cluster tickets, which a restarted node's CIB lacks. The local CIB
+        must be up to date. No member may run Pacemaker or an older hashell release, because such a member could never
+        catch up with the new value.
         """
         has_tickets = self.document.find("status/tickets/*") is not None
         return has_tickets and not self.meetings.behind and self._knows_terms.issuperset(self.members)
@@ -385,7 +385,10 @@ class CibCore:
     # -- operations ------------------------------------------------------------------------------------------
 
     def _read(self, element: etree._Element, now: float) -> tuple[int, etree._Element | None, list[Effect]]:
-        """Execute a read-only operation, and return its result code, output and effects."""
+        """Execute a request that does not modify the CIB, such as a query or a ping.
+
+        Return the result code, any XML output, and the follow-up actions for the daemon to perform.
+        """
         op = element.get("cib_op", "")
         if self.status and op != "cib_schemas":
             return self.status, None, []
@@ -572,11 +575,10 @@ class CibCore:
         return self._commits.outrank_departed(self.document) if self.primary and not self.stopping else []
 
     def _follow_term(self, element: etree._Element, before: CibVersion, after: CibVersion) -> list[Effect]:
-        """Update the CIB manager's version records if a request has changed the CIB's `admin_epoch`.
+        """Track a change of `admin_epoch`, which hashell raises automatically to make a CIB win partition merges.
 
-        After an automatic increment, recompute which peers still have a newer CIB. After any other change, the new
-        value becomes the baseline from which automatic increments are counted. If a user set the value, it is also
-        remembered so that uploads with a lower one are rejected.
+        An automatic increment triggers a recheck of which peers have a newer CIB. Any other change sets the baseline
+        for later increments. A value set by a user also becomes the minimum for uploaded CIBs.
         """
         if after.admin_epoch == before.admin_epoch:
             return []
@@ -595,9 +597,10 @@ class CibCore:
         return []
 
     def _finish_merge(self, previous: etree._Element, sender: str, *, is_replaced: bool) -> list[Effect]:
-        """After adopting a peer's CIB, back up the overwritten configuration and recheck pending client changes.
+        """After a full CIB sync, check whether the client changes that still await a reply have survived.
 
-        The backup is made only if the configuration was flagged as having changes that a partition merge could discard.
+        If the sync overwrote configuration changes made in a partition without a majority, also back up the old CIB,
+        `previous`.
         """
         effects: list[Effect] = [KeepDiscarded(previous)] if is_replaced and self._is_provisional else []
         if self._is_provisional and not is_replaced and self._is_us(sender):  # the peers may have rejected it
@@ -613,10 +616,10 @@ class CibCore:
         return effects
 
     def _confirm_adoption(self, sender: str, digest: str | None) -> list[Effect]:
-        """Record a member's CIB digest, to check whether the members have adopted the CIB that this node sent.
+        """Record a member's CIB digest, to confirm that all members have adopted the CIB that this node sent.
 
-        The local CIB is marked as provisional while it has changes that a partition merge could discard. That mark is
-        cleared once all members report the same digest, provided that they form a majority.
+        Adoption is confirmed when all digests match and the partition has a majority. The local CIB is then saved
+        without the "provisional" mark, which flags changes that a partition merge could discard.
         """
         digests = self._adoption_digests
         if digests is None:
@@ -702,9 +705,10 @@ class CibCore:
         return [LogLine("notice", f"{text}; sending it the local CIB"), ours]
 
     def _answered(self, sender: str, answer: etree._Element, root: etree._Element, equal: bool) -> list[Effect]:
-        """Compare CIB versions with a newly joined Pacemaker or older hashell peer, using its ping reply.
+        """Start any CIB synchronization that a newly joined peer needs, based on the version in its ping reply.
 
-        Such a peer reports its current CIB version, which may have advanced since it joined.
+        This is for peers that run Pacemaker or an older hashell release. They report their current CIB version, which
+        may have advanced since they joined.
         """
         theirs, ours, then = (
             CibVersion.of(root),

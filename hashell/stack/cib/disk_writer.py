@@ -110,7 +110,7 @@ class DiskWriter:
 
 
 def report(notes: Iterable[Diagnostic]) -> None:
-    """Log storage diagnostics with their remedies."""
+    """Log messages about the CIB's files on disk, each followed by its suggested fix if it has one."""
     for note in notes:
         remedy = note.remedy()
         log.log(log_level(_SEVERITY[note.severity]), note.text() + (f"; {remedy}" if remedy else ""))

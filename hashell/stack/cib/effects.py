@@ -11,7 +11,7 @@ from hashell.stack.effects import Effect
 
 @dataclass(frozen=True, slots=True)
 class NotifyClients(Effect):
-    """Send an event to the listed clients, in order."""
+    """Effect: send a CIB notification to each of the listed IPC clients, one after the other."""
 
     client_ids: tuple[str, ...]
     element: etree._Element

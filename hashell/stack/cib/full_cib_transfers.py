@@ -42,7 +42,10 @@ class _OutgoingCopy:
 
 
 class Transfers:
-    """The outgoing and expected full CIB transfers of one node."""
+    """Tracks the complete CIB copies that this node is about to send to peers or to receive from them.
+
+    Changes that arrive while a copy is in transit are recorded, so that they can be applied to that copy.
+    """
 
     def __init__(self, node: str) -> None:
         self._node = node
@@ -52,7 +55,10 @@ class Transfers:
         self._changes: list[CibRequest] = []
 
     def begin(self, request: etree._Element, requester: str, to: str | None) -> SendPeer:
-        """Answer a sync request by announcing that this node will send its full CIB to one peer or to all."""
+        """Return the broadcast that announces a transfer of this node's full CIB, in response to a sync request.
+
+        The CIB itself follows later. `to` is the receiving node, or None for all nodes.
+        """
         self._number += 1
         self._due[str(self._number)] = _OutgoingCopy(shallow_copy(request), requester, to)
         return SendPeer(messages.announcement(str(self._number), to), None)
@@ -60,10 +66,10 @@ class Transfers:
     def handle_announcement(
         self, sender: str, announcement: etree._Element, cib: etree._Element, behind: bool
     ) -> list[Effect]:
-        """Handle the message that announces a full CIB transfer between nodes.
+        """Handle a node's announcement that it is about to send its whole CIB.
 
-        The sender now sends its CIB, and the receiver starts recording changes to replay on it. `behind` means that the
-        local CIB is known to be outdated.
+        If this node made the announcement, it now sends the CIB, flagged as outdated if `behind` is true. If this node
+        is a recipient, it starts recording CIB changes, to replay them on the copy when that arrives.
         """
         to, number = announcement.get(messages.COPY_FOR), announcement.get(messages.COPY_NUMBER, "")
         if to is None or to.lower() == self._node.lower():
@@ -79,9 +85,10 @@ class Transfers:
         return [SendPeer(copy, due.to)]
 
     def retain_senders(self, senders: Collection[str]) -> None:
-        """Stop tracking incoming full CIB transfers, except those from the given nodes.
+        """Stop recording changes for the copies of the CIB in transit from nodes that are not in `senders`.
 
-        Changes made during a transfer can be replayed only if its sender has seen the same changes as this node.
+        Changes made while a copy is in transit are normally replayed on it when it arrives. That is unsafe if the
+        sender has left the membership, because it may have seen different changes.
         """
         self._expected = {key: place for key, place in self._expected.items() if key[0] in senders}
         if not self._expected:
@@ -93,11 +100,10 @@ class Transfers:
         self._expected = {key: replace(place, least=max(place.least, least)) for key, place in self._expected.items()}
 
     def heard(self, element: etree._Element, around: RequestContext) -> CibRequest:
-        """Parse a peer's request to change the CIB, and return it.
+        """Parse a peer's CIB change request, making sure that a full CIB sync does not undo concurrent changes.
 
-        If the request carries a whole CIB that the peer announced earlier, the changes delivered since the announcement
-        are applied to that CIB. If other announced CIBs have yet to arrive, this request is recorded so that it can be
-        applied to them in the same way.
+        A peer announces a sync before it sends its CIB. Changes that arrive in between are recorded. When the CIB
+        arrives, they are applied to it before the request is returned.
         """
         request = CibRequest.of(element)
         place = self._expected.pop((request.source, element.get(messages.COPY_NUMBER)), None)

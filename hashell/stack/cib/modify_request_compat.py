@@ -16,9 +16,10 @@ from hashell.model.request.edit import find_by_tag_and_id
 
 
 def wrap_in_section(cib: etree._Element, request: etree._Element) -> None:
-    """Wrap the element that a `cib_modify` request creates in its CIB section, for older Pacemaker peers.
+    """Rewrite a `cib_modify` request that creates an element, so that older Pacemaker peers raise the epoch.
 
-    They would otherwise not increment the CIB's epoch. Clusters with a newer feature set are not affected.
+    They do so only if the new element is wrapped in its section's element, such as `<constraints>`. The request is left
+    unchanged if the cluster's feature set rules out such peers.
     """
     section = request.get("cib_section", "")
     options = CallOption(counter(request, "cib_callopt") & 0x7FFFFFFF)

@@ -30,7 +30,11 @@ class _Resync:
 
 
 class LegacyResyncs:
-    """Tracks the outdated peers that must still accept the local CIB."""
+    """Sends the local CIB to Pacemaker and older hashell peers whose copy is outdated.
+
+    A peer rejects the CIB if its own copy has a higher version number. The local epoch is then raised and the CIB is
+    sent again, a limited number of times.
+    """
 
     def __init__(self) -> None:
         self._peers: dict[str, _Resync] = {}
@@ -50,7 +54,11 @@ class LegacyResyncs:
         ]
 
     def handle_version_reply(self, peer: str, theirs: CibVersion, cib: etree._Element) -> list[Effect]:
-        """Check whether an outdated peer accepted the CIB sent to it; if not, raise the CIB's epoch to retry."""
+        """Check from a peer's reported CIB version (`theirs`) whether the peer adopted the CIB that this node sent.
+
+        A higher version means that the peer rejected that CIB as too old. The local epoch is then raised above the
+        peer's, so that the CIB can be sent again.
+        """
         renewal = self._peers[peer]
         if theirs <= renewal.sent:
             self.forget(peer)
@@ -89,5 +97,5 @@ class LegacyResyncs:
 
 
 def _send(peer: str, cib: etree._Element) -> list[Effect]:
-    """Send the CIB to a peer, followed by a request for its resulting version."""
+    """Send the local CIB to an outdated peer, then ask for the peer's version to see whether it accepted it."""
     return [SendPeer(messages.copy_for(peer, cib), peer), SendPeer(messages.greeting(CibVersion.of(cib)), peer)]

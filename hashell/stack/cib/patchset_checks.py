@@ -1,4 +1,7 @@
-"""Patchset predicates that determine how a CIB change is acknowledged. Pure."""
+"""Checks whether a CIB patchset changes tickets, and whether its changes are present in a CIB. No I/O.
+
+The CIB manager uses them to decide when it may confirm a change to the client.
+"""
 
 from __future__ import annotations
 

@@ -22,7 +22,11 @@ class PeerVersions:
         return bool(self._ahead)
 
     def members(self, peers: Sequence[str], ours: CibVersion) -> list[str]:
-        """Record the local CIB version for each newly joined peer, forget departed peers, and return the new ones."""
+        """Update the tracked peers after a membership change, and return the names of those that just joined.
+
+        The local CIB version (`ours`) is saved for each new peer, to determine later whether the peer joined with a
+        newer CIB.
+        """
         new = [name for name in peers if name not in self._met]
         self._met = {name: self._met.get(name, ours) for name in peers}
         self._ahead = {name: version for name, version in self._ahead.items() if name in self._met}
@@ -39,9 +43,9 @@ class PeerVersions:
     def taken(self, version: CibVersion, before: CibVersion) -> None:
         """Recompute which peers have a newer CIB, after the local CIB's version went from `before` to `version`.
 
-        For each peer, this object remembers the local version at the time the peer joined. Those records are raised to
-        the new version only if `admin_epoch` or `epoch` increased. Otherwise the new CIB has counted the same changes
-        as the old one, and the records remain valid.
+        A joining peer's CIB is compared with a baseline: the local version when that peer joined. If `admin_epoch` or
+        `epoch` increased, the baselines are raised to `version`. A peer's delayed version report could otherwise bring
+        back an older CIB.
         """
         if version[:2] > before[:2]:
             self._met = {name: max(ours, version) for name, ours in self._met.items()}

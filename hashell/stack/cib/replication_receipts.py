@@ -25,7 +25,7 @@ _MAX_OWED = 1000
 
 @dataclass(frozen=True, slots=True)
 class Receipt:
-    """The state of one node's copy of the CIB."""
+    """A node's report of which CIB version it holds, and whether it has saved that version to disk."""
 
     version: CibVersion
     fingerprint: str = ""
@@ -55,7 +55,10 @@ def build_request(label: str) -> etree._Element:
 
 
 def read_label(message: etree._Element) -> str:
-    """Return the id that pairs a replication receipt with its request, or "" for any other message."""
+    """Return the request id from a message that asks or confirms whether a peer has stored a CIB change.
+
+    Return "" for any other message.
+    """
     response = message.find("cib_calldata/ping_response")
     ping_id = (message if response is None else response).get("cib_ping_id", "")
     return ping_id.removeprefix(_PREFIX) if ping_id.startswith(_PREFIX) else ""
@@ -84,9 +87,9 @@ def _send(requester: str, label: str, receipt: Receipt) -> Effect:
 
 
 class ReceiptIssuer:
-    """Reports to requesting nodes which CIB this node has, and whether it is on disk.
+    """Confirms CIB replication to peers by reporting the local CIB's version, digest and disk write status.
 
-    Each request is answered at once, and again when a pending disk write ends.
+    A peer's request is answered at once. If a disk write is in progress, a second answer follows when the write ends.
     """
 
     def __init__(self) -> None:
@@ -111,7 +114,11 @@ class ReceiptIssuer:
         return [_send(to, label, replace(receipt, is_stored=not error, error=error)) for _, to, label, receipt in due]
 
     def issue(self, requester: str, label: str, cib: etree._Element, base_term: int) -> Effect:
-        """Report the local CIB's version, digest and disk write status to the requesting node."""
+        """Reply to a node that is checking whether its CIB changes have been replicated here.
+
+        The reply has the local CIB's version and digest, and states whether it is on disk. If a disk write is in
+        progress, a second reply follows when the write ends.
+        """
         self.answered.append((requester, label))
         receipt = Receipt(CibVersion.of(cib), compute_fingerprint(cib), base_term)
         if self._finished == self._started:

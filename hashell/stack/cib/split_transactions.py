@@ -14,16 +14,19 @@ _ASKED_BY = ("cib_clientid", "cib_clientname", "acl_target", "cib_user", "src")
 
 
 def needs_splitting(cib: etree._Element, request: etree._Element) -> bool:
-    """Return whether the request is a transaction that the cluster's feature set does not support."""
+    """Return whether a request is a CIB transaction that must be sent as separate commands for older nodes.
+
+    This is the case if the cluster's CRM feature set predates transactions.
+    """
     kept = effective_feature_set(cib.get("crm_feature_set"))
     return request.get("cib_op") == "cib_commit_transact" and not is_feature_set_at_least(kept, TRANSACTIONS)
 
 
 def extract_commands(request: etree._Element) -> list[etree._Element]:
-    """Split a CIB transaction into separate requests from the same client. Only the last gets a reply.
+    """Split a CIB transaction into separate requests, for peers that do not support transactions.
 
-    The caller first tests the whole transaction on a copy of the CIB. The requests returned here must be exactly the
-    ones which that test executes.
+    Only the last request gets a reply. The caller validates the transaction with a dry run, so this function must
+    extract exactly the commands that the dry run executes.
     """
     found = [copy_tree(element) for element in CibRequest.of(request).commands or ()]
     answered = counter(request, "cib_callopt") & (CallOption.SYNC_CALL | CallOption.DISCARD_REPLY)

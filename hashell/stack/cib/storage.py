@@ -179,7 +179,7 @@ class LoadedCib:
 
 
 class ReadOnlyCibDirectory:
-    """A read-only FileLayer for inspecting a CIB directory."""
+    """Read-only access to the files in a CIB directory. Any attempt to change a file raises OSError."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder

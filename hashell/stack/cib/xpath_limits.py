@@ -32,7 +32,10 @@ log = logging.getLogger(__name__)
 
 
 def find_complex_expressions(request: etree._Element) -> list[str]:
-    """Return the XPath expressions in a request or transaction that are more complex than a simple path."""
+    """Return the XPath expressions in a CIB request or transaction that could be expensive to evaluate.
+
+    Any expression other than a simple path counts.
+    """
     found = []
     for command in requests_in(request):
         section = command.get("cib_section") or ""

@@ -38,7 +38,10 @@ class CorosyncEditor(CorosyncText):
     """An editable corosync.conf text."""
 
     def set(self, path: str, value: str, index: int = 0) -> None:
-        """Change or add a value, creating its section if it is a known one. Raises HashellError."""
+        """Set a corosync.conf option by its path, such as `totem.token`. Raises HashellError.
+
+        A missing standard section is created. `index` selects among sections with the same name.
+        """
         name, _, key = path.rpartition(".")
         if not self.of(name) and index == 0 and _is_section(name):
             self._add_section(name.rpartition(".")[0], name.rpartition(".")[2], {})
@@ -154,7 +157,11 @@ class CorosyncEditor(CorosyncText):
         return token + max(0, len(self.names()) - 2) * coefficient
 
     def ensure_ping_times(self) -> None:
-        """Add explicit knet ping times to links that lack them, if the token timeout makes the defaults too short."""
+        """Keep a short token timeout from reducing the links' knet ping timeouts below hashell's minimum.
+
+        The default ping times derive from the token timeout. Where needed, `knet_ping_interval` and `knet_ping_timeout`
+        are set explicitly. Links that already set a ping timeout are unchanged.
+        """
         token = self._token()
         if token is None or self.value("totem.transport", "knet") != "knet":
             return
@@ -173,7 +180,10 @@ class CorosyncEditor(CorosyncText):
         raise change_refused_error(f"node {name} is not in the node list", f"nodes: {' '.join(self.names())}")
 
     def add_device(self, net: Mapping[str, str], heuristics: Mapping[str, str] | None = None) -> None:
-        """Add a quorum device with the options of its server, and its heuristics. Raises HashellError."""
+        """Add a `quorum.device` section to corosync.conf. Raises HashellError if one exists already.
+
+        `net` and `heuristics` hold the options for the subsections of those names.
+        """
         if self.of("quorum.device"):
             raise change_refused_error(
                 "there is a quorum device in corosync.conf already",

@@ -43,7 +43,7 @@ class Conf:
         return key in self.values
 
     def place(self, key: str = "") -> Place:
-        """Return a key's location for a diagnostic, or only the file if the key is absent."""
+        """Return the file and line of a corosync.conf key, for an error message. The line is 0 for an absent key."""
         return Place(file=self.file, line=self.lines.get(key, 0))
 
 

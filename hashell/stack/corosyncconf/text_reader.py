@@ -36,7 +36,7 @@ class CorosyncText:
         return "\n".join(self.lines) + "\n"
 
     def sections(self) -> list[Section]:
-        """Return all sections in file order."""
+        """Return all sections of the corosync.conf text, including nested ones, in the order in which they begin."""
         found: list[Section] = []
         open_: list[Section] = []
         for number, raw in enumerate(self.lines):
@@ -61,7 +61,7 @@ class CorosyncText:
         return found or [f"{k}: {v}" for s in self.of(path) for k, (v, _) in s.keys.items()]
 
     def value(self, path: str, default: str = "") -> str:
-        """Return the first value at `path`, or `default`."""
+        """Return the first value of a dotted corosync.conf key such as `totem.token`, or `default` if it is unset."""
         return next(iter(self.get(path)), default)
 
     @property

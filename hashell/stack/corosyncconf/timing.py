@@ -1,8 +1,8 @@
-"""The timeouts derived from the token timeout, in milliseconds, and those that corosync.conf must set explicitly.
+"""Computes safe consensus and knet ping timeouts for corosync.conf from the token timeout, in milliseconds.
 
-A lost node may stay active for one token timeout plus a grace period after it was last heard. Other members exclude it
-after the token and consensus timeouts, so the consensus timeout must cover the grace period. Corosync's default of 1.2
-times the token timeout is too short for large clusters.
+A node that is cut off may stay active for one token timeout plus a grace period. The consensus timeout must be long
+enough that the other members do not exclude the node sooner. Corosync's default of 1.2 times the token timeout is too
+short for large clusters.
 """
 
 from __future__ import annotations
@@ -17,7 +17,10 @@ MIN_PING_TIMEOUT_MS = 200  # the minimum knet_ping_timeout; Corosync does not st
 
 
 def min_consensus(token: float, nodes: int) -> int:
-    """Return the shortest consensus timeout with which no member excludes a node that may still be active."""
+    """Return the lowest safe `totem.consensus` for a token timeout and node count. Times are in milliseconds.
+
+    With a lower value, the members could form a new membership without a node that is still active.
+    """
     return ceil(round(token + 1000 * compute_grace(token / 1000, nodes), 6))
 
 
@@ -33,7 +36,11 @@ def totem_timing_lines(token: int, nodes: int) -> list[str]:
 
 
 def ping_options(token: int) -> dict[str, str]:
-    """Return explicit knet ping options if the defaults derived from the token timeout are too short, else {}."""
+    """Return the corosync.conf options that keep the knet ping timeout from dropping below a safe minimum.
+
+    The ping timeout defaults to half of `token`, the token timeout in milliseconds. Return {} if that default is long
+    enough.
+    """
     if token // 2 >= MIN_PING_TIMEOUT_MS:
         return {}
     return {"knet_ping_interval": str(MIN_PING_TIMEOUT_MS // 2), "knet_ping_timeout": str(MIN_PING_TIMEOUT_MS)}

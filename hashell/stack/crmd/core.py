@@ -124,10 +124,10 @@ class Controller(StateMachine):
     def cpg_members(
         self, members: Sequence[Member], now: float, fallen: Collection[int] = (), resumed: Collection[int] = ()
     ) -> list[Effect]:
-        """Handle a membership change of the controllers' process group.
+        """Handle controllers joining or leaving their CPG group.
 
-        The `fallen` nodes left the cluster membership, though they may be back already. The controllers of the
-        `resumed` nodes rejoined without having restarted.
+        `fallen` holds the ids of nodes that dropped out of the cluster membership, even if they have since returned.
+        `resumed` holds the ids of nodes whose controllers rejoined without restarting.
         """
         self._turn(now)
         before = self.ctx.peers.active_names()
@@ -139,9 +139,11 @@ class Controller(StateMachine):
         return self._finish()
 
     def _detect_rejoin(self, before: list[str]) -> None:
-        """Wait for the lease state if controllers have appeared while those `before` were no majority.
+        """On returning from a minority partition, delay joining the DC to check for an expired fencing lease.
 
-        The new ones need not be a majority themselves: they may have had one with a voter or a node that is now lost.
+        `before` names the controllers that were active before the membership change. Any additional controller counts
+        as a return. Even a single one may have been in a majority, together with a quorum-only node or a node that is
+        now lost.
         """
         stayed = {*before, self.ctx.name}
         if 2 * len(stayed) <= len(self.ctx.peers.all()) and not stayed.issuperset(self.ctx.peers.active_names()):
@@ -245,7 +247,10 @@ class Controller(StateMachine):
             self.ctx.log("notice", failure.text, failure)
 
     def cib_saw_leave(self, node_ids: list[int], version: str, now: float) -> list[Effect]:
-        """Record the CIB version at which the CIB manager saw these nodes leave the membership."""
+        """Record the CIB version at the time that nodes left the cluster, as reported by the CIB manager.
+
+        That version determines which precomputed failover plan applies.
+        """
         self._turn(now)
         self.standing.record_loss(node_ids, version)
         self.belated.look()
@@ -293,7 +298,7 @@ class Controller(StateMachine):
         return self._finish()
 
     def fencing_result(self, token: int, ok: bool, has_device: bool, now: float) -> list[Effect]:
-        """Handle the fencer's reply to a RequestFencing."""
+        """Handle the fencer's reply to this controller's fencing request with the id `token`."""
         self._turn(now)
         self.fencing.result(token, ok, has_device)
         return self._finish()
@@ -341,7 +346,10 @@ class Controller(StateMachine):
         return self._dispatch_to_connection(node, now, lambda found: found.handle_keepalive_reply())
 
     def remote_taken_over(self, node: str, now: float) -> list[Effect]:
-        """Handle a remote node's notification that another client has connected to it."""
+        """Handle a remote node's notice that another client has taken over this node's connection to it.
+
+        This is expected while the connection resource migrates to another cluster node, and is a failure otherwise.
+        """
         return self._dispatch_to_connection(node, now, lambda found: found.taken_over())
 
     def remote_wants_to_stop(self, node: str, now: float) -> list[Effect]:
@@ -369,7 +377,10 @@ class Controller(StateMachine):
         return self._finish()
 
     def stalled(self, seconds: float, now: float) -> list[Effect]:
-        """Suspend actions after this process was paused, because the other nodes may have continued without it."""
+        """Delay the controller's actions after its process was frozen, until this node's membership is confirmed.
+
+        The other nodes may have formed a new membership during the pause.
+        """
         self._turn(now)
         if self.ctx.state not in (State.STA, State.STO, State.TER):
             level = "warning" if seconds >= _LONG_PAUSE else "debug"
@@ -445,9 +456,11 @@ class Controller(StateMachine):
     def _history_replaced(self, notification: etree._Element, diff: etree._Element) -> bool:
         """Return whether a CIB change may be the DC replacing this node's operation history.
 
-        The DC does that in a transaction, or in separate updates if some nodes do not support transactions. Node
-        attributes are written in the same ways, so the diff must also touch the history. Otherwise each fail count
-        update would make this node write its failures again, in an endless loop.
+        If so, this node writes its resource failures to the CIB again. The change must be a transaction or, where
+        transactions are unsupported, an update from the DC.
+
+        The diff must also touch this node's history. Otherwise fail count updates would match too, and the failures
+        would be rewritten in an endless loop.
         """
         by_dc = notification.get("src") == self.ctx.dc != self.ctx.name and not is_feature_set_at_least(
             self.ctx.kept, TRANSACTIONS

@@ -117,7 +117,10 @@ class ControllerDaemon(Daemon[Controller]):
         }
 
     def _build_connection_handlers(self) -> dict[type[Effect], Callable[[Any], object]]:
-        """Return the handlers for effects that are passed directly to a daemon connection."""
+        """Map each type of I/O request (effect) that another daemon serves to the function that sends it there.
+
+        Examples are CIB requests, resource operations and node attribute updates.
+        """
         to_executor = (fx.RegisterResource, fx.UnregisterResource, fx.ExecuteOperation, fx.CancelOperation)
         to_attributes = (fx.AttrdUpdate, fx.AttrdClearFailures, fx.AttrdPurge, fx.AttrdRefresh)
         return {
@@ -227,8 +230,8 @@ class ControllerDaemon(Daemon[Controller]):
     def _make_callback(self, method: Callable[[Controller], Callable[..., list[Effect]]]) -> Callable[..., None]:
         """Return a callback that passes an event from another local daemon to the controller's state machine.
 
-        The state machine is created only once the node's name is known, and earlier events are dropped. Nothing is
-        lost, because the state machine reads the current state when it starts.
+        The callback ignores events until the node's name is known, because the state machine does not exist before
+        then. That is safe: the state machine reads the current state when it starts.
         """
 
         def bring(*told: object) -> None:

@@ -22,7 +22,10 @@ _WATCHDOG = "have-watchdog"
 
 
 class DcRole:
-    """The DC role of this node. `properties` are the cluster properties that it sets on becoming DC."""
+    """Carries out this node's takeover as Designated Controller (DC), and its duties in that role.
+
+    `properties` are the cluster properties, such as `dc-version`, that the node sets on becoming DC.
+    """
 
     def __init__(
         self,
@@ -111,9 +114,9 @@ class DcRole:
         return "true" if self.guarded else theirs or "false"
 
     def _may_have_pacemaker_watchdogs(self, told: str) -> bool:
-        """Return whether Pacemaker nodes may have watchdogs that the `have-watchdog` property does not show yet.
+        """Return whether a Pacemaker node has joined while `have-watchdog`, given as `told`, is not "true".
 
-        `told` is the property's value. The result is true if that value is not "true" and a Pacemaker node has joined.
+        Such a node may have a watchdog that the cluster property does not reflect yet.
         """
         joined = [peer for peer in self.ctx.peers.active() if peer.phase is JoinPhase.CONFIRMED]
         return told != "true" and not all(peer.takes_orders for peer in joined)

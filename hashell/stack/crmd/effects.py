@@ -17,7 +17,10 @@ from hashell.stack.effects import Effect
 
 @dataclass(frozen=True, slots=True)
 class InvokeScheduler(Effect):
-    """Compute a transition; answered through `scheduler_reply(reference, graph, input_file, now)`."""
+    """An instruction to have the scheduler compute a transition from `cib`.
+
+    The daemon passes the result to `Controller.scheduler_reply`, together with the request id `reference`.
+    """
 
     reference: str
     cib: etree._Element
@@ -41,7 +44,11 @@ class UnregisterResource(Effect):
 
 @dataclass(frozen=True, slots=True)
 class ExecuteOperation(Effect):
-    """Run an operation; its results come through `operation_result`, a refusal through `operation_refused(token)`."""
+    """An instruction to have the executor run a resource operation. `token` is the id of the request.
+
+    The daemon passes results to `Controller.operation_result`. If the executor rejects the request, the daemon calls
+    `Controller.operation_refused` with the id.
+    """
 
     token: int
     operation: Operation
@@ -49,7 +56,11 @@ class ExecuteOperation(Effect):
 
 @dataclass(frozen=True, slots=True)
 class CancelOperation(Effect):
-    """Stop a recurring operation; answered through `operation_cancelled(token, rc, now)`."""
+    """An instruction to have the executor cancel a recurring operation.
+
+    The daemon reports the result to the controller's state machine by calling `operation_cancelled`. It passes back
+    `token`, which identifies this request.
+    """
 
     token: int
     resource: str
@@ -63,9 +74,10 @@ ExecutorEffect = RegisterResource | UnregisterResource | ExecuteOperation | Canc
 
 @dataclass(frozen=True, slots=True)
 class OnRemote(Effect):
-    """Send a request to the executor of a remote node that this controller is connected to.
+    """An instruction to send the request `order` to the executor on a connected Pacemaker Remote node.
 
-    Results arrive through `remote_result(node, operation)`, other replies as for the local executor.
+    The daemon passes operation results to `Controller.remote_result`. It handles other replies like those of the local
+    executor.
     """
 
     node: str
@@ -74,11 +86,11 @@ class OnRemote(Effect):
 
 @dataclass(frozen=True, slots=True)
 class ConnectRemote(Effect):
-    """Connect to a remote node, replacing any existing connection.
+    """A request to connect to a Pacemaker Remote node, replacing any existing connection.
 
-    Answered through `remote_connected(node, number, uptime, start_state)` or `remote_refused(node, number, reason,
-    hopeless)`. An unexpected disconnect arrives through `remote_lost(node, number, reason)`. A `port` of 0 selects the
-    default from the settings.
+    The daemon reports the outcome by calling the controller's `remote_connected` or `remote_refused`. It calls
+    `remote_lost` if the connection later breaks. Each call includes `number`, which identifies this attempt. A `port`
+    of 0 selects the default from the settings.
     """
 
     node: str
@@ -116,9 +128,10 @@ class AnswerRemoteStop(Effect):
 
 @dataclass(frozen=True, slots=True)
 class SendWatchdogTimeout(Effect):
-    """Send `stonith-watchdog-timeout` to a remote node, which exits if it has no watchdog.
+    """An instruction to send the `stonith-watchdog-timeout` option to a Pacemaker Remote node.
 
-    A lost node is presumed dead after this time. A negative `timeout` means twice the watchdog's own timeout.
+    The cluster presumes that a lost node has reset itself after this time. The remote daemon therefore exits if its
+    host has no watchdog. A negative `timeout` means twice the watchdog's own timeout.
     """
 
     node: str
@@ -140,9 +153,9 @@ class CheckRemotePort(Effect):
 
 @dataclass(frozen=True, slots=True)
 class WantLease(Effect):
-    """A request to enable or disable fencing leases in the membership daemon.
+    """A request to the membership daemon to enable or disable fencing leases.
 
-    `alone` means that partitions keep running without quorum.
+    `alone` is true if the cluster options let a partition run resources without quorum.
     """
 
     wanted: bool
@@ -156,7 +169,10 @@ class BlockVirtualIps(Effect):
 
 @dataclass(frozen=True, slots=True)
 class RequestFencing(Effect):
-    """Fence a node; answered through `fencing_result(token, ok, has_device, now)`."""
+    """Effect: ask the fencer to fence the node `target`.
+
+    `token` identifies the request. The daemon passes it, with the outcome, to the controller's `fencing_result` method.
+    """
 
     token: int
     target: str
@@ -196,9 +212,9 @@ class AttrdPurge(Effect):
 class AttrdRefresh(Effect):
     """A request to have the attribute manager rewrite all node attributes to the CIB.
 
-    One elected node writes the attributes for the whole cluster. Without `host`, the request has an effect only if that
-    is the local node. If `host` is the local node's name, the attributes are rewritten whichever node is elected, and
-    the local node's stale values are deleted from the CIB.
+    By default, the request takes effect only if the local node is the elected attribute writer. Set `host` to the local
+    node's name to force the rewrite, whichever node is the writer. Doing so also deletes the local node's stale values
+    from the CIB.
     """
 
     host: str | None = None

@@ -54,9 +54,10 @@ class Membership:
         self._early: list[tuple[str, etree._Element]] = []
 
     def cpg(self, members: Sequence[Member], fallen: Collection[int], resumed: Collection[int]) -> None:
-        """Handle a membership change of the controllers' process group.
+        """Handle controllers joining or leaving their Corosync process group (CPG).
 
-        The `fallen` nodes left the cluster membership. The `resumed` controllers rejoined without having restarted.
+        `fallen` holds the ids of nodes that left the cluster, as opposed to losing only their controller. `resumed`
+        holds the ids of nodes whose controller rejoined without restarting.
         """
         before = self.ctx.peers.active_names()
         for peer in self.ctx.peers.set_online(members, self.ctx.now, self.ctx.epoch, resumed):
@@ -74,7 +75,10 @@ class Membership:
         self._handle_active_changes(before)
 
     def quorum(self, quorate: bool, ring_id: str, members: Sequence[Member]) -> None:
-        """Handle a change of cluster membership or quorum. An empty first update is ignored."""
+        """Handle a change of cluster membership or quorum.
+
+        Notifications that list no members are ignored until the first membership is known.
+        """
         if not members and not self.ctx.ring_id:
             return
         before = self.ctx.peers.active_names()
@@ -162,13 +166,13 @@ class Membership:
                     self.ctx.raise_input("PENDING")
 
     def _process_gone(self, peer: Peer, *, alone: bool = True) -> None:
-        """Purge a peer's transient attributes, if needed, after its controller or its whole node has left.
+        """Clean up a peer's transient attributes after it leaves. `alone` means that only its controller left.
 
-        `alone` is true if only the controller left, and false if the node left the membership, however briefly.
+        The attributes are purged if the node left the membership, however briefly, or its controller shut down
+        gracefully.
 
-        The attributes are kept if only the controller crashed. The node's attribute manager is still running and would
-        not write them again, and losing promotion scores would move promoted instances. The `shutdown` attribute is the
-        exception, because it is the crashed controller's own request.
+        After a mere controller crash, they are normally kept, except for `shutdown`. The node's attribute manager would
+        not write them again, and losing promotion scores would move promoted instances.
         """
         if not (self.ctx.is_dc or self.ctx.dc in (None, peer.name) or self._dc_leaves_attributes()):
             return
@@ -180,10 +184,10 @@ class Membership:
             self.states.purge_attributes(peer, only=SHUTDOWN if may_have_crashed else "")
 
     def _dc_leaves_attributes(self) -> bool:
-        """Return whether the DC expects the attribute manager to purge the attributes of lost nodes.
+        """Return whether the DC is too new to erase lost nodes' transient attributes from the CIB itself.
 
-        A DC that runs a newer Pacemaker release expects this. hashell's attribute manager does not purge them from the
-        CIB, so this controller must then do it.
+        Newer Pacemaker releases leave that job to the attribute manager. hashell's attribute manager does not do the
+        job, so this controller must.
         """
         dc = self.ctx.peers.get(self.ctx.dc or "")
         return dc is not None and is_feature_set_at_least(dc.feature_set, PURGED_BY_ATTRD)
@@ -218,10 +222,10 @@ class Membership:
             self.ctx.raise_input("NODE_JOIN")
 
     def _node_lost(self, peer: Peer) -> None:
-        """Record the loss of a node or its controller in the CIB, and stop waiting for it.
+        """Record in the CIB that a node or its controller has left, and stop waiting for its join and its actions.
 
-        Only a node that was ordered to shut down or was fenced is recorded as expected down. A node that merely
-        requested shutdown still has its resources.
+        The departure is expected if the DC shut the node down, fenced it or refused its join. A shutdown request alone
+        is not enough, because the node may still run resources. An unexpected departure triggers a new transition.
         """
         expected = self.te.expects_down(peer) or self._was_refused(peer)
         self.join.peer_lost(peer)
@@ -238,7 +242,8 @@ class Membership:
     def _was_refused(self, peer: Peer) -> bool:
         """Return whether a cleanly stopped node failed to rejoin because its CRM feature set is too old.
 
-        It still counts as cleanly stopped. Fencing it would cause a reboot loop.
+        Such a node must not be treated as unclean. It would be refused again after each fencing, and so reboot in a
+        loop.
         """
         return peer.was_down and bool(peer.feature_set) and not can_join_dc(self.ctx.kept, peer.feature_set)
 

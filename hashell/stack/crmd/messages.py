@@ -162,7 +162,7 @@ class Router:
         self.ctx.deliver(answer, host)
 
     def local(self, message: etree._Element) -> None:
-        """Route a request from the local transition engine."""
+        """Pass a request from this node's transition engine directly to this controller's handler for it."""
         self._dispatch(message)
 
     def _dispatch(self, message: etree._Element) -> None:
@@ -282,7 +282,10 @@ class Router:
         self.ctx.emit(SetTimer(HOLD_TIMER, _HOLD_AGAIN))
 
     def retry_membership_check(self) -> None:
-        """Resend the message that confirms this node's membership after a process pause, if it is unanswered."""
+        """Repeat an unanswered check of whether this node is still a cluster member.
+
+        The controller makes this check after its process has stalled, and delays its actions until the check succeeds.
+        """
         if self.ctx.held:
             self.ctx.log(
                 "warning",

@@ -83,11 +83,10 @@ class NodeStates:
             self.ctx.cib("cib_modify", "status", state, CallOption.CAN_CREATE)
 
     def purge_attributes(self, peer: Peer, *, only: str = "") -> None:
-        """Delete the transient attributes of a node that has left the cluster from the CIB.
+        """Delete a departed node's transient attributes from the CIB, or just the one named by `only`.
 
-        If `only` is given, just the attribute with that name is deleted. Nothing is deleted if this process was paused
-        and the node has returned in the meantime, because no daemon would write the attributes again. See
-        docs/reference/daemons.md 3.5.
+        After a stall of this controller, the news of the departure may be outdated. If the node is back by then, its
+        attributes are kept, because no daemon would write them again. See docs/reference/daemons.md 3.5.
         """
         path = f"//node_state[@uname={xpath_literal(peer.name)}]/transient_attributes"
         if only:

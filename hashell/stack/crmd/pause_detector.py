@@ -1,7 +1,7 @@
-"""Detection of process pauses during which the cluster may have continued without this node (pure).
+"""Detects stalls of the controller process, during which the other nodes may have dropped this one. No I/O.
 
-Peers act on a node loss after one token timeout at the earliest, so a pause of half a timeout must always be detected.
-A false alarm on a busy host costs only one cluster message.
+Peers need at least one token timeout to declare a node lost. To leave a margin, any stall of half that time must be
+detected. A false alarm on a busy host costs only one cluster message.
 """
 
 from __future__ import annotations

@@ -51,10 +51,10 @@ CibCallback = Callable[[int, etree._Element | None], None]
 
 
 class Context:
-    """Shared state of one controller.
+    """The state that all components of one controller share, such as the current DC, peers and options.
 
-    `now` is the monotonic time of the current turn, in seconds. `epoch` is the wall-clock time, for timestamps that
-    other programs read; never use it to measure durations.
+    `now` is the monotonic time of the event being handled, in seconds. `epoch` is the wall-clock time, for timestamps
+    that other programs read; never use it to measure durations.
     """
 
     def __init__(self, node_id: int, name: str, feature_set: str = FEATURE_SET) -> None:
@@ -154,7 +154,11 @@ class Context:
             action()
 
     def heard(self) -> None:
-        """Run the callbacks deferred after this process was paused, now that its cluster membership is confirmed."""
+        """Resume the controller's deferred work, now that this node is confirmed to still be a cluster member.
+
+        Work is deferred after the process has been frozen, because the other nodes may have excluded this node
+        meanwhile.
+        """
         self.held = ""
         actions, self._put_off = self._put_off, []
         for action in actions:
@@ -227,7 +231,11 @@ class Context:
         origin: str,
         extra: dict[str, str] | None = None,
     ) -> etree._Element:
-        """Build a request envelope (docs/reference/daemons.md 1.4)."""
+        """Build the XML message for a request from this controller, such as a join offer.
+
+        `sys_from` and `sys_to` name subsystems such as "crmd" or "dc", and `to` names the destination node. See
+        docs/reference/daemons.md 1.4.
+        """
         if sys_from in ("crmd", "dc"):
             extra = {**(extra or {}), MAKE: OURS, **({MARK: self.mark} if task in MARKED else {})}
         return Envelope(
@@ -249,7 +257,7 @@ class Context:
         self.deliver(message, request.get("src"))
 
     def deliver(self, message: etree._Element, host: str | None) -> None:
-        """Deliver a reply to a local client, or forward it to the client's node."""
+        """Send a reply from the controller to the requesting IPC client, on this node or on the node `host`."""
         if host and host.lower() != self.name.lower():
             self.send(message, to=host)
             return

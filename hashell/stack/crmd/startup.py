@@ -34,7 +34,10 @@ class Startup:
         self._hands_off = False
 
     def query_initial_state(self) -> None:
-        """Query the feature set, the cluster options and any resources that a previous controller left active."""
+        """Request the CIB data that a starting controller needs: feature set, cluster options and local history.
+
+        The operation history shows whether the previous controller on this node left resources active.
+        """
         self.ctx.cib("cib_query", None, None, CallOption.NO_CHILDREN, self._feature_set_read)
         path = f"//node_state[@uname={xpath_literal(self.ctx.name)}]/lrm"
         self.ctx.cib("cib_query", path, None, CallOption.XPATH, self._check_active_resources)
@@ -90,9 +93,9 @@ class Startup:
                 self.ctx.raise_input("SHUTDOWN")
 
     def inherit(self) -> None:
-        """Record that this controller runs only to stop the resources that a previous controller process left.
+        """Record that this controller was started only to stop a previous controller's resources and then exit.
 
-        This applies even if the CIB shows no active resources.
+        The controller then assumes that resources are still running, even if the CIB shows none.
         """
         self._left_behind = self.leaves = True
 
@@ -115,6 +118,10 @@ class Startup:
             self._begin_shutdown()
 
     def _begin_shutdown(self) -> None:
-        """Shut the controller down, unless it must first join the DC to stop resources left by an earlier run."""
+        """Begin the controller's shutdown.
+
+        The shutdown is deferred during start-up if a previous controller process left resources running. The controller
+        must first join the DC to get them stopped.
+        """
         if not (self.ctx.state is State.STA and self._left_behind):
             self.ctx.raise_input("SHUTDOWN")

@@ -114,7 +114,7 @@ class StateMachine:
         return self.ctx.state
 
     def waits(self) -> list[Wait]:
-        """Return the events that this controller is waiting for as DC."""
+        """Return the conditions that are holding up this DC, such as pending fencing or a node's join."""
         return list(list_waits(self.ctx, self.te, self.scheduling))
 
     def _turn(self, now: float) -> None:

@@ -1,7 +1,7 @@
-"""Reports which events the DC is waiting for. A DC that is not idle can always name one, with a deadline.
+"""Explains why the DC is not idle by listing the events that it waits for, each with a deadline.
 
-The list is derived on request from running timers and unanswered requests, so it cannot become stale. It is not stored
-in the CIB, because every write would invalidate the precomputed failover plans.
+The list is built on request from running timers and unanswered requests, so it cannot become stale. It is not stored in
+the CIB, because every write would invalidate the precomputed failover plans.
 """
 
 from __future__ import annotations
@@ -85,7 +85,10 @@ def _action_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:
 
 
 def _interlock_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:
-    """Yield a record of each unfinished operation or unjoined node that the DC awaits, and what it delays."""
+    """Yield the reasons why the DC is holding back actions: unfinished operations and nodes yet to join.
+
+    Each reason lists the resources that are delayed.
+    """
     for hold in te.holds.current:
         resources = () if te.graph.complete else _delayed_resources(te.graph, hold.actions)
         peer = ctx.peers.get(hold.node)

@@ -96,7 +96,7 @@ class Election:
         self._age_read: float | None = None
 
     def start(self, now: float, cpu: Age) -> list[Effect]:
-        """Begin a new round: broadcast a vote and wait for the answers."""
+        """Start an election round by broadcasting this node's candidacy (a `vote`) and setting the election timer."""
         self.round += 1
         self.voted.clear()
         self.state = ElectionState.IN_PROGRESS
@@ -182,7 +182,10 @@ class Election:
         return self.check(active)
 
     def _beats_candidate(self, sender: str, vote: etree._Element, now: float, cpu: Age) -> bool:
-        """True when the local node is the better candidate."""
+        """Return whether this node beats `sender` in an election.
+
+        The older feature set wins. Ties go to the daemon that has used more CPU time, and then to the lower node name.
+        """
         theirs, ours = version_key(vote.get("version", "0")), version_key(self.feature_set)
         if theirs != ours:
             return theirs > ours

@@ -1,7 +1,9 @@
-"""`python -m hashell.stack.embedded.fleet FILE…`: start one embedded remote daemon per settings file.
+"""Starts the remote node daemons of an embedded cluster, forked from one process to share memory.
 
-All are forked from one preloaded interpreter, so that they share most of their memory. A node's processes are
-identified by an environment marker. Each child overwrites the inherited marker with its own, which has the same length.
+Run it as `python -m hashell.stack.embedded.fleet FILE…`, with one settings file per node.
+
+The environment variable HASHELL_NODE identifies a node's processes. Each daemon overwrites the inherited value in
+place, so all values must have the same length.
 """
 
 from __future__ import annotations
@@ -20,7 +22,7 @@ _ENVIRONMENT = 47
 
 
 def main(argv: list[str]) -> int:
-    """Fork the daemons and return without waiting for them to listen."""
+    """Start one embedded remote node daemon per settings file in `argv`, without waiting for them to listen."""
     import_daemons(["hashell.stack.remoted.start"])
     freeze_heap()
     for file in argv:
@@ -31,7 +33,7 @@ def main(argv: list[str]) -> int:
 
 
 def _serve(file: str) -> None:
-    """Run one node's daemon in this process, then exit."""
+    """Run the daemon of the embedded remote node whose settings are in `file`, then exit this forked process."""
     from hashell.stack.remoted.start import serve
 
     code = 1
@@ -46,14 +48,15 @@ def _serve(file: str) -> None:
 
 
 def daemon_file(run_dir: Path) -> Path:
-    """Return the path of the daemon's PID file."""
+    """Return the path of the PID file of an embedded remote node's `hashell-remoted` daemon."""
     return run_dir / "hashell-remoted.pid"
 
 
 def _mark(marker: str) -> None:
-    """Set HASHELL_NODE, which identifies an embedded node's processes, so that /proc/self/environ shows it.
+    """Label this process as part of an embedded node by setting HASHELL_NODE in /proc/self/environ.
 
-    The value is overwritten in place. Raises ValueError if its length differs from the old one.
+    Changing `os.environ` does not update that file, so the old value is overwritten in memory. Raises ValueError unless
+    `marker` has the same length as the old value.
     """
     environment = Path("/proc/self/environ").read_bytes()
     before, _, rest = environment.partition(f"{NODE_VARIABLE}=".encode())

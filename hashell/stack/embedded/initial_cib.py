@@ -21,7 +21,10 @@ _DEFAULTS = """\
 
 
 def first_cib() -> str:
-    """Return the initial cib.xml, whose epoch is newer than that of an empty CIB."""
+    """Return the cib.xml with which a new embedded cluster starts.
+
+    Its epoch is 1, so that it takes precedence over an empty CIB.
+    """
     cib = empty_cib()
     cib.set("epoch", "1")
     configuration, resources = cib.find("configuration"), cib.find("configuration/resources")

@@ -29,7 +29,7 @@ _FIRST_ADDRESS = 11
 
 
 def node_names(nodes: int) -> list[str]:
-    """Return the node names of a cluster of that size."""
+    """Return the names node1, node2, ... for an embedded cluster with the given number of nodes."""
     return [f"node{number}" for number in range(1, nodes + 1)]
 
 
@@ -66,7 +66,8 @@ class Plan:
     def marker(self, name: str) -> str:
         """Return the value of the HASHELL_NODE environment variable that identifies an embedded node's processes.
 
-        It has the same length for all remote nodes.
+        All remote nodes get values of equal length, because their forked daemons overwrite the inherited value in
+        place.
         """
         if name in self.remote_names:
             return f"{self.prefix}r{self.remote_names.index(name) + 1:03}"
@@ -98,7 +99,10 @@ def own_agents(base: Path) -> Path:
 
 
 def make_prefix(base: Path, uid: int) -> str:
-    """Derive a short IPC prefix from the cluster's directory and user."""
+    """Return the prefix that keeps an embedded cluster's IPC socket names distinct from other clusters'.
+
+    It is a short hash of the cluster's directory and its owner's user id.
+    """
     return "h" + hashlib.sha256(f"{uid}:{base}".encode()).hexdigest()[:7] + "."
 
 

@@ -1,9 +1,10 @@
-"""The executor's side of the lease: virtual IPs are added to the filter before they start, and stay in it.
+"""Registers virtual IPs with the fencing lease's packet filter before the executor starts them.
 
-The filter is created only when the cluster uses leases, possibly long after an address has started. So each address has
-a record file with its interface and resource, which a new filter reads (`adopt`). The executor writes the record and
-then looks for the filter; the membership daemon creates the filter and then reads the records. One of them always sees
-the other.
+The filter is created only when the cluster uses leases, possibly long after an address has started. The executor
+therefore also saves each address's interface and resource in a file, which a new filter reads.
+
+The executor writes the file and then looks for the filter. The membership daemon creates the filter and then reads the
+files. This order ensures that no address is missed if both act at once.
 """
 
 from __future__ import annotations
@@ -37,12 +38,13 @@ class LeaseGuard:
         self._covered = False  #: this node had a filter when the last address was started
 
     def cover(self, address: str, card: str, ordered_at: int, resource: str = "") -> None:
-        """Add a virtual IP to the fencing lease's packet filter, and attach the filter to the interface `card`.
+        """Register a virtual IP with the packet filter that blocks it when this node's fencing lease expires.
 
-        `ordered_at` is the time at which the address's start was requested. If this node has been excluded from the
-        cluster since then, the call succeeds but the address stays blocked. Another node may have the address by now,
-        and the controller will stop it on this node. Raises NotCovered if a lease is enforced and the filter cannot be
-        updated.
+        `card` is the address's network interface. `ordered_at` is the time at which the resource's start was requested.
+
+        If this node has been excluded from the cluster since that time, another node may have taken the address over.
+        The call then succeeds, but the address stays blocked. Raises NotCovered if a lease is enforced and the filter
+        cannot be updated.
         """
         self._note(address, card, resource)
         end = time.monotonic() + _REPIN_TIMEOUT
@@ -60,10 +62,10 @@ class LeaseGuard:
                     raise NotCovered(f"{address} cannot be put under this node's lease: {error}") from None
 
     def found(self, address: str, card: str, resource: str = "") -> None:
-        """Register a virtual IP that was found already active with the fencing lease filter.
+        """Put a virtual IP that is already active on the network interface `card` under the fencing lease.
 
-        If the filter already lists it as started, its entry is not renewed, because another node may have taken the
-        address over.
+        If the lease's packet filter already lists the address as started, the entry is left unchanged. Renewing it
+        could unblock an address that another node has taken over.
         """
         self._note(address, card, resource)
         with _filter() as found, suppress(OSError, ValueError):
@@ -82,11 +84,11 @@ class LeaseGuard:
         return False
 
     def uncover(self, address: str) -> None:
-        """Block a stopped virtual IP in the lease filter, so that leftover packets from it are dropped.
+        """Update the fencing lease's packet filter after a virtual IP has stopped.
 
-        If the address is still assigned on this host, it is removed from the filter instead. An agent may leave the
-        address on the loopback interface on purpose, because a server behind a load balancer must send its replies from
-        that address.
+        An address that is gone from this host is blocked, so that leftover packets are dropped. An address that is
+        still assigned is no longer filtered. An agent may leave it on the loopback interface on purpose, so that a
+        server behind a load balancer can reply from it.
         """
         with suppress(OSError):
             (self._notes / address).unlink()
@@ -112,9 +114,9 @@ class LeaseGuard:
 
 
 def read_note(note: Path) -> tuple[str, str]:
-    """Read a virtual IP's record file, and return its interface name and resource id. Raises OSError.
+    """Return the interface name and resource id from the file that the executor keeps for a started virtual IP.
 
-    Each is '' if unknown.
+    Each is '' if unknown. Raises OSError.
     """
     card, _, resource = note.read_text().partition("\n")
     return card, resource
@@ -146,7 +148,7 @@ def _filter() -> Iterator[Filter | None]:
 
 
 def _ensure_attached(found: Filter, name: str) -> None:
-    """Attach the lease filter to a network interface if it is not attached yet.
+    """Attach the fencing lease's packet filter to the named network interface, unless already attached.
 
     The membership daemon normally does this, but may not have seen a newly created interface.
     """

@@ -50,9 +50,9 @@ def query_live_cib(settings: NodeSettings) -> etree._Element:
 
 
 def forget(address: str, cib: etree._Element, notes: Path) -> None:
-    """Remove an address from the lease filter, unless the cluster may run it on another node.
+    """Release a former virtual IP from the fencing lease, so that this host no longer blocks its traffic.
 
-    Raises ForgetRefused or OSError.
+    Raises ForgetRefused if, for example, the cluster may still run the address on another node. May also raise OSError.
     """
     if _is_configured(address, cib):
         raise ForgetRefused("a resource uses it, so it may be active on another node; delete that resource first")
@@ -81,9 +81,10 @@ def forget(address: str, cib: etree._Element, notes: Path) -> None:
 
 
 def _is_configured(address: str, cib: etree._Element) -> bool:
-    """Return whether any address parameter in the CIB configuration covers this IP address.
+    """Return whether an IP address is still configured as a virtual IP in the CIB.
 
-    All attribute sets are searched, because a resource may refer to any of them.
+    This includes the consecutive addresses that a clone with `unique_clone_address` derives from its base address. All
+    attribute sets are searched, because a resource may refer to any of them.
     """
     query = CibQuery(cib)
     cloned = (given for given in map(query.parameters, query.primitives()) if "unique_clone_address" in given)
@@ -100,8 +101,10 @@ def _is_configured(address: str, cib: etree._Element) -> bool:
 def _has_stale_history(resource: str, cib: etree._Element, noted: float) -> bool:
     """Return whether the CIB still has operation history from before an IP resource was deleted or changed.
 
-    If the user reverted the deletion or change, the cluster would trust this history and would not probe for the
-    address. `noted` is the time at which the address was started, in epoch seconds.
+    If the user restored the old definition, the cluster would trust that history instead of probing.
+
+    Outdated history is recognized by its parameter digest. If rules determine the parameters, history counts as
+    outdated up to `noted`, the epoch time at which the old address was started.
     """
     histories = [each for each in cib.iterfind("status//lrm_resource") if each.get("id") == resource]
     configured = (each for each in cib.iterfind("configuration//primitive") if each.get("id") == base_name(resource))

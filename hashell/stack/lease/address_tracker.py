@@ -1,9 +1,10 @@
-"""Tracking of virtual IPs that are assigned without hashell's executor.
+"""Updates the fencing lease's packet filter when other software adds or removes virtual IPs.
 
-A lease-unaware manager, such as Pacemaker on hashell's membership, does not report starts, so the kernel's address
-event counts as the start. The address is blocked until that event is processed, so safety does not depend on timing.
+Pacemaker running on hashell's membership daemon does not report that it has started a virtual IP. The kernel's netlink
+event for the new address therefore counts as the start. The address is blocked until that event is processed, so a late
+event is safe.
 
-Any other stopped address stays blocked until the cluster starts it or an administrator assigns it.
+Other stopped addresses stay blocked until the cluster starts them or an administrator assigns them.
 """
 
 from __future__ import annotations
@@ -17,9 +18,11 @@ from hashell.stack.lease.interfaces import list_addresses
 class AddressTracker:
     """Updates the fencing lease's packet filter as IP addresses are added to or removed from this host.
 
-    `present` are the addresses that are assigned now. `news` are the (address, added) netlink events that `present`
-    already reflects. The tracker starts from the state before those events, so the caller must still pass them to
-    `heard`. All methods except `has` may raise OSError.
+    `present` lists the host's current addresses. `news` lists unprocessed netlink events, as (address, was added),
+    whose effects are already included in `present`. The tracker starts from the state before those events, so pass them
+    to its `heard` method afterwards.
+
+    All methods except `has` may raise OSError.
     """
 
     def __init__(self, found: Filter, present: Iterable[str], news: Sequence[tuple[str, bool]] = ()) -> None:
@@ -35,12 +38,15 @@ class AddressTracker:
         return address_key(address) in self._here
 
     def look(self) -> None:
-        """Reread this host's IP addresses and update the lease filter, after netlink events were lost."""
+        """Resynchronize the fencing lease's packet filter with this host's IP addresses after lost netlink events."""
         present = {address_key(address) for address in list_addresses()}
         self.heard([(address_from_key(key), key in present) for key in present ^ self._here])
 
     def follow(self, addresses: Collection[str]) -> None:
-        """Set the virtual IPs to track, ignoring invalid entries."""
+        """Set the virtual IPs that the fencing lease must protect although hashell's executor does not start them.
+
+        A newly listed address is blocked until it appears on a local interface. Invalid addresses are ignored.
+        """
         listed = {}
         for address in addresses:
             try:

@@ -1,4 +1,7 @@
-"""Selection of the addresses that a node reports as blocked, so that its controller stops their services. No I/O."""
+"""Decides which virtual IPs a node reports as blocked after it was excluded from the cluster. No I/O.
+
+The node's controller then stops the services that use those addresses.
+"""
 
 from __future__ import annotations
 
@@ -11,10 +14,11 @@ HEARD_WITHIN = 60.0
 class BlockedAddresses:
     """Decides which virtual IPs to report as blocked after this node was excluded from the cluster.
 
-    Only addresses that were started before the exclusion are considered. An address that is still assigned to an
-    interface is always reported. An address that is no longer assigned is reported until a minute after the node
-    rejoins, because the services that use it still run here and may also run elsewhere. The time limit is needed
-    because the address's resource may have been deleted, and would then never be stopped.
+    An address started before the exclusion is reported for as long as it is assigned to an interface.
+
+    Such an address is also reported after its removal, because its services may now run both here and elsewhere. That
+    report ends a minute after the node rejoins. Waiting for a stop instead could take forever if the resource was
+    deleted.
     """
 
     def __init__(self) -> None:
@@ -24,11 +28,11 @@ class BlockedAddresses:
     def addresses(
         self, old: Sequence[str], on_card: Callable[[str], bool], *, epoch: int, leased: bool, now: float
     ) -> list[str]:
-        """Return the virtual IPs that this node should report as blocked.
+        """Return the virtual IPs to report as blocked, so that this node's controller stops their services.
 
-        The candidates, `old`, are the addresses that were started before this node was last excluded from the cluster.
-        `on_card` returns whether an address is still assigned to an interface. `epoch` identifies the exclusion, and
-        `leased` means that the node holds a fencing lease again. `now` is the current time in seconds.
+        `old` lists the addresses that were started before the node's latest exclusion from the cluster, which `epoch`
+        identifies. All of them are reported until shortly after the node holds a fencing lease again (`leased`). From
+        then on, only those still assigned to an interface are reported, as checked by `on_card(address)`.
         """
         over = self._back is not None and now - self._back >= HEARD_WITHIN
         if epoch != self._epoch or not (leased or over):

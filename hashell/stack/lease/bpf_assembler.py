@@ -40,7 +40,7 @@ class Assembler:
         self._add(_LOAD[size], dst, base, offset)
 
     def put(self, base: int, offset: int, size: int, constant: int) -> None:
-        """Store `constant` in the `size` bytes at base + offset."""
+        """Emit an eBPF instruction that stores a `size`-byte constant at `offset` from the address in `base`."""
         self._add(_PUT[size], base, offset=offset, constant=constant)
 
     def _wide(self, dst: int, kind: int, descriptor: int) -> None:

@@ -1,11 +1,12 @@
-"""Generation of the lease's eBPF egress filter. No I/O.
+"""Generates the eBPF filter that blocks traffic from a node's virtual IPs when its fencing lease expires.
 
-The filter applies to packets that have a virtual IP as their IPv4 or IPv6 source, ARP sender, or the target that a
-neighbour message announces or claims. They pass only before the deadline, and only if the address was started after the
-node's last exclusion. For an address stopped here, local packets are dropped but forwarded ones pass, since another
-node now holds it.
+The filter checks outgoing packets that have a virtual IP as their source, or that claim one by ARP or IPv6 neighbour
+discovery. After the node is excluded from the cluster, each virtual IP stays blocked until it is started again.
 
-Accepted packets continue to the interface's next program, so other filters keep working.
+A virtual IP that was stopped on this node is blocked too. Forwarded packets from that address still pass, because
+another node now holds it.
+
+Accepted packets continue to the interface's other filters. This module does no I/O.
 """
 
 from __future__ import annotations
@@ -122,9 +123,10 @@ def _read(a: Assembler, place: int, to: int, size: int, ethernet: bool) -> None:
 
 
 def _emit_verdict(a: Assembler, words: int, addresses: int, other: str, hidden: str) -> None:
-    """Emit eBPF code that passes or drops a packet by the lease state of the IP address on the stack.
+    """Emit eBPF code that passes a virtual IP's packet only while the node's fencing lease covers that IP.
 
-    It jumps to the label `other` for an unknown address, and to `hidden` for one whose ARP replies are suppressed.
+    The code expects the address on the eBPF stack. It jumps to the label `other` if the filter does not track the
+    address, and to the label `hidden` if ARP replies for the address are suppressed.
     """
     a.map(R1, addresses)
     a.copy(R2, FP)

@@ -39,12 +39,15 @@ def _name(text: str) -> bytes:
 
 
 def make_table(name: str, key: int, value: int, entries: int) -> int:
-    """Create a hash map with the given key and value sizes in bytes, and return its descriptor."""
+    """Create an eBPF hash map and return its file descriptor. `key` and `value` are sizes in bytes."""
     return _call(_MAP_CREATE, struct.pack("<7I16s", _HASH, key, value, entries, 0, 0, 0, _name(name)))
 
 
 def make_page(name: str, size: int) -> int:
-    """Create a one-element array map that can be mmapped, and return its descriptor."""
+    """Create `size` bytes of memory to share with an eBPF program, and return a file descriptor for mmap.
+
+    The memory is a BPF array map with one element.
+    """
     return _call(_MAP_CREATE, struct.pack("<7I16s", _ARRAY, 4, size, 1, _MAPPABLE, 0, 0, _name(name)))
 
 
@@ -73,7 +76,10 @@ def drop_entry(table: int, key: bytes) -> None:
 
 
 def keys_of(table: int, size: int) -> list[bytes]:
-    """Return all keys of a map. Concurrent changes may cause some to be missed."""
+    """Return all keys of the eBPF map with file descriptor `table`. Each key is `size` bytes long.
+
+    Keys may be missed if the map changes meanwhile.
+    """
     found: list[bytes] = []
     after = 0
     while True:
@@ -131,12 +137,15 @@ def link_to_interface(program: int, card: int) -> int:
 
 
 def relink(link: int, program: int) -> None:
-    """Atomically replace a link's program."""
+    """Atomically replace the eBPF program attached through a BPF link. Both arguments are file descriptors."""
     _call(_LINK_UPDATE, struct.pack("<IIII", link, program, 0, 0))
 
 
 def linked_interface(link: int) -> int:
-    """Return the index of a link's interface, or 0 if the interface is gone."""
+    """Return the index of the network interface that an eBPF link is attached to, or 0 if it was removed.
+
+    `link` is the link's file descriptor.
+    """
     info = ctypes.create_string_buffer(64)
     _call(_INFO, struct.pack("<IIQ", link, len(info), ctypes.addressof(info)))
     return int.from_bytes(info.raw[16:20], "little")

@@ -108,10 +108,11 @@ class Lease:
         return [self.nodes, *(terms.nodes for terms in self.told)]
 
     def installed(self, ring: Ring, members: Sequence[int], together: Sequence[int], parted: float) -> None:
-        """Update the fencing lease state after a membership change, recording the leases of lost nodes.
+        """Handle a new cluster membership, and remember the fencing leases that lost nodes may still hold.
 
-        `together` are the nodes, including this one, that came directly from the same previous ring. `parted` is the
-        arrival time of that ring's last token, on the clock that NTP does not adjust.
+        `together` lists the members, including this node, that came directly from this node's previous membership.
+        `parted` is the time at which the previous membership's last Totem token arrived, on a clock that NTP does not
+        adjust.
         """
         steady = self.majority(together)
         for node in sorted(set(self.others).difference(together)):
@@ -129,10 +130,12 @@ class Lease:
         self._missed = tuple((node, lease) for node, (lease, _) in sorted(self._lost.items())) if self.closed else ()
 
     def begun(self) -> None:
-        """Record a new majority membership, so that this node can later attest which peers were never excluded.
+        """Record since which ring each current member has continuously been in the majority with this node.
 
-        Call when its members start to synchronize: from then on, they may act on the loss of other nodes. A minority is
-        ignored.
+        This node can then confirm to a peer that the majority never excluded that peer. Memberships without a majority
+        are ignored.
+
+        Call this when a new membership starts to synchronize, because its members may act on node losses from then on.
         """
         if self.majority(self.members):
             self._company = {node: self._company.get(node, self.ring[1]) for node in self.members}
@@ -143,8 +146,10 @@ class Lease:
     def decide(self) -> bool:
         """Return whether the other nodes may have formed a majority without this node while it was disconnected.
 
-        If so, they may have taken over its virtual IPs. Returns False until enough peers have reported their
-        membership history, and again after the decision has been returned once.
+        If so, they may have taken over its virtual IPs. True is returned at most once per disconnection.
+
+        False can also mean "not known yet". The question stays open until a majority rules it out, or all members have
+        reported their membership history.
         """
         if not self.doubt or not self.majority(self.members):
             return False
@@ -162,15 +167,20 @@ class Lease:
         return self.closed and not self.majority(witnesses)
 
     def _is_witness(self, terms: Terms) -> bool:
-        """Return whether a peer's announcement shows that it joined no majority while this node was cut off."""
+        """Return whether a peer can vouch that it was in no majority partition that excluded this node.
+
+        `terms` is the peer's fencing lease announcement. If a majority of nodes can vouch for this, no other partition
+        can have taken over this node's resources.
+        """
         first = dict(terms.company).get(self.me)
         return first is not None and (self._anchor - first) % _NUMBERS < _NUMBERS // 2
 
     def assume_excluded(self) -> bool:
-        """Assume that a majority of the nodes excluded this node from the cluster while it was cut off.
+        """Stop waiting to learn whether the cluster excluded this node while it was cut off, and assume it did.
 
-        This is the safe choice when some members will never report what really happened. Return True if the other nodes
-        may have relied on this node's virtual IPs being blocked.
+        This is the safe choice when some members will never report the answer. It takes effect only in a partition with
+        a majority. Return True if other nodes may have taken over this node's virtual IPs, relying on the expiry of its
+        fencing lease.
         """
         if not self.doubt or not self.majority(self.members):
             return False
@@ -194,23 +204,26 @@ class Lease:
     def until(self) -> float | None:
         """Return when this node's fencing lease expires, or None if no lease is enforced.
 
-        The time is on the clock that timestamps token arrivals.
+        The result is not wall time. It uses the same monotonic clock as the Totem token arrivals that renew the lease.
         """
         if not self.closed:
             return None
         return 0.0 if self._since is None else self._since + self.length()
 
     def overrules(self, *, quorate: bool) -> bool:
-        """Return whether this partition has quorum although it does not contain a majority of the nodes.
+        """Return whether quorum overrules the fencing lease, so that virtual IPs may send traffic without a lease.
 
-        Such a partition cannot obtain a fencing lease, so quorum overrules the lease and the virtual IPs may send
-        without one. This happens with weighted votes, or when the user has declared the other nodes dead or ignores
-        quorum.
+        This applies to a quorate partition with at most half of the nodes, which is too few to obtain a lease. Such a
+        partition results from weighted votes, or when the user declares the other nodes dead or ignores quorum.
         """
         return quorate and 2 * len(set(self.nodes).intersection(self.members)) <= len(self.nodes)
 
     def overrule(self) -> None:
-        """Stop enforcing this node's fencing lease, even if peers assume that its virtual IPs are blocked."""
+        """Stop enforcing this node's fencing lease, because its partition has quorum without a majority of nodes.
+
+        Such a partition cannot obtain a lease. Its virtual IPs may now send, even if other nodes assume that they are
+        blocked.
+        """
         self.told.clear()
         self.closed = False
 
@@ -237,15 +250,18 @@ class Lease:
         return LEASE_SHARE * min([self.silence, *waits])
 
     def length(self) -> float:
-        """Return the lease duration to enforce: the shortest of the desired one and those announced to peers."""
+        """Return the duration of this node's fencing lease in seconds, or 0 if it has none.
+
+        The result never exceeds a duration that this node has announced, because peers may still rely on that value.
+        """
         believed = [terms.lease for terms in self.told if terms.lease]
         wish = self.desired_length()
         return min([*believed, wish] if wish else believed, default=0.0)
 
     def heard(self, node: int, terms: Terms, now: float) -> None:
-        """Record the fencing lease settings that another member announced.
+        """Record the fencing lease duration and state that another member announced.
 
-        `now` is on the clock that NTP does not adjust.
+        `now` is the time of receipt, in seconds of the raw monotonic clock (unaffected by NTP).
         """
         if node == self.me or node not in self.members:
             return
@@ -282,15 +298,17 @@ class Lease:
         return new
 
     def repeat(self) -> None:
-        """Make this node announce its lease terms again, for a ring member that missed them."""
+        """Make this node announce its fencing lease duration and state again, for a member that missed them."""
         self._repeat = True
 
     def settled(self, number: int) -> None:
-        """Record that all members have received this node's lease announcement `number`, and drop older ones.
+        """Record that all members have received this node's fencing lease settings with serial number `number`.
 
-        If this node neither wants a lease nor has one in a remaining announcement, its traffic is no longer filtered.
-        Nothing changes unless this node's partition has a majority, because a majority elsewhere could still rely on
-        the older announcements.
+        Older announced settings then no longer bind this node. If no lease remains announced or wanted, the node stops
+        filtering its traffic.
+
+        The call is ignored in a partition without a majority, because a majority elsewhere could still rely on the
+        older settings.
         """
         if self.doubt or not self.majority(self.members):
             return
@@ -301,9 +319,9 @@ class Lease:
     # ---------------------------------------------------------------- others
 
     def silent(self, now: float) -> tuple[int, ...]:
-        """Return the lost nodes whose fencing leases have certainly expired.
+        """Return the ids of the lost nodes whose fencing leases have certainly expired.
 
-        `now` is on the clock that NTP does not adjust.
+        `now` must come from the raw monotonic clock, whose rate NTP does not adjust.
         """
         if not self.closed or self.doubt:
             return ()

@@ -1,8 +1,8 @@
-"""The lease filter's kernel state: deadline and epoch, virtual IPs, and interface attachments.
+"""Management of the eBPF filter that blocks a node's virtual IPs when its fencing lease expires.
 
-All objects are pinned below /sys/fs/bpf/hashell, in one directory per network namespace and thus per node. So the
-filter outlives the membership daemon, and the executor can add addresses. Unmounting that file system removes the pins,
-so the owner also keeps every object open.
+The filter's kernel objects are pinned below /sys/fs/bpf/hashell, in one directory per network namespace and thus per
+node. Pinning lets the filter outlive the membership daemon, and lets the executor add addresses. Unmounting that file
+system removes the pins, so the owning process also keeps every object open.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ _OLD_KERNEL = (errno.EINVAL, errno.EOPNOTSUPP)
 
 
 def pin_directory() -> Path:
-    """Return the pin directory for this process's network namespace."""
+    """Return the directory below /sys/fs/bpf that holds this network namespace's fencing lease filter."""
     return HOME / "hashell" / str(os.stat("/proc/self/ns/net").st_ino)
 
 
@@ -41,7 +41,10 @@ def is_filter_pinned(folder: Path) -> bool:
 
 
 def check_clock() -> None:
-    """Raise OSError if a time namespace shifts CLOCK_BOOTTIME, which would make deadlines wrong."""
+    """Raise OSError if a time namespace offsets this process's clocks from the kernel's.
+
+    The kernel's packet filter would then expire the fencing lease at the wrong time.
+    """
     try:
         offsets = Path("/proc/self/timens_offsets").read_text()
     except FileNotFoundError:
@@ -55,7 +58,7 @@ def check_clock() -> None:
 
 
 def address_key(address: str) -> bytes:
-    """Convert an address to its 16-byte map key. Raises ValueError if it is invalid."""
+    """Convert an IP address to its 16-byte key in the packet filter's eBPF map. Raises ValueError if invalid."""
     parsed = ipaddress.ip_address(address.partition("%")[0].partition("/")[0])
     return parsed.packed if parsed.version == 6 else bytes(10) + b"\xff\xff" + parsed.packed
 
@@ -72,7 +75,11 @@ def _make_folder(folder: Path) -> None:
 
 
 class Filter:
-    """A handle on the eBPF lease filter. Methods raise OSError. Only the membership daemon sets deadline and epoch."""
+    """The eBPF packet filter that blocks this node's virtual IPs when its fencing lease expires.
+
+    Only the membership daemon sets the lease's `deadline` and the `epoch`, a value that changes whenever the cluster
+    excludes this node. Methods raise OSError.
+    """
 
     def __init__(self, folder: Path, words: int, addresses: int) -> None:
         self.folder = folder
@@ -109,7 +116,10 @@ class Filter:
 
     @classmethod
     def make(cls, folder: Path) -> Filter:
-        """Create the lease filter and pin it in the BPF file system. It initially lets all packets pass."""
+        """Create the eBPF packet filter that blocks virtual IPs when this node's fencing lease expires.
+
+        Its maps are pinned in `folder`, in the BPF file system. The filter initially lets all packets pass.
+        """
         _make_folder(folder)
         made = cls(
             folder,
@@ -124,13 +134,13 @@ class Filter:
         return made
 
     def is_pinned(self) -> bool:
-        """Return whether the filter is still pinned, so that other processes can find it."""
+        """Return whether the fencing lease's packet filter is still pinned in bpffs, where other processes find it."""
         return is_filter_pinned(self.folder)
 
     def pin_again(self) -> None:
-        """Pin the lease filter's eBPF maps in the BPF file system again, after their pins were removed.
+        """Restore the missing entries (pins) in /sys/fs/bpf for the eBPF maps of the fencing lease filter.
 
-        `attach_interfaces` does the same for the BPF links.
+        The pins of the filter's interface attachments are restored separately, by `attach_interfaces`.
         """
         _make_folder(self.folder)
         self._pin_maps()
@@ -140,7 +150,7 @@ class Filter:
         self._name(self._page, "words")  # last, so that its presence implies the rest
 
     def close(self) -> None:
-        """Close this handle. The filter keeps working."""
+        """Close this process's descriptors for the fencing lease's eBPF filter, which stays active in the kernel."""
         self._words.release()
         self._memory.close()
         for descriptor in (self._page, self._addresses, *self._programs.values(), *self._links.values()):
@@ -202,18 +212,19 @@ class Filter:
         self._words[_CHANGES] += 1
 
     def block_address(self, address: str) -> None:
-        """Block an address until its next start.
+        """Drop this node's traffic from a virtual IP until the IP's resource is started here again.
 
-        A removed address can still transmit: packets may await neighbour resolution, and open IPv6 sockets keep using
-        it.
+        Removing the address from its interface is not enough. Packets may still await neighbour resolution, and open
+        IPv6 sockets keep using the address.
         """
         bpf_syscalls.put_entry(self._addresses, address_key(address), struct.pack("<q", STOPPED))
         self._words[_CHANGES] += 1
 
     def hide_address(self, address: str) -> bool:
-        """Suppress ARP and neighbour advertisements for an address, and return whether they are now suppressed.
+        """Stop answering ARP and neighbour solicitations for a local address that also runs on another node.
 
-        An address that the cluster started or stopped on this node is left unchanged.
+        Return whether answers are now suppressed. An address that the cluster started or stopped on this node is left
+        unchanged.
         """
         try:
             bpf_syscalls.put_entry(self._addresses, address_key(address), struct.pack("<q", HIDDEN), new=True)
@@ -222,7 +233,10 @@ class Filter:
         return True
 
     def hidden(self) -> list[str]:
-        """Return the addresses for which ARP and neighbour advertisements are suppressed."""
+        """Return the virtual IPs that this node must not advertise, because they are active on another node.
+
+        The packet filter drops only their ARP and IPv6 neighbour messages.
+        """
         return [address for address in self.addresses() if self._started(address) == HIDDEN]
 
     def drop_address(self, address: str) -> None:
@@ -230,10 +244,11 @@ class Filter:
         self._words[_CHANGES] += 1
 
     def _started(self, address: str) -> int | None:
-        """Return an address's value in the lease filter's eBPF map, or None if the address is not in the map.
+        """Return a virtual IP's state in the fencing lease's packet filter, or None if the address is not listed.
 
-        For a started address, the value is the time of this node's last exclusion from the cluster before the start. It
-        is STOPPED for a stopped address, and HIDDEN for an address whose ARP replies are suppressed.
+        The state is STOPPED, HIDDEN (ARP replies are suppressed) or, for a started address, a timestamp. The timestamp
+        identifies this node's last exclusion from the cluster before the start, so that a later exclusion can be
+        detected.
         """
         value = bpf_syscalls.get_entry(self._addresses, address_key(address), 8)
         return None if value is None else int.from_bytes(value, "little", signed=True)
@@ -245,11 +260,14 @@ class Filter:
         return self._started(address) == STOPPED
 
     def started(self) -> list[str]:
-        """Return the virtual IPs that the lease filter lists as running on this node."""
+        """Return the virtual IPs that are recorded as running on this node in the fencing lease's eBPF filter."""
         return [address for address in self.addresses() if self._started(address) not in (None, STOPPED, HIDDEN)]
 
     def is_stale(self, address: str) -> bool:
-        """Return whether a virtual IP is blocked because this node was excluded from the cluster since its start."""
+        """Return whether this node has been excluded from the cluster since the given virtual IP was started.
+
+        Traffic from such an address stays blocked until its resource is restarted.
+        """
         return self._started(address) not in (None, STOPPED, HIDDEN, self.epoch)
 
     def stale(self) -> list[str]:
@@ -276,13 +294,13 @@ class Filter:
         return sorted(named.union(self._links))
 
     def covers(self, index: int) -> bool:
-        """Return whether the filter is attached to this interface."""
+        """Return whether the fencing lease's packet filter is attached to the network interface with this index."""
         return self._link(index) is not None or (
             (self.folder / f"tc-{index}").exists() and interfaces.has_filter(index)
         )
 
     def _link(self, index: int) -> int | None:
-        """Return the cached descriptor of the interface's BPF link, or None."""
+        """Return the descriptor of the BPF link that attaches the fencing lease's filter to an interface, or None."""
         if index not in self._links:
             try:
                 self._links[index] = bpf_syscalls.open_pinned(self.folder / f"link-{index}")
@@ -294,7 +312,10 @@ class Filter:
         return None
 
     def attach_interface(self, card: EgressInterface) -> None:
-        """Attach the filter to an interface's egress, replacing any earlier program, which may be another release's."""
+        """Attach the fencing lease's packet filter to a network interface's outgoing traffic.
+
+        This replaces any earlier copy of the filter, which may come from another hashell release.
+        """
         program, index = self._program(card), card.index
         known = self._renewed.get(index) == program
         link = self._link(index)
@@ -311,7 +332,10 @@ class Filter:
         self._renewed[index] = program
 
     def _new_link(self, index: int, program: int) -> int | None:
-        """Create a tcx link, or return None on kernels before 6.6, which lack them."""
+        """Attach an eBPF program to the network interface `index`, and return the attachment's file descriptor.
+
+        Return None on kernels before 6.6, which lack this way of attaching programs (tcx links).
+        """
         try:
             self._links[index] = bpf_syscalls.link_to_interface(program, index)
         except OSError as error:

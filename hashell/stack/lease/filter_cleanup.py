@@ -1,7 +1,7 @@
-"""Removal of a stopped node's lease filter once none of its addresses is assigned.
+"""Removal of the packet filter that blocks a node's virtual IPs, after the node has stopped.
 
-An address that is still assigned may also be active on another node, and only the filter prevents a conflict. So the
-filter never opens on a timer.
+The filter is removed only when none of those IPs is still assigned on this host, and never after a timeout. A leftover
+address may also be active on another node, and only the filter prevents a conflict.
 """
 
 from __future__ import annotations

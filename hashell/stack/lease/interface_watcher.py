@@ -1,7 +1,10 @@
-"""Keeps the lease filter attached as interfaces change, and tracks the virtual IPs of lease-unaware managers.
+"""Keeps the fencing lease's packet filter attached as network interfaces come and go.
 
-The work runs in a thread, because the RTNL lock can be held for a second and the membership daemon must not miss a
-token.
+It also watches the interfaces for virtual IPs if the resource manager, such as Pacemaker, does not report starting
+them.
+
+The work runs in a thread, because the kernel's RTNL lock can block for a second and the membership daemon must not miss
+a token.
 """
 
 from __future__ import annotations
@@ -58,13 +61,16 @@ class InterfaceWatcher:
         self._begin()
 
     def follow(self, addresses: tuple[str, ...]) -> None:
-        """Set the virtual IPs to watch for on interfaces, for a resource manager that does not report their starts."""
+        """Set the virtual IPs that count as started as soon as they appear on a network interface.
+
+        This is needed under Pacemaker, which does not report resource starts to the fencing lease.
+        """
         if addresses != self._wanted:
             self._wanted = addresses
             self._begin()
 
     def compare(self, elsewhere: tuple[str, ...]) -> None:
-        """Set the virtual IPs that are active on other nodes, to check for local duplicates."""
+        """Watch the local interfaces for duplicates of `elsewhere`, the virtual IPs active on other nodes."""
         if elsewhere != self._elsewhere:
             self._elsewhere = elsewhere
             self._begin()

@@ -1,6 +1,7 @@
-"""Network interfaces for the lease: listing, change events, and tc filters for kernels before 6.6.
+"""Netlink access to the network interfaces on which the fencing lease's packet filter blocks virtual IPs.
 
-Everything except the events takes the RTNL lock, which can be held for seconds, so do not call it from an event loop.
+This module lists interfaces, reports their changes, and attaches the filter with tc on kernels before 6.6. Only reading
+change events is safe in an event loop. The other calls take the kernel's RTNL lock, and can block for seconds.
 """
 
 from __future__ import annotations
@@ -160,10 +161,10 @@ def _is_clsact(kernel: Netlink, card: int) -> bool:
 
 
 def has_filter(card: int) -> bool:
-    """Return whether the lease filter is attached to the egress of the interface with the index `card`.
+    """Return whether the fencing lease's eBPF filter is attached to an interface's outgoing traffic.
 
-    A filter that the kernel lists for both egress and ingress does not count. It belongs to an ingress qdisc, which
-    reports the same filters for either direction.
+    `card` is the interface index. A filter that the kernel lists for both directions does not count. Such a filter
+    belongs to an ingress qdisc, which lists its filters even when asked about egress.
     """
     with Netlink() as kernel:
         return _is_attached(kernel, card, _EGRESS) and not _is_attached(kernel, card, _INGRESS)

@@ -1,6 +1,6 @@
-"""Selection of the agent output that goes into the log. Pure.
+"""Prepares resource agent output for the log: truncates it, redacts secrets and drops repeats. No I/O.
 
-`ocf_log` writes to standard error as long as HA_LOGFACILITY and HA_LOGFILE are unset, so it arrives here too.
+This includes `ocf_log` messages, which go to standard error as long as HA_LOGFACILITY and HA_LOGFILE are unset.
 """
 
 from __future__ import annotations
@@ -41,7 +41,11 @@ class AgentLog:
         self._periods: dict[tuple[str, str, float], _Period] = {}
 
     def select(self, job: AgentJob, result: OperationResult, now: float) -> list[tuple[int, str]]:
-        """Return the level and text of each log record for a finished action. `now` is monotonic seconds."""
+        """Convert a resource agent's output into (log level, message) pairs for the executor's log.
+
+        Long output is shortened and secrets are redacted. Lines that a recurring operation keeps repeating are
+        suppressed. `now` is monotonic seconds.
+        """
         lines = [_TIMESTAMP.sub("", line).rstrip() for line in result.output.splitlines() if line.strip()]
         if len(lines) > MAX_LINES:
             half = MAX_LINES // 2

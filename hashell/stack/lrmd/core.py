@@ -170,11 +170,11 @@ class Executor:
         return effects
 
     def _notify_new_client(self, new: _Client, *, takes_over: bool) -> list[Effect]:
-        """Notify the executor's other clients that a new client has connected.
+        """Notify the executor's existing clients that a new client has connected.
 
-        On a remote node, clients can be cluster nodes. If the new client is a cluster node, any other connected cluster
-        node is marked as displaced. Cluster nodes are notified only if the new client takes over the connection
-        (`takes_over`), because an unexpected notification makes them fence this node.
+        On a Pacemaker Remote node, one of them may be the cluster node that holds the remote connection. It is notified
+        only if the new client takes that connection over (`takes_over`). An unexpected notification would make it fence
+        the remote node.
         """
         others = [c for c in self._clients.values() if c.name and c is not new and (takes_over or not c.host)]
         for other in others:
@@ -253,7 +253,10 @@ class Executor:
     # --- operations
 
     def _operation(self, request: _Request) -> tuple[Resource, Operation] | int:
-        """Return the resource and operation that a request names, or an errno."""
+        """Parse a client's request to the executor into (registered resource, operation).
+
+        Return the error code EINVAL instead for an incomplete request, or ENODEV for an unregistered resource.
+        """
         rsc = messages.find(request.element, "lrmd_rsc")
         op = messages.read_operation(rsc) if rsc is not None else None
         if op is None or not op.resource:
@@ -316,7 +319,10 @@ class Executor:
         )
 
     def _notify_result(self, op: QueuedOperation, kind: str = "lrmd_rsc_exec") -> list[Effect]:
-        """Send an operation's result to its client, or to all privileged clients."""
+        """Send a resource operation's result to all registered, privileged clients of the executor.
+
+        If the request had the option NOTIFY_ORIG_ONLY, only the requesting client gets the result.
+        """
         event = messages.result_event(op, kind)
         if op.options & NOTIFY_ORIG_ONLY:
             return [SendEvent(op.client, event)] if op.client in self._clients else []

@@ -1,4 +1,8 @@
-"""The executor daemon of a cluster node. It passes fence devices to the fencer and puts virtual IPs under the lease."""
+"""The executor daemon, which runs resource agents on a cluster node.
+
+Operations on fence devices are passed to the fencer. Virtual IPs are registered with the fencing lease, which blocks
+their traffic if the node is isolated.
+"""
 
 from __future__ import annotations
 

@@ -32,7 +32,7 @@ _START_STATE = "PCMK_node_start_state"
 
 
 class ExecutorBase(Daemon[Executor]):
-    """Base class of the executor daemons. It runs the agent classes that `choose_classes` selects."""
+    """Base class of the daemons that run resource agents: the local executor and the Pacemaker Remote daemon."""
 
     def __init__(self, settings: NodeSettings, stop: asyncio.Event, name: str) -> None:
         super().__init__(settings, stop, name, clock=time.monotonic)
@@ -50,9 +50,9 @@ class ExecutorBase(Daemon[Executor]):
         }
 
     def choose_classes(self, classes: list[AgentClass]) -> list[AgentClass]:
-        """Select the agent classes, such as ocf or systemd, that this executor runs: by default, all.
+        """Return the agent classes, such as ocf or systemd, that this executor supports.
 
-        Subclasses filter and configure them.
+        By default, these are all of `classes`. An executor subclass may override this to omit or configure some.
         """
         return classes
 

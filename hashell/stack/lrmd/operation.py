@@ -79,7 +79,7 @@ class Resource:
     waiting: list[QueuedOperation] = field(default_factory=list)  #: recurring operations between two runs
 
     def operations(self) -> list[QueuedOperation]:
-        """Return all operations: active, queued and waiting."""
+        """Return this resource's operations: the running one, the queued ones, and recurring ones between runs."""
         return ([self.active] if self.active else []) + list(self.queue) + list(self.waiting)
 
     def recurring(self) -> list[QueuedOperation]:

@@ -29,7 +29,7 @@ from hashell.stack.wire.lrmd.messages import NOTIFY_CHANGES_ONLY
 class Queues:
     """The executor's registered resources, each with a queue that runs its operations one at a time.
 
-    The constructor takes a callback that returns the effects for reporting an operation's result.
+    The callback `tell(operation)` returns the notifications to send about an operation's result.
     """
 
     def __init__(self, tell: Callable[[QueuedOperation], list[Effect]]) -> None:
@@ -45,7 +45,11 @@ class Queues:
         return self._serial
 
     def add(self, resource: Resource, op: QueuedOperation, now: float) -> list[Effect]:
-        """Queue a requested operation, or merge it with the matching recurring one."""
+        """Queue a resource operation for execution.
+
+        A recurring operation is merged with any existing one that has the same action and interval. A stop first
+        cancels the resource's recurring operations.
+        """
         twin = resource.find_recurring(op.action, op.interval_ms) if op.recurring else None
         if twin is not None:
             return self._merge(resource, twin, op, now)
@@ -57,7 +61,11 @@ class Queues:
         return effects + self._enqueue(resource, op, now)
 
     def _merge(self, resource: Resource, op: QueuedOperation, new: QueuedOperation, now: float) -> list[Effect]:
-        """Update a recurring operation from a new request and run it immediately."""
+        """Merge a duplicate request (`new`) into an existing recurring operation (`op`).
+
+        The operation takes the request's call id, client and parameters. If it is waiting for its next interval, that
+        wait is cut short.
+        """
         op.call_id, op.client, op.options, op.reported = new.call_id, new.client, new.options, None
         op.transition_key, op.parameters, op.timeout_ms = new.transition_key, new.parameters, new.timeout_ms
         return self._run_now(resource, op, now) if op.phase == Phase.WAITING else []

@@ -25,7 +25,11 @@ log = logging.getLogger(__name__)
 
 
 async def serve_tools(settings: NodeSettings) -> None:
-    """Start the tool server on demand until cancelled. After a failure, stop listening so that callers fall back."""
+    """Start on demand the server that speeds up agents' calls to tools such as crm_attribute.
+
+    This runs until cancelled. If the server fails, its socket is closed for a while. The tools then work without the
+    server, but more slowly.
+    """
     path = tools_socket(settings)
     try:
         while True:
@@ -70,7 +74,10 @@ async def _wait_for_call(listener: socket.socket) -> None:
 
 
 async def _run_server(listener: socket.socket) -> str:
-    """Run the tool server until it exits; return its error message, or "" on success."""
+    """Run the server that speeds up agents' calls to tools such as crm_attribute, and wait until it exits.
+
+    Return its error message, or "" on success.
+    """
     environment = with_hashell_pythonpath(os.environ)
     try:
         process = await RunningProcess.begin(

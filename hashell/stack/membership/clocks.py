@@ -10,7 +10,10 @@ _SCHEDSTAT = "/proc/self/schedstat"
 
 
 def read_clocks(steady: float) -> Clocks:
-    """Return the current clock readings. `steady` is the event loop's time in seconds."""
+    """Read the clocks used to diagnose stalls: time since boot, and this process's CPU and run queue times.
+
+    `steady` is the event loop's time in seconds, which is included in the result.
+    """
     ran = time.process_time()
     waited = 0.0
     try:

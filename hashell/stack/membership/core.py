@@ -199,7 +199,8 @@ class RingNode:
     def reconfigure(self, config: RingConfig) -> None:
         """Apply changed Totem and quorum settings, except for the node id and MTU, which need a restart.
 
-        Run it through `RingNode.call`, which returns the resulting effects.
+        The change may produce messages to send or timers to set. Invoke this method through `RingNode.call` to collect
+        them.
         """
         self.config = config
         self._apply_timing()
@@ -224,7 +225,7 @@ class RingNode:
 
     @property
     def timing(self) -> TotemConfig:
-        """The Totem timing that applies when fencing leases are not in use."""
+        """The current Totem timeouts, before they are shortened for use with fencing leases."""
         totem = self.config.totem
         return totem.with_token(self._token) if self._token else totem
 
@@ -255,7 +256,10 @@ class RingNode:
 
     @property
     def synchronising(self) -> bool:
-        """True at startup and after each membership change, until the services have synchronised."""
+        """Whether Corosync services such as CPG and votequorum have yet to synchronise their state with peers.
+
+        This is the case at startup and after each membership change.
+        """
         return self.packer.synchronising
 
     def has_room(self) -> bool:
@@ -272,7 +276,7 @@ class RingNode:
         assert self.quorum.ring == NO_RING or self.node_id in self.quorum.members
 
     def call(self, function: Callable[[], Any]) -> list[Effect]:
-        """Run a callback that changes a service such as cmap or votequorum, and return the effects it produced."""
+        """Run a callback that changes a service such as cmap or votequorum, and return the resulting I/O requests."""
         function()
         self.sync.poke()
         return self._take()
@@ -326,11 +330,10 @@ class RingNode:
     # -------------------------------------------------------------- internals
 
     def _is_merged_majority(self, members: tuple[int, ...]) -> bool:
-        """Return whether a new ring has a majority of the nodes only because minority partitions merged.
+        """Return whether a new membership has a majority of the nodes only because minority partitions merged.
 
-        Such a ring must wait for fencing leases to expire, even if it has seen no node leave. A member that has just
-        restarted may have been in a majority with a node that is now absent. That node could still hold a lease, and no
-        current member would know.
+        Its members must wait for absent nodes' fencing leases to expire, even if they saw no node leave. A member may
+        have helped an absent node renew its lease, and then forgotten that by restarting.
         """
         configured = len(self.config.totem.members)
         rings = [ring for ring in self.totem.origins if ring != NO_RING]

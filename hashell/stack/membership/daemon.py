@@ -1,4 +1,7 @@
-"""The membership daemon's entry point: loads corosync.conf, then runs a RingNode and its five IPC services."""
+"""The entry point of the membership daemon, hashell's replacement for Corosync.
+
+It loads corosync.conf, then runs the Totem protocol and Corosync's IPC services.
+"""
 
 from __future__ import annotations
 
@@ -147,7 +150,10 @@ def _derive(settings: NodeSettings, conf: Conf, barrier: int, names: NameResolve
 
 
 def ring_host(settings: NodeSettings) -> RingHost:
-    """Create the RingHost and its services from corosync.conf, without starting them. Raises HashellError."""
+    """Create the membership daemon's protocol stack and services from corosync.conf, without starting them.
+
+    Raises HashellError.
+    """
     names = NameResolver()
     host = RingHost(settings, lambda: load(settings, names), names)
     host.serve([LeaseHolder(host), TokenTuner(host), *local_services(host)])

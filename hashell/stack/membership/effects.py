@@ -1,6 +1,7 @@
-"""The effects that a RingNode returns, in addition to the timers and log lines of `hashell.stack.effects`.
+"""The I/O requests (effects) that the membership state machine returns for its daemon to execute.
 
-`client` is an opaque number that the caller assigned to an IPC connection.
+Timers and log lines are in `hashell.stack.effects`. A `client` field is the number that the daemon assigned to an IPC
+connection.
 """
 
 from __future__ import annotations
@@ -59,7 +60,10 @@ class DeliverCpg(Effect):
 
 @dataclass(frozen=True, slots=True)
 class CpgConfchg(Effect):
-    """The processes of a group changed. `members` is in (nodeid, pid) order."""
+    """A notification to local clients that processes have joined or left a CPG group.
+
+    `members` is sorted by (nodeid, pid).
+    """
 
     clients: tuple[int, ...]
     group: bytes
@@ -79,7 +83,7 @@ class CpgTotemConfchg(Effect):
 
 @dataclass(frozen=True, slots=True)
 class NodelistChanged(Effect):
-    """Quorum service: report the members of a new ring during its synchronisation."""
+    """Effect: notify the quorum service's clients of a new membership, and of the nodes that joined or left."""
 
     ring: tuple[int, int]
     members: tuple[int, ...]
@@ -157,7 +161,10 @@ class ReloadConfig(Effect):
 
 @dataclass(frozen=True, slots=True)
 class ChangeKey(Effect):
-    """cfg: rotate the authkey. Phase 1 starts sending with the new key; phase 2 discards the old one."""
+    """An instruction to the membership daemon to carry out one phase of a Corosync authkey rotation.
+
+    Phase 1 starts sending with the new key. Phase 2 discards the old key.
+    """
 
     phase: int
 

@@ -17,10 +17,16 @@ _GROUP = b"hashell-early-hold\0"
 
 
 def encode_announcement(node_id: int) -> bytes:
-    """Encode the CPG message that announces this node's support for holding an idle ring's token early."""
+    """Encode the CPG message by which this node agrees to pause the Totem token sooner when the ring is idle.
+
+    Corosync pauses the token after 30 idle rotations. If all members agree, hashell does so after a few.
+    """
     return Mcast(_GROUP, 0, node_id, b"", 0).encode()
 
 
 def is_announcement(message: Message) -> bool:
-    """Return whether a message announces that its sender supports holding an idle ring's token early."""
+    """Return whether a message announces that its sender supports pausing an idle Totem token early.
+
+    If all members do, the token is held after a few idle rotations instead of Corosync's 30.
+    """
     return isinstance(message, Mcast) and message.group == _GROUP

@@ -1,8 +1,10 @@
-"""Scheduling latency of this process over the last hour, which the token timeout must allow for (no I/O).
+"""The last hour's scheduling latency of the membership daemon, for choosing a token timeout. No I/O.
 
-The maximum may be an outlier, so a high percentile is reported too. Delays come from two sources. The kernel
-accumulates the time spent waiting for a CPU, but misses pauses of the process or its virtual machine. A timer catches
-those: of twenty 50 ms pauses, a 10 Hz timer saw six and a 100 Hz timer saw all, at less than 1% of a CPU.
+The maximum may be an outlier, so a high percentile is reported too.
+
+Latency is measured in two ways. Kernel statistics give the time spent waiting for a CPU, but miss pauses of the process
+or its virtual machine. A periodic timer detects those pauses by firing late. Of twenty 50 ms pauses, a 10 Hz timer saw
+six and a 100 Hz timer saw all, at less than 1% of a CPU.
 """
 
 from __future__ import annotations
@@ -41,7 +43,7 @@ class LatencyHistory:
         return found[-2 - len(found) // _MINUTES_PER_OUTLIER] if len(found) > 1 else 0.0
 
     def minutes(self, steady: float) -> int:
-        """Return how many minutes of the last hour have samples."""
+        """Return for how many minutes of the last hour this process's scheduling latency was measured."""
         return len(self._recent_maxima(steady))
 
     def _recent_maxima(self, steady: float) -> list[float]:

@@ -50,9 +50,9 @@ def find_quorum_obstacle(votes: VoteConfig | None, nodes: int) -> str:
 
 
 class LeaseHolder:
-    """The RingHost service that maintains this node's fencing lease and publishes its state in cmap.
+    """The part of the membership daemon that maintains this node's fencing lease and publishes it in cmap.
 
-    It has no clients, and receives effects before the other services.
+    It learns of membership changes before the services that notify IPC clients do.
     """
 
     effects: tuple[type[Effect], ...] = RingLease.effects
@@ -78,9 +78,10 @@ class LeaseHolder:
     # -------------------------------------------------------------- lifecycle
 
     async def start(self) -> None:
-        """Start the fencing lease service, reusing any kernel packet filter that a previous daemon left.
+        """Start maintaining this node's fencing lease, its time-limited permission to use its virtual IPs.
 
-        A new filter is created only once leases are requested.
+        A kernel packet filter enforces the lease. A filter left by a previous daemon is reused; otherwise none is
+        created until the cluster enables leases.
         """
         if self.host.settings.embedded:
             self._failure = "an embedded node has no network interfaces of its own"
@@ -122,14 +123,12 @@ class LeaseHolder:
                 await asyncio.to_thread(remove_if_unused, found)
 
     async def _release(self) -> None:
-        """Give up this node's fencing lease before the membership daemon leaves the cluster.
+        """Release this node's fencing lease at shutdown, so that virtual IPs keep working in maintenance mode.
 
-        This lets virtual IPs keep working when the cluster is stopped in maintenance mode. If not all members learn of
-        the release in time, the addresses are blocked instead.
+        The addresses are blocked if any member does not learn of the release in time.
 
-        Outside maintenance mode, any virtual IP that is still active is always blocked. In that case the resource
-        manager exited without stopping it, for example after learning that this node was fenced. The other nodes then
-        rely on the address being out of use.
+        Outside maintenance mode, a virtual IP that was left running is always blocked, because another node may take it
+        over. That happens, for example, when the resource manager exits because this node was fenced.
         """
         if self._timer:
             self._timer.cancel()
@@ -204,7 +203,10 @@ class LeaseHolder:
         return tuple(sorted(self._elsewhere))
 
     def _look(self) -> None:
-        """Refresh the lists of started and blocked addresses from the kernel filter."""
+        """Refresh which virtual IPs are started on this node, and which ones the fencing lease's filter blocks.
+
+        Log a warning when addresses become blocked because this node was excluded from the membership.
+        """
         found = self._filter
         if found is not None and self._seen != (found.changes, found.epoch):
             self._seen = found.changes, found.epoch

@@ -12,7 +12,7 @@ _CAPACITY = 256
 
 
 class Rejections:
-    """Records the latest rejection for each source address."""
+    """Records why the membership daemon last rejected a network packet from each source address."""
 
     def __init__(self) -> None:
         self._latest: dict[str, tuple[str, float]] = {}
@@ -25,5 +25,5 @@ class Rejections:
             del self._latest[next(iter(self._latest))]
 
     def list_recent(self, now: float) -> dict[str, str]:
-        """Map each source address whose packets were recently rejected to the kind of error."""
+        """Return the reason for each recent rejection of cluster packets, keyed by the sender's address."""
         return {source: kind for source, (kind, when) in self._latest.items() if now - when < _RECENT}

@@ -45,7 +45,10 @@ class NameResolver:
         return found
 
     def has_pending_lookups(self) -> bool:
-        """Return whether any host name was used since the cache was last refreshed, and needs a new lookup."""
+        """Return whether the next refresh of the DNS cache has any host names to resolve.
+
+        A refresh covers the names that callers have looked up since the previous refresh.
+        """
         return bool(self._wanted)
 
     async def ask(self) -> bool:

@@ -1,4 +1,4 @@
-"""The I/O runtime of a RingNode: sockets, timers, stable storage and configuration reloads."""
+"""The I/O for the membership state machine: sockets, timers, state files and corosync.conf reloads."""
 
 from __future__ import annotations
 
@@ -42,7 +42,10 @@ log = logging.getLogger("membership")
 
 
 class LocalService(Protocol):
-    """The interface through which RingHost starts and stops a service and passes effects to it."""
+    """The interface of a service inside the membership daemon, such as the one that holds the fencing lease.
+
+    `effects` lists the kinds of output from the membership state machine that the daemon passes to `effect()`.
+    """
 
     effects: tuple[type[Effect], ...]
 

@@ -50,11 +50,10 @@ class Stalls:
         self._before: Clocks | None = None
 
     def beat(self, steady: float) -> tuple[float, bool]:
-        """Measure scheduling latency from how late a high-frequency timer fired.
+        """Record how late a frequent timer fired, as a sample of this process's CPU scheduling latency.
 
-        `steady` is the current monotonic time. Return the timer's next deadline, and whether it is time to call `tick`
-        to check for a stall. Latency is measured here because `tick` runs too rarely to notice most short pauses of the
-        process or its virtual machine.
+        `steady` is the current monotonic time. Return the timer's next deadline, and whether the stall check (`tick`)
+        is due. That check runs too rarely to notice short pauses itself.
         """
         late = steady - self._due if self._due else 0.0
         self.lateness.note(late, steady)
@@ -88,7 +87,11 @@ class Stalls:
         return lost
 
     def since(self, steady: float) -> float:
-        """Return the seconds since the last stall ended, or 0 if there was none."""
+        """Return the seconds since this process last resumed after a stall, or 0 if it has never stalled.
+
+        A stall is a period in which the process could not respond, for example for lack of CPU time. `steady` is the
+        current time.
+        """
         return steady - self._ended if self.count else 0.0
 
     def check_invariants(self) -> None:

@@ -1,6 +1,7 @@
-"""Persistent membership state: the ring sequence number, the expected-votes barrier and token timeout history.
+"""The files in which the membership daemon keeps its state across restarts.
 
-See docs/reference/totem.md 1.3, 5.6.
+They hold the Totem ring sequence number, the expected votes for `expected_votes_tracking`, and the history used to tune
+the token timeout. See docs/reference/totem.md 1.3, 5.6.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ _MODE = 0o600
 
 
 class RingStorage:
-    """The membership state files of one node, in the directory `folder`."""
+    """The files in which a node keeps its ring sequence number, expected votes and token timeout history."""
 
     def __init__(self, folder: Path, nodeid: int) -> None:
         self._ring = folder / f"ringid_{nodeid}"
@@ -47,7 +48,7 @@ class RingStorage:
         self._taken = seq
 
     def token_need(self) -> str:
-        """Return the stored history of this node's required token timeout, or "" if there is none."""
+        """Read this node's saved estimates of the Totem token timeout it needs. Return "" if there are none."""
         return _read(self._need).decode(errors="replace")
 
     def store_token_need(self, text: str) -> None:

@@ -10,7 +10,10 @@ from collections.abc import Callable
 
 
 class LazyTimers:
-    """Implements the SetTimer and CancelTimer effects. `fire(name)` is called at most `GRAIN` seconds late."""
+    """Named one-shot timers that are cheap to restart.
+
+    When a timer expires, the callback `fire` receives its name. Expiry times have a tolerance of `GRAIN` seconds.
+    """
 
     GRAIN = 0.001
 
@@ -39,7 +42,10 @@ class LazyTimers:
         return deadline is not None and self._loop.time() > deadline + self.GRAIN
 
     def catch_up(self, name: str) -> None:
-        """Fire a pending timer immediately, without waiting for the event loop."""
+        """Fire the named timer now if it is pending, without waiting for the event loop.
+
+        After a process stall, this lets an overdue token timeout take effect before queued packets are handled.
+        """
         handle = self._handles.pop(name, None)
         if handle is not None:
             handle.cancel()

@@ -1,4 +1,7 @@
-"""Automatic token timeout: measures and stores this node's requirement, and publishes the agreed value in cmap."""
+"""Automatic tuning of the Totem token timeout (`hashell_token: auto` in corosync.conf).
+
+Each node measures and saves how long a timeout it needs. The value that the nodes agree on is published in cmap.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,10 @@ log = logging.getLogger("membership")
 
 
 class TokenTuner:
-    """The RingHost service that tunes the token timeout if corosync.conf has `hashell_token: auto`."""
+    """Adapts the Totem token timeout to the delays that the membership daemon observes.
+
+    Tuning is active only while corosync.conf has `hashell_token: auto`.
+    """
 
     effects: tuple[type[Effect], ...] = CommonToken.effects
 
@@ -75,7 +81,10 @@ class TokenTuner:
             self._need.false_alarm(token, time.time())
 
     def _save_history(self, text: str) -> None:
-        """Save the token timeout history if it changed, in a thread so that the ring does not wait for the disk."""
+        """Save the measurements behind the automatic token timeout to disk, if they have changed.
+
+        The write runs in a thread, so that a slow disk cannot delay the Totem token.
+        """
         if text != self._written and not self._tasks:
             self._written = text
             self._tasks.start(asyncio.to_thread(self._write, text))

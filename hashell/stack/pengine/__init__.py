@@ -45,7 +45,7 @@ class Schedule:
 
     @property
     def messages(self) -> list[Diagnostic]:
-        """Errors and warnings about the configuration, in order."""
+        """The scheduler's errors and warnings about the configuration, in the order that it found them."""
         return self.working_set.messages
 
     @cached_property

@@ -1,4 +1,4 @@
-"""The scheduler's errors, warnings and notes about the configuration and cluster status."""
+"""The texts of the errors, warnings and notes that the scheduler reports about its input CIB."""
 
 from __future__ import annotations
 

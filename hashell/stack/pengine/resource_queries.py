@@ -71,7 +71,10 @@ def _collect_nodes(rsc: Resource, which: int, found: dict[str, Node]) -> None:
 
 
 def single_location(rsc: Resource, which: int) -> Node | None:
-    """Return the only node on which a resource is located, or None if there are none or several."""
+    """Return the one node that a resource runs on or is assigned to, or None if there are none or several.
+
+    `which` selects the states that count: ACTIVE, ASSIGNED or PENDING.
+    """
     if rsc.variant == Variant.PRIMITIVE and which == ASSIGNED:
         return rsc.next_node
     nodes = location_nodes(rsc, which)
@@ -169,8 +172,9 @@ def instance_matches(rsc: Resource, node: Node, role: int, current: bool) -> boo
 def node_attribute(node: Node, name: str, target: str | None, assigned: bool = False) -> str | None:
     """Return a node attribute's value, or None if it is unset.
 
-    If `target` is "host", a guest node uses the attribute of the node that hosts it now, or that will host it if
-    `assigned` is true (docs/reference/scheduler-model.md 7.6).
+    `target` is the value of `container-attribute-target`. If it is "host", a guest node's attribute is read from the
+    node that hosts the guest. `assigned` selects the scheduled host instead of the current one. See
+    docs/reference/scheduler-model.md 7.6.
     """
     if target is None or target.lower() != "host" or not node.is_guest():
         return node.attrs.get(name)

@@ -1,7 +1,7 @@
 """The transition summary: each resource's scheduled change (start, stop, move, ...) and its reason.
 
-Looking up a resource's actions on a node assigns that node to actions that had none. The summary is therefore computed
-before the graph is built, as Pacemaker does for its log. See docs/reference/scheduler-actions.md 17.2.
+Compute the summary before the transition graph, as Pacemaker does. The order matters because summarizing can assign a
+node to actions that have none. See docs/reference/scheduler-actions.md 17.2.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ def _is_required(action: Action | None) -> bool:
 
 
 class _PrimitiveChangeCollector:
-    """Derives a primitive's change from its roles, nodes and scheduled actions."""
+    """Builds a primitive's entries for the transition summary, such as Start, Move or Promote."""
 
     def __init__(self, rsc: Resource, changes: list[ResourceChange]) -> None:
         self.rsc = rsc

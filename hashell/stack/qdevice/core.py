@@ -72,7 +72,7 @@ class Connect(Effect):
 
 @dataclass(frozen=True, slots=True)
 class Close(Effect):
-    """An instruction to close the connection to corosync-qnetd, without calling `Qdevice.closed`."""
+    """Asks the daemon to disconnect from corosync-qnetd, without reporting a lost connection in return."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -350,6 +350,6 @@ class Qdevice:
         return effects
 
     def check_invariants(self) -> None:
-        """Raise AssertionError if the state is inconsistent."""
+        """Assert that the quorum device client's state is consistent, such as casting no vote while disconnected."""
         assert self._echoed <= self._echo or self.state is not State.RUNNING
         assert not (self.state is State.DOWN and self.vote), "a vote without a server"

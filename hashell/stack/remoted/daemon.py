@@ -63,7 +63,7 @@ class BadPort(Diagnostic):
 
 @dataclass
 class _Host:
-    """A connected cluster node."""
+    """A cluster node's connection to this Pacemaker Remote daemon."""
 
     id: str
     stream: RemoteStream

@@ -1,7 +1,8 @@
-"""Proxy sessions between local programs and the cluster's daemons, through a cluster node. No I/O.
+"""The remote node's side of the IPC proxy, through which its programs reach the cluster daemons. No I/O.
 
-A session uses the most recently connected cluster node and ends with it, so replies of two nodes never mix. A cluster
-node tracks only one request per session, so later ones are queued until the reply arrives.
+A new session goes through the most recently connected cluster node. The session ends when that node disconnects, so
+replies from two nodes never mix. A cluster node tracks only one request per session, so further requests are queued
+until the reply arrives.
 """
 
 from __future__ import annotations
@@ -60,12 +61,12 @@ class Relay:
         return self._hosts[-1] if self._hosts else ""
 
     def add_host(self, host: str) -> None:
-        """Add a cluster node that can proxy IPC."""
+        """Register a connected cluster node as one to which this remote node can relay its local IPC requests."""
         if host not in self._hosts:
             self._hosts.append(host)
 
     def remove_host(self, host: str) -> None:
-        """Remove a cluster node and close its sessions."""
+        """Stop proxying IPC through the given cluster node, and disconnect the local programs that were using it."""
         if host not in self._hosts:
             return
         self._hosts.remove(host)
@@ -102,7 +103,7 @@ class Relay:
             self._forward_queued(session)
 
     def close(self, ident: str) -> None:
-        """Close a session whose local program has disconnected."""
+        """End a proxied IPC session whose client on this remote node has disconnected, and notify the cluster node."""
         session = self._sessions.pop(ident, None)
         if session is not None:
             self._send(session.host, from_remote("destroy", ident))
@@ -119,9 +120,9 @@ class Relay:
     # -- the cluster -----------------------------------------------------------------------------------------
 
     def heard(self, host: str, element: etree._Element) -> None:
-        """Deliver a proxied IPC response, event or disconnect from a cluster node to the local program.
+        """Deliver a proxied IPC response, event or disconnect from a cluster node to a program on this remote node.
 
-        Messages for unknown sessions are ignored, because both ends have already closed them.
+        A message for an unknown IPC session is ignored, because that session has already been closed.
         """
         session = self._sessions.get(element.get("lrmd_ipc_session") or "")
         if session is None or session.host != host:

@@ -76,7 +76,10 @@ class SchemaRequest:
                 self._on_files(read_files(element))
 
     def event(self, element: etree._Element) -> None:
-        """Ignore an IPC event, because the schema download subscribes to none."""
+        """Ignore an IPC event. This session only downloads CIB schemas, and needs nothing but replies."""
 
     def close(self) -> None:
-        """Ignore the end of the IPC session; the schemas are requested again when a cluster node connects."""
+        """Do nothing when the IPC session used to download the cluster's CIB schemas ends.
+
+        The download is repeated the next time that a cluster node connects.
+        """

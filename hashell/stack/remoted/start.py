@@ -1,4 +1,4 @@
-"""Startup of the remote node daemon: settings, directories and process setup."""
+"""Startup of hashell-remoted: loads its settings, creates its directories and runs the daemon."""
 
 from __future__ import annotations
 

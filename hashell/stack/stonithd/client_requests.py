@@ -1,4 +1,4 @@
-"""The fencer's IPC clients and their pending commands. Pure."""
+"""Bookkeeping of the fencer's IPC clients, their subscriptions and their pending requests. No I/O."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class Caller:
 
 
 class Callers:
-    """The clients of this fencer by id."""
+    """The fencer's connected IPC clients and their notification subscriptions, by client id."""
 
     def __init__(self) -> None:
         self._known: dict[str, Caller] = {}
@@ -52,7 +52,10 @@ class Callers:
 
 
 def timeout_events(calls: Sequence[Call], seconds: int) -> list[Effect]:
-    """Build the events that notify the fencer's asynchronous clients of their requests' remaining timeout."""
+    """Build the events that notify clients how many seconds to wait for the result of their fencing requests.
+
+    Only clients that made an asynchronous request are notified.
+    """
     effects: list[Effect] = []
     for call in calls:
         if not call.options & CallOption.SYNC:

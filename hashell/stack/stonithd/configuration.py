@@ -1,4 +1,4 @@
-"""Reading this node's fencing configuration from the CIB: devices, levels, node attributes and ids. Pure."""
+"""Extracts this node's fence devices, the fencing levels, and node attributes and ids from a CIB. No I/O."""
 
 from __future__ import annotations
 
@@ -32,10 +32,10 @@ _WHOLE = ("/cib", "/cib/configuration")
 
 @dataclass
 class FencingConfiguration:
-    """The fencing configuration as it applies to one node.
+    """The fence devices, topology levels and watchdog options that one node's fencer reads from the CIB.
 
-    Node names are lower-case, except in `levels` and `nodeids`. `stay_off` lists all devices that map reboot to `off`,
-    including those that this node may not use.
+    `stay_off` names the devices that power a node off when asked to reboot it, including devices that this node may not
+    use. Node names are lower-cased in all fields except `levels` and `nodeids`.
     """
 
     devices: list[DeviceSpec] = field(default_factory=list)

@@ -57,7 +57,11 @@ def begin(drive: OwnedOperation) -> list[Effect]:
 
 
 def handle_query_reply(drive: OwnedOperation, host: str, answer: etree._Element) -> list[Effect]:
-    """Record which fence devices a peer can use on the target, and start fencing if enough are known."""
+    """Record which devices a peer can use to fence the target node, and start fencing when possible.
+
+    Fencing starts once all peers have replied. It starts earlier if a node other than the target offers a verified
+    device. With a fencing topology, an early start instead needs such nodes to offer every device in the topology.
+    """
     if host in drive.answers:
         return []
     drive.answers[host] = PeerAnswer(host, read_offers(answer, drive.op.action))
@@ -110,9 +114,9 @@ def handle_total_timeout(drive: OwnedOperation, timed_out: Outcome) -> list[Effe
 
 
 def resume_self_fencing(drive: OwnedOperation, *, has_watchdog: bool) -> list[Effect]:
-    """Resume the watchdog fencing of a node after a short pause.
+    """Continue watchdog fencing after giving the target node time to report whether it has a watchdog.
 
-    The pause gave the target node time to report whether it has a watchdog, and `has_watchdog` is the answer.
+    The target is asked again to reset itself only if `has_watchdog` is true.
     """
     if not drive.resetting or drive.op.outcome is not None:
         return []
@@ -120,9 +124,10 @@ def resume_self_fencing(drive: OwnedOperation, *, has_watchdog: bool) -> list[Ef
 
 
 def peer_lost(drive: OwnedOperation, host: str) -> list[Effect]:
-    """Continue a fencing operation without a peer that has left the cluster.
+    """Stop relying on a departed peer for a fencing operation that this node coordinates.
 
-    If that peer is the target, its departure does not prove that it was fenced.
+    The peer's query reply is no longer awaited, and its devices are no longer used. The departure never counts as
+    successful fencing, even if the peer is the target.
     """
     if host in drive.expected and host not in drive.answers:
         drive.expected.remove(host)
@@ -138,11 +143,10 @@ def peer_lost(drive: OwnedOperation, host: str) -> list[Effect]:
 
 
 def covers_current_loss(drive: OwnedOperation, ring: MembershipView) -> bool:
-    """Return whether a repeated request to fence a node can safely reuse the operation in progress.
+    """Return whether the fencing operation in progress also satisfies a repeated request to fence its target.
 
-    Reuse is safe if the operation has not started executing yet. It is also safe if the operation uses no fencing
-    levels, and the target is out of the cluster and has not rejoined since the action was sent. In all other cases, the
-    new request may be about a later failure of the node, which the running operation would not cover.
+    An operation that has not started always does. A started one does if it uses no fencing levels and the target has
+    stayed out of the cluster since the action was sent. Otherwise the target may have rejoined and failed again.
     """
     if not drive.started:
         return True
@@ -169,7 +173,7 @@ def _phases(drive: OwnedOperation, level: list[str]) -> tuple[str, ...]:
 
 
 def _is_powering_back_on(drive: OwnedOperation) -> bool:
-    """Return whether a fencing reboot, split into `off` and `on` steps, has already powered the target off."""
+    """Return whether a fencing reboot that was split into `off` and `on` steps has reached its `on` step."""
     return drive.phase == "on" and drive.op.action == "reboot"
 
 
@@ -263,9 +267,9 @@ def _failure(drive: OwnedOperation) -> Outcome:
 
 
 def _change_level(drive: OwnedOperation) -> bool:
-    """Move a fencing operation to the next usable fencing level, and return False if there is none.
+    """Switch a fencing operation to the next topology level that a peer can execute; return False if none can.
 
-    After the last level, the search continues with the first.
+    Higher levels are tried first. The search then wraps around, so an earlier level or the current one may be retried.
     """
     before = drive.level, drive.position, drive.phase
     for number in [n for n in drive.levels if n > drive.level] + [n for n in drive.levels if n <= drive.level]:
@@ -290,9 +294,10 @@ def _device_time(drive: OwnedOperation, offer: Offer, phase: str) -> int:
 
 
 def _requested_delay(drive: OwnedOperation, offers: list[Offer]) -> int:
-    """Return the `st_delay` value for the next fencing command sent to a peer.
+    """Return the extra seconds that a peer must wait before running the next fence device (`st_delay`).
 
-    It is the seconds to add to the device's configured delay, or -1 to disable all delays.
+    They are added to the device's configured delay. The value -1 disables all delays. A delay that the client requested
+    applies only to the operation's first attempt.
     """
     if drive.done and not any(offer.delays.get(drive.phase) for offer in offers):
         return -1  # the same as 0 here, and what release 1.0.0 understands in place of CONTINUES

@@ -1,7 +1,7 @@
-"""The state that a fencer keeps for an operation it owns, and the messages that delegate and finish it. Pure.
+"""The state and peer messages of a fencing operation that this node's fencer coordinates. No I/O.
 
-An operation is querying (not `started`), executing (`peer` set), then ended (dropped by the caller). `coordinator.py`
-and `watchdog_wait.py` advance it.
+The fencer first asks its peers for capable devices, then has a peer execute the action, and finally broadcasts the
+result. `coordinator.py` and `watchdog_wait.py` drive these steps.
 """
 
 from __future__ import annotations
@@ -71,9 +71,10 @@ class OwnedOperation:
 
     @property
     def steps(self) -> list[str]:
-        """The ids of the fence devices that must run the current action, in order.
+        """The ids of the fence devices to run, in sequence, at this fencing operation's current topology level.
 
-        An empty id lets the executing peer choose. Later query replies may append more devices.
+        The id '' means that the executing peer may choose any suitable device. For unfencing, the list can grow as more
+        peers report their devices.
         """
         steps = self.levels.get(self.level, [""])
         unfencing = [o.id for answer in self.answers.values() for o in answer.offers.values() if o.unfences]

@@ -142,8 +142,11 @@ class Fencer(Operations):
     def watchdog(self, resets_in: int, at: InputContext, *, guarded: bool) -> list[Effect]:
         """Record this node's watchdog timeout, and announce any change to the other fencers.
 
-        The node leaves the cluster if peers would wrongly rely on it to self-fence. `resets_in` is the timeout in
-        milliseconds, 0 for none. `guarded` means that sbd or hashell feeds the watchdog.
+        `resets_in` is the timeout in milliseconds, or 0 for none. `guarded` means that sbd or hashell feeds the
+        watchdog.
+
+        With watchdog fencing, Pacemaker peers assume that a lost node resets itself in time. If this node has such
+        peers and cannot guarantee the reset, it leaves the cluster.
         """
         selves, effects = self._selves, list[Effect]()
         if resets_in != selves.resets_in:
@@ -362,7 +365,10 @@ class Fencer(Operations):
         return self._execution.fence(element, op, at, lambda answer: [SendPeer(answer, sender)])
 
     def _peer_relay(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
-        """Start coordinating the fencing of a peer that asked to be fenced, under a new operation id."""
+        """Take over a fencing request that a peer forwarded because the peer is itself the target.
+
+        This node coordinates the fencing under a new operation id. A forwarded request for any other target is refused.
+        """
         inner = find_data(element, "st_target")  # Pacemaker passes its client's request on as it is
         data = element if inner is None else inner
         target, action = data.get("st_target") or "", data.get("st_device_action") or ""

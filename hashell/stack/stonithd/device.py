@@ -121,7 +121,7 @@ class Device:
         return ms_to_s(interval_ms(self.params.get(f"pcmk_{self.effective_action(action)}_timeout"))) or None
 
     def retries(self, action: str) -> int:
-        """Return the total number of attempts for an action, at least 1."""
+        """Return how often to try a fence agent action in total: `pcmk_<action>_retries`, default 2, at least 1."""
         try:
             return max(1, int(self.params.get(f"pcmk_{self.effective_action(action)}_retries", "2")))
         except ValueError:

@@ -1,6 +1,7 @@
-"""Determining which nodes may use a fence device. Pure.
+"""Determines which nodes may use each fence device. No I/O.
 
-Only the scheduler's location stage matters (docs/reference/daemons.md 5.1): the device need not be started there.
+A node may use any enabled device that is not banned from it, even if the device's resource is not started there. See
+docs/reference/daemons.md 5.1.
 """
 
 from __future__ import annotations
@@ -31,7 +32,10 @@ def users_of_devices(cib: etree._Element, wall: float) -> dict[str, set[str]]:
 
 
 def locate_devices(cib: etree._Element, wall: float) -> tuple[WorkingSet, list[Resource]]:
-    """Run the scheduler's location stage, and return its working set and the fence devices. Modifies `cib`."""
+    """Evaluate location constraints to find the nodes on which each fence device is allowed. Modifies `cib`.
+
+    Return the scheduler's working set and the device resources. Date rules are evaluated at `wall`, in epoch seconds.
+    """
     # Imported late: the scheduler is most of this daemon's memory, and is not needed without fence devices.
     from hashell.stack.pengine import new_working_set, run
     from hashell.stack.pengine.unpack.schema_upgrade import upgrade

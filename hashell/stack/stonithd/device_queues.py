@@ -76,11 +76,10 @@ class RunQueue:
         needless: RedundancyCheck = lambda: None,
         yields: float = 0.0,
     ) -> list[Effect]:
-        """Queue an action for a fence device, to start after `delay` seconds at the earliest.
+        """Queue an action for a fence device, and call `done(result, now)` once when the action has finished.
 
-        When the action finishes, the callback `done(result, now)` is called once, and returns any further I/O requests
-        (effects). `yields` is a number of seconds for which the action waits so that the device's other actions can run
-        first.
+        The action waits for the longer of `delay` and `yields`, both in seconds. `delay` is a fencing delay. `yields`
+        holds back a monitor so that imminent fencing can use the device first. `done` returns any further I/O requests.
         """
         contended = self._is_contended(device)
         self._next += 1
@@ -180,7 +179,10 @@ class RunQueue:
         return effects + self._advance(run.device.id, now)
 
     def _requeue(self, run: Run, now: float) -> list[Effect]:
-        """Put a fence device's monitor call back in the queue, behind the other waiting actions."""
+        """Queue a fence device's monitor again after it was cancelled, or failed while the device was in demand.
+
+        The device's other waiting actions run first.
+        """
         del self._active[run.id]
         run.begun, run.tries = None, 0
         self._waiting.setdefault(run.device.id, []).append(run)

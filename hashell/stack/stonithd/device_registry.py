@@ -69,7 +69,10 @@ class DeviceTable:
     # --- registration
 
     def register(self, spec: DeviceSpec, *, api: bool, now: float) -> list[Effect]:
-        """Add or replace a device. An unchanged device keeps its state."""
+        """Register a fence device, replacing any with the same id whose agent or parameters differ.
+
+        `api` is true if a client registers the device, and false if it comes from the CIB.
+        """
         effects: list[Effect] = []
         old = self.devices.get(spec.id)
         if old is not None and old.same_as(spec.agent, spec.params):

@@ -1,8 +1,10 @@
-"""Running actions on this node's fence devices, for clients and for the owners of operations. Pure.
+"""Runs actions on this node's fence devices, for clients and for fencers that coordinate fencing. No I/O.
 
 If no device is named, the capable ones are tried by descending priority until one succeeds. For `on`, every unfencing
-device must succeed too. An action that became redundant while queued is skipped, unless an earlier device of the same
-level has already run. See docs/reference/daemons.md 5.1 to 5.3.
+device must succeed too.
+
+A queued action is skipped if its target has been fenced meanwhile. It still runs if an earlier device of the same
+topology level has already run. See docs/reference/daemons.md 5.1 to 5.3.
 """
 
 from __future__ import annotations
@@ -52,9 +54,10 @@ class Execution:
     def list_devices(
         self, command: etree._Element, action: str, target: str, at: InputContext, send: Send
     ) -> list[Effect]:
-        """Reply with the local devices that can perform a fencing action on the target; all if the target is ''.
+        """Answer a query with the local fence devices that can perform `action` on the node `target`.
 
-        For a reboot, being able to perform its `off` or `on` step is enough.
+        An empty `target` selects all devices. For a reboot, a device also qualifies if it can perform only `off` or
+        only `on`.
         """
         permitted = self._table.permission(action, target, _allows_self(command))
 

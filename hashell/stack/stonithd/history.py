@@ -28,9 +28,9 @@ class History:
             del self.ops[old.id]
 
     def drop(self, op: FenceOp) -> None:
-        """Hide a fencing operation that turned out to be unnecessary from the history.
+        """Remove from the fencing history an operation that turned out to be unnecessary.
 
-        It is still remembered, in case a peer reports it as pending.
+        The operation is kept in `dropped`, so that it is recognized if a peer still lists it as pending.
         """
         self.ops.pop(op.id, None)
         self.dropped[op.id] = op

@@ -1,4 +1,4 @@
-"""Exchange of histories between fencers (docs/reference/ipc.md 3.5). Pure."""
+"""Synchronization of the fencing history between the nodes' fencers (docs/reference/ipc.md 3.5). No I/O."""
 
 from __future__ import annotations
 
@@ -61,7 +61,10 @@ class HistoryBroadcaster:
         return [SetTimer(TIMER, _TURN * (1 + sorted(members).index(self._local)))]
 
     def send_scheduled_broadcast(self) -> list[Effect]:
-        """Send the scheduled broadcast of the fencing history, unless a peer has sent all its entries meanwhile."""
+        """Broadcast this node's fencing history if a broadcast is still scheduled.
+
+        It is no longer scheduled if a peer has meanwhile broadcast every entry that this node has.
+        """
         due, self._due = self._due, False
         return [self._all()] if due else []
 
@@ -74,7 +77,10 @@ class HistoryBroadcaster:
 
 
 def broadcast_message(ops: Sequence[FenceOp]) -> etree._Element:
-    """Build the message that broadcasts fencing history entries. Peers reply with any entries that it lacks."""
+    """Build the message that broadcasts this node's fencing history.
+
+    Peers reply with any entries that they have and the message does not list.
+    """
     options = int(CallOption.BROADCAST | CallOption.DISCARD_REPLY)
     message = etree.Element("stonith_command", t=messages.TYPE, subt="broadcast", st_op="st_fence_history")
     message.set("st_callopt", str(options))
@@ -103,9 +109,10 @@ def merge(
 ) -> MergeResult:
     """Merge a peer's fencing history into the local one.
 
-    Unknown operations are added, and pending operations receive the results that the peer knows. A peer that was
-    disconnected for a while may have merely assumed that an operation failed. Such a result is ignored if the callback
-    `goes_on(op)` returns True.
+    Unknown operations are added, and pending operations receive the results that the peer knows.
+
+    `goes_on(op)` returns whether an operation is still in progress. If so, a failure that the peer only assumed while
+    it was disconnected is ignored.
     """
     merged = MergeResult()
     seen: dict[str, None] = {}

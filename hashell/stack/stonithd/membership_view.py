@@ -1,4 +1,4 @@
-"""The fencer's view of cluster membership, used to detect that a target has restarted. Pure."""
+"""The fencer's view of cluster membership, used to detect that a node to be fenced has restarted. No I/O."""
 
 from __future__ import annotations
 
@@ -20,9 +20,10 @@ class MembershipView:
         self._resumed: set[str] = set()  # resumed in the process group ahead of the membership update
 
     def update_members(self, nodes: Iterable[str]) -> None:
-        """Record the current cluster members, and give each node that joined a new join sequence number.
+        """Record the current cluster members, including those without a running fencer.
 
-        Members without a running fencer count too.
+        Each join gets a new sequence number. Comparing these numbers shows whether a fencing target has rejoined since
+        the request.
         """
         here = frozenset(name.lower() for name in nodes)
         for name in sorted(here - self._here - self._resumed) if self._here is not None else ():
@@ -35,7 +36,10 @@ class MembershipView:
         self._parted.add(node.lower())
 
     def resumed(self, node: str) -> None:
-        """Record that a node rejoined after a mere loss of contact, so that the join does not count as a restart."""
+        """Record that a node has rejoined after losing contact, without having restarted.
+
+        Its earlier join record is restored, so that the fencer does not mistake the rejoin for a reboot.
+        """
         name = node.lower()
         if name in self._left:
             self._arrivals[name] = self._left.pop(name)
@@ -67,10 +71,9 @@ class MembershipView:
         return self.arrival(op.target), op.rejoins
 
     def predates_this_fencer(self, op: FenceOp) -> bool:
-        """Return whether a fencing operation began before this fencer first had contact with the requesting node.
+        """Return whether a fencing operation was requested before this fencer and the requesting node first met.
 
-        This is inferred from two facts: this fencer never received the request, and it has never lost contact with that
-        node.
+        This must be so if the fencer missed the request although it has never lost contact with that node.
         """
         return op.arrival is None and op.origin.lower() not in self._parted
 

@@ -1,7 +1,8 @@
-"""The life cycle of fencing operations, from a client's request to the replies. Pure.
+"""The life cycle of fencing operations, from a client's request to the replies. No I/O.
 
-`coordinator.py` advances the operations that this fencer owns. Every fencer, including the owner, closes an operation
-on the owner's broadcast. Duplicate requests wait for the result of the operation in progress.
+One node's fencer coordinates each operation (see `coordinator.py`) and broadcasts the result. Every fencer, including
+that one, marks the operation as finished when the broadcast arrives. Duplicate requests wait for the result of the
+operation in progress.
 """
 
 from __future__ import annotations
@@ -74,12 +75,10 @@ class Operations:
         return self._start_coordinating(op, call.element, data, "")
 
     def _can_merge(self, twin: FenceOp, op: FenceOp) -> bool:
-        """Return whether the new fencing request `op` may share the result of the identical pending one, `twin`.
+        """Return whether the new fencing request `op` may share the result of an identical pending one, `twin`.
 
-        The risk is that `twin` ran its fence device long ago, and the target has restarted since. A request from a
-        different controller can always be merged, because it is evaluated again when `twin` ends. A request from any
-        other new client is merged only if the target cannot have restarted. A repeat from the same client is merged
-        only if `twin` still covers the target's current failure.
+        Sharing is unsafe if the target may have restarted since `twin` ran its fence device. A request from a different
+        controller is merged regardless, because it is checked again when `twin` ends.
         """
         if twin.client_id != op.client_id:
             return op.by_controller or not self._ring.may_have_restarted(twin)
@@ -214,9 +213,10 @@ class Operations:
         return effects + self._end_duplicates(op)
 
     def _build_notification(self, op: FenceOp) -> etree._Element:
-        """Build the client notification of a fencing result, including whether the target may have rejoined since.
+        """Build the notification that reports a finished fencing operation to the fencer's clients.
 
-        For a remote node a rejoin is always assumed possible, because membership events do not cover it.
+        It also states whether the target may have rejoined since. That is assumed for a Pacemaker Remote node, whose
+        return is not visible in the Corosync membership.
         """
         told, remote = messages.describe_fence(op, result=False), not self._execution.is_member(op.target)
         if op.target.lower() == self.local.lower():

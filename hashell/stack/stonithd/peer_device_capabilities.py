@@ -29,7 +29,7 @@ class Offer:
 
 
 def read_offers(answer: etree._Element, action: str) -> dict[str, Offer]:
-    """Parse the devices in the reply to a query for `action`, keyed by id."""
+    """Parse a peer fencer's list of the devices that can perform a fencing action, and return them by id."""
     found = {}
     for item in answer.iter("st_device_id"):
         if ident := item.get("id"):

@@ -1,8 +1,8 @@
-"""Unique ids ("marks") that distinguish successive fencer processes on a node. No I/O.
+"""Unique ids ("marks") for fencer processes, used to detect that a node has rebooted. No I/O.
 
-CPG reports only PIDs. A rebooted host may reuse one, and a new one does not prove a reboot. So each fencer announces
-its id, and a self-fencing request names the intended one. Only the target can tell whether it has rebooted since. See
-docs/reference/daemons.md 5.3.
+The PIDs that CPG reports are not enough: a rebooted host may reuse a PID, and a new PID does not prove a reboot. Each
+fencer therefore announces a unique id. A request that a node fence itself includes the last known id of that node's
+fencer. From that id, the node can tell whether it has already rebooted. See docs/reference/daemons.md 5.3.
 """
 
 from __future__ import annotations
@@ -46,16 +46,19 @@ class Process(NamedTuple):
 
 
 class PeerIdentities:
-    """The process identities of peer fencers, by case-insensitive node name."""
+    """Remembers the unique id that each peer's fencer process announced, in order to detect restarts.
+
+    Node names are case-insensitive.
+    """
 
     def __init__(self) -> None:
         self._known: dict[str, Process] = {}
         self._believed: set[str] = set()  # assumed not to have restarted, until they announce themselves
 
     def of(self, node: str) -> Process:
-        """Return the process identity that a node's fencer last announced.
+        """Return the record that distinguishes a node's fencer process from earlier ones, as last announced.
 
-        Its unique id (`mark`) is empty if the node is unknown or runs Pacemaker.
+        The record's unique id (`mark`) is empty if the node is unknown or runs Pacemaker.
         """
         return self._known.get(node.lower(), Process(respawned=True))
 
@@ -63,7 +66,11 @@ class PeerIdentities:
         self._believed.update(node.lower() for node in nodes)
 
     def detect_restart(self, sender: str, greeting: etree._Element) -> bool:
-        """Record the process identity that a peer fencer announces, and return whether it restarted unnoticed."""
+        """Record a peer fencer's unique process id, and return whether it reveals a restart that this node missed.
+
+        That is the case if the peer was assumed not to have restarted, but its `greeting` identifies a different
+        process.
+        """
         name, process = sender.lower(), Process(greeting.get(MARK, ""), greeting.get(FIRST) != "true")
         mistaken = name in self._believed and self._known.get(name, process) != process
         self._believed.discard(name)

@@ -1,4 +1,4 @@
-"""The fencer's reply to a device query (docs/reference/ipc.md 3.5). Pure."""
+"""Builds the fencer's reply to a query for usable fence devices (docs/reference/ipc.md 3.5). No I/O."""
 
 from __future__ import annotations
 

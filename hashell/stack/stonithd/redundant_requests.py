@@ -34,7 +34,11 @@ _OF_A_MEMBER, _OF_A_REMOTE_NODE = 60.0, 2.0
 
 @dataclass(frozen=True)
 class _LastFencing:
-    """A node's last successful fencing. `asked` holds the ids of other clients' operations pending at that time."""
+    """A node's last successful fencing, remembered to avoid fencing the node twice for one failure.
+
+    `asked` holds the ids of other clients' fencing requests that were pending then, which this fencing may also
+    satisfy.
+    """
 
     by: FenceOp
     at: float  #: by the clock of `FenceOp.heard_at`
@@ -43,7 +47,7 @@ class _LastFencing:
 
 
 class RedundancyTracker:
-    """Tracks successful fencing and node rejoins to recognize redundant requests."""
+    """Detects fencing requests that can be skipped because the target was just fenced and has not rejoined."""
 
     def __init__(self, ring: MembershipView, history: History) -> None:
         self._ring = ring
@@ -52,9 +56,10 @@ class RedundancyTracker:
         self._quorate = True
 
     def note(self, op: FenceOp, now: float) -> FenceOp:
-        """Store the target's current state in a new fencing operation, to detect later if it becomes unnecessary.
+        """Store the target's current state in a new fencing operation, and return the operation.
 
-        An unfencing operation discards the record that the target was fenced.
+        The stored state later shows whether the operation has become unnecessary. If the action is `on` (unfencing),
+        the target no longer counts as already fenced.
         """
         op.heard_at = now
         if op.action == "on":
@@ -78,8 +83,8 @@ class RedundancyTracker:
     def heard(self, nodes: Iterable[str], resumed: Collection[str]) -> None:
         """Record that nodes have rejoined the cluster, so that they no longer count as fenced.
 
-        Their pending fencing operations are marked as having seen a restart, except for nodes that only lost contact
-        (`resumed`).
+        `resumed` names those that had only lost contact. The others have restarted, which is noted in any pending
+        operation to fence them.
         """
         names = {node.lower() for node in nodes}
         for name in names:
@@ -90,7 +95,10 @@ class RedundancyTracker:
                 op.rejoins += 1
 
     def _open(self) -> Iterator[FenceOp]:
-        """Yield the unfinished fencing operations, including those whose result is sent but not yet delivered."""
+        """Yield the fencing operations that this fencer has not yet recorded as completed.
+
+        This includes an operation whose result was broadcast, until CPG delivers that broadcast to this fencer.
+        """
         return (op for op in self._history.ops.values() if not op.completed)
 
     def quorum(self, quorate: bool) -> None:
@@ -105,7 +113,11 @@ class RedundancyTracker:
                 op.outvoted = True
 
     def outcome(self, op: FenceOp) -> Outcome | None:
-        """Return the result to report for a fencing operation that is no longer needed, or None if it must run."""
+        """Return the result to report instead of fencing a node needlessly, or None if the fencing must run.
+
+        Fencing can be needless because the target has rejoined, or because another client's request has already fenced
+        it.
+        """
         if op.action == "on" or op.arrival is None:
             return None
         arrival, controller = self._ring.arrival(op.target), op.by_controller

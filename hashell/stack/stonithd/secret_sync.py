@@ -55,9 +55,11 @@ async def keep_secrets_synced(settings: NodeSettings, node: str, read_cib: Calla
 
 
 def _find_returned_nodes(cib: etree._Element, node: str) -> set[str]:
-    """Return the online nodes that are banned for missing resource secrets and that this node should sync.
+    """Return the nodes that missed an update of resource secrets and are now online to receive it.
 
-    Each node handles itself. The DC handles all nodes, which covers remote and Pacemaker nodes.
+    Such nodes are recognized by the constraints that ban the affected resources from them. The local node (`node`)
+    considers only itself unless it is the DC. The DC considers all nodes, because remote and Pacemaker nodes do not
+    fetch secrets themselves.
     """
     banned = [ban.get("node", "") for ban in list_bans(cib)]
     is_dc = bool(cib.xpath("configuration/nodes/node[@uname=$node and @id=../../../@dc-uuid]", node=node))

@@ -45,20 +45,26 @@ _WATCHDOG_GRACE = 10.0
 
 @dataclass(frozen=True, slots=True)
 class MustLeave(Effect):
-    """An instruction to stop this node, because peers would wrongly rely on a watchdog to reset it when lost."""
+    """Effect: stop the cluster services on this node, because it has no working watchdog.
+
+    If the node were lost, Pacemaker peers would wrongly assume that a watchdog had reset it.
+    """
 
 
 @dataclass(frozen=True, slots=True)
 class SaveWatchdogTimeouts(Effect):
-    """Save each node's watchdog timeout for the next fencer: in ms, 0 for no watchdog, None if not announced."""
+    """Effect: save each node's watchdog timeout, so that the fencer still knows it after a restart.
+
+    `told` maps each node to milliseconds: 0 if it has no watchdog, or None if it has announced no timeout.
+    """
 
     told: Mapping[str, int | None]
 
 
 class SelfFencing:
-    """Tracks which nodes have a watchdog for self-fencing, and its timeout.
+    """Tracks which nodes can fence themselves with a watchdog, and how long each node takes to reset.
 
-    `local` is this node's name, and `before` the state that the previous fencer process saved.
+    `local` is this node's name. `before` holds the nodes' watchdog timeouts as saved by the previous fencer process.
     """
 
     def __init__(self, local: str, before: Mapping[str, int | None]) -> None:
@@ -73,10 +79,10 @@ class SelfFencing:
         self._detections: dict[float, float] = {}  #: by detection time, until when a lost node may still need it
 
     def set_timing(self, ring: RingTiming, now: float) -> None:
-        """Update the failure detection time used to compute how long a lost node takes to self-fence.
+        """Apply new Corosync timeouts to the estimate of how long a lost node takes to fence itself.
 
-        The previous detection time is still taken into account until that much time has passed. A node that was cut off
-        just before a configuration reload is still using the old timeouts.
+        A node that was cut off just before the reload still uses the old timeouts. The old failure detection time
+        therefore remains in force for its own duration: for example, 10 s counts for another 10 s.
         """
         former = {seconds: min(end, now + seconds) for seconds, end in self._detections.items() if end > now}
         self._detections = {**former, ring.detection: inf}
@@ -121,12 +127,13 @@ class SelfFencing:
         return compute_self_fencing_wait(self.waiting_ms / 1000, told / 1000, detection) if self.waiting_ms else 0.0
 
     def check_watchdog(self, target: str, *, member: bool) -> tuple[bool, Outcome | None]:
-        """Check whether a node can be fenced by waiting for its watchdog to reset it.
+        """Return (possible, failure) for fencing a node by waiting until its watchdog resets it.
 
-        Return (True, None) if it can. Return (False, None) if watchdog fencing does not apply to the node. Return False
-        with a failure result if watchdog fencing applies, but the node is not known to have a watchdog. `member` means
-        that the target is a cluster node. Remote nodes never qualify, because they do not report whether they have a
-        watchdog.
+        `failure` is an error result if watchdog fencing is configured for the node, but the node is not known to have a
+        watchdog. Otherwise it is None.
+
+        Pass `member=False` for a remote node. Remote nodes cannot be fenced this way, because they do not report
+        whether they have a watchdog.
         """
         if not self.waiting_ms or not member or (self.only is not None and target.lower() not in self.only):
             return False, None
@@ -140,11 +147,12 @@ class SelfFencing:
     def must_leave(self, members: Collection[str], now: float, *, guarded: bool) -> bool:
         """Return whether this node must stop because Pacemaker peers would wrongly assume that it self-fences.
 
-        That is the case if the cluster uses watchdog fencing, and this node still has no watchdog that would reset it
-        in time after a grace period. `guarded` means that sbd or hashell feeds this node's watchdog.
+        With watchdog fencing, Pacemaker assumes that a lost node resets itself within the watchdog timeout. A node that
+        cannot guarantee this must stop after a grace period. `guarded` means that sbd or hashell feeds this node's
+        watchdog.
 
-        A peer counts as Pacemaker if its fencer sends no watchdog information. Older hashell releases also send none.
-        They do not trigger this check, because their clusters have `have-watchdog=false`.
+        Pacemaker peers are recognized by sending no watchdog information. Older hashell releases send none either, but
+        their clusters have `have-watchdog=false`, which disables this check.
         """
         others = any(name.lower() in self._told and self._told[name.lower()] is None for name in members)
         in_time = guarded and self.resets_in <= self.waiting_ms

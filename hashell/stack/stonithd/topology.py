@@ -83,7 +83,10 @@ class Topology:
 
 
 def read_level(element: etree._Element) -> tuple[LevelKey, int, list[str]] | None:
-    """Return the key, index and devices of a `<fencing-level>`, or None if it has no target."""
+    """Parse a `<fencing-level>` into (target, index, device ids), or return None if it has no target.
+
+    The target is a node name, a name pattern or a node attribute with its value.
+    """
     get = element.get
     if target := get("target"):
         key = LevelKey("target", target)

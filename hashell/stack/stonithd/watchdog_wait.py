@@ -83,9 +83,9 @@ def handle_target_greeting(drive: OwnedOperation, fencer: Process) -> list[Effec
 
 
 def repeat_request(drive: OwnedOperation, *, has_watchdog: bool) -> list[Effect]:
-    """Ask the node being fenced to reset itself again, provided that it has reported a watchdog.
+    """Retry watchdog fencing of a node that has rejoined without rebooting, by asking it again to reset itself.
 
-    Without a watchdog, waiting would not prove a reset.
+    Watchdog fencing fails instead if the node has no watchdog, or its fencer has restarted more than once.
     """
     if drive.returns > 1:
         return end(drive, _PERHAPS_NOT_RESET)
@@ -93,9 +93,10 @@ def repeat_request(drive: OwnedOperation, *, has_watchdog: bool) -> list[Effect]
 
 
 def finish_wait(drive: OwnedOperation, *, member: bool, quorate: bool) -> list[Effect]:
-    """End a fencing operation once the wait for the target's watchdog has elapsed.
+    """Complete a watchdog fencing operation after the target has had time to reset itself.
 
-    The wait proves a reset only if the target cannot have had quorum.
+    The operation succeeds only if the target has left the membership and the local partition has quorum. Otherwise the
+    target may have kept quorum, and so may still be running.
     """
     if member:
         return end(drive, _STILL_MEMBER)
@@ -113,7 +114,10 @@ def _finish_after_restart(drive: OwnedOperation) -> list[Effect]:
 
 
 def _pause(drive: OwnedOperation) -> list[Effect]:
-    """Pause watchdog fencing for a second, so that the target node can report its identity and watchdog."""
+    """Suspend watchdog fencing of a node, and try again after one second.
+
+    This gives a target that has just rejoined or refused the request time to report its current state.
+    """
     return [CancelTimer(f"op:reset:{drive.op.id}"), SetTimer(f"op:again:{drive.op.id}", 1.0)]
 
 

@@ -120,9 +120,9 @@ class Phase(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Spawn(Effect):
-    """An instruction to fork a daemon.
+    """An instruction from the supervisor's state machine to fork the named cluster daemon.
 
-    The result must be reported to the state machine, through `spawned` or `not_spawned`, before any other event.
+    The caller must report success with `spawned`, or failure with `not_spawned`, before passing in any other event.
     """
 
     name: str
@@ -140,7 +140,7 @@ class Kill(Effect):
 
 @dataclass(frozen=True, slots=True)
 class ReportState(Effect):
-    """An instruction to send the node's state to the pacemakerd service, using Pacemaker's state names."""
+    """A request to set the state, such as "running", that the supervisor reports to pacemakerd IPC clients."""
 
     state: str
 
@@ -182,7 +182,7 @@ class Supervisor:
     # -- inputs -------------------------------------------------------------------------------------------
 
     def start(self) -> list[Effect]:
-        """Start every daemon in order."""
+        """Return the requests that spawn all of the node's daemons, in startup sequence."""
         assert self.phase is Phase.INIT
         self.phase = Phase.RUNNING
         spawns: list[Effect] = [Spawn(name) for name in self.children]
@@ -234,7 +234,7 @@ class Supervisor:
         return effects
 
     def ready(self) -> list[Effect]:
-        """Record that the membership daemon has responded."""
+        """Record that the membership daemon has come up, so that a later exit does not count as a startup failure."""
         self.served = True
         return []
 
@@ -283,7 +283,7 @@ class Supervisor:
         return effects + self._respawn(child)
 
     def timer(self, name: str, now: float) -> list[Effect]:
-        """Handle an expired timer."""
+        """Handle an expired supervisor timer, such as one to respawn a daemon or kill one that is slow to stop."""
         verb, _, rest = name.partition(" ")
         if name == "ring grace":
             if not self.ring_lost or self.phase is not Phase.RUNNING:
@@ -302,7 +302,10 @@ class Supervisor:
         return []
 
     def stop(self, exit_code: int = ExitCode.OK) -> list[Effect]:
-        """Stop the node gracefully. The exit code of the first call is used."""
+        """Begin a graceful shutdown of the node's daemons, after which the supervisor exits with `exit_code`.
+
+        Do nothing if a shutdown has already begun.
+        """
         if self.phase in (Phase.STOPPING, Phase.STOPPED):
             return []
         self.phase, self.exit_code, self.ring_lost = Phase.STOPPING, exit_code, False
@@ -397,10 +400,9 @@ class Supervisor:
         return not child.spec.on_ring or self._has_ring()
 
     def _runs(self, name: str) -> bool:
-        """Return whether a daemon is running.
+        """Return whether the named daemon is running under this supervisor.
 
-        Not all nodes have every daemon: a quorum-only node has no controller, and one that uses Corosync has no
-        membership daemon.
+        Return False for a daemon that this node does not use, such as the controller on a quorum-only node.
         """
         return name in self.children and bool(self.children[name].pid)
 

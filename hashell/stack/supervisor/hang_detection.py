@@ -27,7 +27,7 @@ _CALM = 600.0
 
 
 class ProcessActivity(NamedTuple):
-    """A process's state and CPU demand, from /proc."""
+    """A sample of a process's activity from /proc, used to distinguish a busy daemon from a hung one."""
 
     state: str = ""  #: its letter in /proc, "" when that is unknown
     busy: float | None = None  #: seconds that its threads have worked or waited for a processor, None = unknown
@@ -85,10 +85,9 @@ class HangDetector:
         return True
 
     def is_nearly_hung(self) -> bool:
-        """Return whether this daemon is within one check interval of being declared hung.
+        """Declare the monitored daemon hung early if its timeout is at most one check away. Return True if so.
 
-        The supervisor calls this when another daemon has hung, so that it can kill both together. A True result is
-        recorded as a hang of this daemon.
+        The supervisor calls this when another daemon has hung, so that both can be killed together.
         """
         if self.idle + PERIOD < self._patience:
             return False
@@ -101,9 +100,9 @@ class HangDetector:
 
 
 def _busy_seconds(before: ProcessActivity, life: ProcessActivity) -> float:
-    """Return the seconds for which a daemon was busy since the last liveness check.
+    """Return the seconds that a daemon spent running or waiting for a CPU between two liveness checks.
 
-    The whole check interval counts if that is unknown or the daemon is waiting for a disk.
+    Return the whole check interval if the measurements are unusable or the daemon is blocked on disk I/O.
     """
     if before.busy is None or life.busy is None or life.busy < before.busy or life.state == "D":
         return PERIOD

@@ -54,7 +54,10 @@ class HeldNames:
                 selector.register(held, selectors.EVENT_READ, functools.partial(_hang_up, held))
 
     def hand_over(self, daemon: str, selector: selectors.BaseSelector) -> None:
-        """Stop rejecting connections on a daemon's IPC sockets, because the daemon is about to serve them."""
+        """Leave new connections on a daemon's IPC sockets to that daemon, which is about to start serving them.
+
+        While a daemon is down, the supervisor keeps its sockets bound and rejects its clients.
+        """
         for held in self._sockets.get(daemon, {}).values():
             if held in selector.get_map():
                 selector.unregister(held)

@@ -1,8 +1,10 @@
-"""The `pacemakerd` IPC service: reports the node's state and accepts shutdown requests.
+"""The `pacemakerd` IPC service, which reports the node's state and accepts shutdown requests.
 
-It is a separate process that gets the state from the supervisor over a socket pair (docs/reference/ipc.md 3.1,
-docs/reference/daemons.md 3.11). It also feeds the watchdog, or keeps sbd from mistaking a clean stop for a failure
-(docs/reference/sbd.md 4.3).
+The service runs in its own process, and gets the state from the supervisor over a socket pair (docs/reference/ipc.md
+3.1, docs/reference/daemons.md 3.11).
+
+If hashell manages the watchdog, this process feeds it. If sbd does, this process reports a clean shutdown so that sbd
+does not mistake it for a failure (docs/reference/sbd.md 4.3).
 """
 
 from __future__ import annotations
@@ -83,7 +85,11 @@ class PacemakerdService(Daemon[None]):
                 self.log.error("cannot send a message to the hashelld supervisor process: %s", error)
 
     def heard(self) -> None:
-        """Process the supervisor's report of the node's state and its daemons' liveness."""
+        """Read one status message from the supervisor, with the node's state and which of its daemons respond.
+
+        If a node protected by a watchdog is shutting down, this also notifies its peers and finally releases the
+        watchdog.
+        """
         assert self._control is not None
         try:
             data = self._control.recv(65536)
@@ -198,7 +204,8 @@ class PacemakerdService(Daemon[None]):
     async def track_membership_daemon(self) -> None:
         """Notify the supervisor each time the membership daemon becomes ready.
 
-        The cluster's Unix group is first granted access to that daemon's IPC services.
+        Before each notification, grant the cluster's Unix group (normally haclient) access to the membership daemon's
+        IPC services.
         """
         lost = asyncio.Event()
         while True:

@@ -20,7 +20,10 @@ log = logging.getLogger(__name__)
 
 
 def panic(settings: NodeSettings, reason: str) -> None:
-    """Bring this node down immediately. Returns only if this process survives."""
+    """Self-fence this node immediately through sbd or sysrq, or else kill all of its cluster processes.
+
+    An embedded node never resets the host. This function does not normally return.
+    """
     log.critical("panic: %s", reason)
     logging.shutdown()
     if not settings.embedded:

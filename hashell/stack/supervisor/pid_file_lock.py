@@ -74,7 +74,10 @@ class NodeLock:
         raise HashellError(AlreadyRunning())
 
     def keep(self) -> None:
-        """Recreate the node's directories and the PID file if they were removed. Raises HashellError."""
+        """Recreate the node's directories and locked PID file if they were deleted while the supervisor runs.
+
+        Raises HashellError.
+        """
         if self._is_file(self.fd) and self._settings.log_dir.is_dir():
             return  # check no more, so that a stalled disk cannot block the supervisor
         make_node_directories(self._settings)

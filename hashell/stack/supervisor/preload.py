@@ -20,6 +20,10 @@ def import_daemons(modules: Iterable[str]) -> None:
 
 
 def freeze_heap() -> None:
-    """Release unused memory and freeze all live objects, so that garbage collection leaves shared pages clean."""
+    """Prepare the supervisor's heap so that the daemons forked from it share as much memory as possible.
+
+    Without `gc.freeze()`, each daemon's garbage collector would write to the inherited objects and force their pages to
+    be copied.
+    """
     release_unused_memory()
     gc.freeze()

@@ -15,7 +15,10 @@ NODE_VARIABLE = "HASHELL_NODE"
 
 
 def marked_processes(marker: str) -> list[int]:
-    """Return the sorted PIDs of the other processes whose environment has HASHELL_NODE=marker."""
+    """Return the sorted PIDs of the processes that belong to a cluster node, excluding the calling process.
+
+    A node's processes are recognized by the environment variable HASHELL_NODE, which has the value `marker`.
+    """
     wanted = f"{NODE_VARIABLE}={marker}".encode()
     found = []
     for entry in os.listdir("/proc"):
@@ -52,7 +55,10 @@ def kill_marked(marker: str, seconds: float = 1.0) -> bool:
 
 
 def _kill(pid: int) -> int | None:
-    """Send SIGKILL and return a pidfd to wait on, or None if there is none."""
+    """Send SIGKILL to a process, and return a pidfd with which to wait for its exit.
+
+    Return None if the process is already gone, may not be signalled, or no pidfd can be opened.
+    """
     try:
         handle = open_process(pid)
     except OSError:  # it has exited, or the kernel has no pidfds

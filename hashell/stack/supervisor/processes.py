@@ -176,10 +176,9 @@ class NodeProcess:
             self._apply(self._core.unresponsive(name))
 
     def _probe_ring(self, now: float) -> None:
-        """Check whether the membership daemon accepts connections, and if so, mark the node as ready.
+        """Mark this node's startup as complete if the membership daemon accepts connections, or else retry later.
 
-        Otherwise schedule another check. This is needed only on a node without the pacemakerd service, which normally
-        reports readiness.
+        This polling is needed only on a node without the pacemakerd service, which normally reports readiness.
         """
         try:
             with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM | socket.SOCK_NONBLOCK) as probe:
@@ -249,7 +248,10 @@ class NodeProcess:
         return words, blamed
 
     def _read_control_message(self) -> None:
-        """Process a message from the pacemakerd service."""
+        """Read and act on a message from the pacemakerd child process to the supervisor.
+
+        The message reports that the node is ready, asks for more time to stop, or relays a client's shutdown request.
+        """
         assert self._control is not None
         try:
             data = self._control.recv(65536)

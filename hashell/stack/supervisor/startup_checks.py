@@ -131,7 +131,7 @@ def name_taken(settings: NodeSettings, service: str, who: Credentials | None) ->
 
 
 def check_names(settings: NodeSettings, *, with_membership: bool, with_manager: bool = True) -> None:
-    """Raise HashellError if another process holds one of the node's IPC names."""
+    """Raise HashellError if an IPC socket that this node's daemons need is already bound, as by Pacemaker."""
     for service in services.SERVICES:
         if with_membership if service in services.RING else with_manager:
             who = services.holder_of(settings.ipc_name(service))

@@ -1,7 +1,7 @@
 """A process that keeps feeding an unstoppable (nowayout) watchdog while the cluster is not using it.
 
-The process must outlive hashelld and package upgrades, so it is a shell loop. Only one process can open a watchdog
-device at a time. The feeder therefore cannot prevent a reset while hashelld uses the watchdog for self-fencing.
+The feeder is a shell loop, so that it can outlive hashelld and package upgrades. It cannot interfere with self-fencing:
+while hashelld has the watchdog device open, no other process can open it.
 """
 
 from __future__ import annotations

@@ -97,9 +97,9 @@ class WatchdogManager:
     # -- the cluster property --------------------------------------------------------------------------------
 
     async def _follow_option(self) -> bool:
-        """Derive the watchdog device's timeout as half of the cluster option `stonith-watchdog-timeout`.
+        """Keep the watchdog device's timeout at half of the cluster option `stonith-watchdog-timeout`.
 
-        Return False if the option cannot be read.
+        The new value is not applied while the watchdog is armed. Return False if the option cannot be read.
         """
         device = own_device()
         if device is None and self._watchdog is None:
@@ -115,9 +115,9 @@ class WatchdogManager:
         return True
 
     def _apply_option(self) -> None:
-        """Reconfigure the watchdog if `stonith-watchdog-timeout` now requires a different timeout.
+        """Apply a change of `stonith-watchdog-timeout` to this node's watchdog device.
 
-        The watchdog is then disarmed until it is next fed.
+        Changing the device's timeout disarms it until the next keepalive.
         """
         if self._watchdog is not None and self._watchdog.seconds == self._wanted:
             return

@@ -67,7 +67,10 @@ def read_variables() -> dict[str, str]:
 
 
 def read_state() -> SbdState:
-    """Return how the running sbd protects this node, or how the configured one would if none runs."""
+    """Return sbd's state on this node: whether it uses a disk, its watchdog timeout, or a problem with it.
+
+    The running sbd process is inspected if there is one. Otherwise the result is based on sbd's settings file.
+    """
     variables, pid = read_variables(), process()
     command = _read_strings(pid, "cmdline")
     if command and command[0].startswith(_TITLE):
@@ -84,10 +87,10 @@ def read_state() -> SbdState:
 
 
 def _observe(pid: int, variables: dict[str, str]) -> SbdState:
-    """Infer how a running sbd protects the node when its command line and environment cannot be read.
+    """Infer how a running sbd protects the node when sbd's command line and environment cannot be read.
 
-    sbd overwrites both with its process title. The settings file may not be what it was started with, so its watcher
-    processes and the kernel must confirm the settings.
+    sbd overwrites both with its process title. `variables` comes from the settings file, which may have changed since
+    sbd started. The settings are therefore checked against sbd's watcher processes and the watchdog device.
     """
     options, watchers = parse_options(variables, os.uname().machine), _list_watchers(pid)
     is_current = bool(variables) and _started_with_settings()

@@ -27,9 +27,11 @@ _POLL_SECONDS = 0.2
 
 
 def is_vote_needed(running: Set[int], stopping: Set[int], quorum: int, waited: float) -> bool:
-    """Return whether other nodes need this node's vote to keep quorum while they shut down.
+    """Return whether this stopping node should stay a member so that other stopping nodes keep quorum.
 
-    Only the votes of nodes with a running controller count, because any other member may be leaving at this moment.
+    `running` and `stopping` hold the ids of the nodes whose controller is running and of those that are shutting down.
+    Members without a controller are not counted, because they may leave at any moment. `waited` is the wait so far in
+    seconds; peers get a short grace period to begin their shutdown.
     """
     return 0 < len(running) < quorum and (bool(running & stopping) or waited < _GRACE_SECONDS)
 

@@ -44,7 +44,10 @@ def write_fencing(facts: Facts, out: Outline) -> None:
 
 
 def _newest(events: Sequence[FencingEvent]) -> list[FencingEvent]:
-    """Keep only the newest of completed actions with the same target, action, state, delegate and requester."""
+    """Drop the older repeats from a list of fencing events that is sorted newest first.
+
+    A repeat has the same target, action, state, delegate and requester. Pending events are always kept.
+    """
     seen: set[tuple[str, ...]] = set()
     kept = []
     for event in events:

@@ -29,7 +29,10 @@ _TEXTS = frozenset({"name", "id", "version", "value", "time", "exitreason", "ori
 
 
 def report_json(element: etree._Element) -> dict[str, Any]:
-    """Convert a report element to a JSON object, with native numbers and booleans except in free-text fields."""
+    """Convert an element of crm_mon's XML output to a JSON object.
+
+    Numeric and boolean attributes become JSON numbers and booleans. Free-text attributes remain strings.
+    """
     out: dict[str, Any] = {name: _value(name, value) for name, value in map(_plain, element.attrib.items())}
     for child in element:
         tag = str(child.tag)

@@ -45,10 +45,9 @@ class Facts:
     pace: FailureRateTracker | None = None  # failure rates, for live clusters
 
     def board(self) -> Board:
-        """Build the cluster status (a Board) from which the report's problems and notices are derived.
+        """Analyse the cluster status to find the problems and notices that a crm_mon-style report shows.
 
-        This status always takes ticket constraints into account. The rest of the report follows crm_mon, which may
-        ignore them.
+        The analysis includes ticket constraints, even if the rest of the report ignores them as crm_mon does.
         """
         with_all = _with_constraints(self.display) or self.cib.find("configuration/constraints/rsc_ticket") is None
         if with_all and not (self.beside.lease and self.beside.lease.silent):
@@ -81,7 +80,7 @@ async def gather(cluster: Cluster, display: Display, request: str) -> Facts:
 
 
 def last_known_facts(known: SavedCib, display: Display, request: str) -> Facts:
-    """Return report input for the last known state of an unreachable cluster, marked as stale."""
+    """Return the data for a crm_mon report from the last saved CIB of an unreachable cluster, marked as stale."""
     facts = facts_of(known.cib, display, known.when, request)
     facts.stale = known.words
     return facts

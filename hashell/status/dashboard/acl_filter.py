@@ -1,4 +1,4 @@
-"""Status for users whose ACLs hide part of the CIB."""
+"""Detection of a CIB that ACLs partly hide, so that the status does not misreport hidden resources."""
 
 from __future__ import annotations
 

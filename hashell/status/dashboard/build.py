@@ -67,15 +67,15 @@ if TYPE_CHECKING:
 def read_status(
     cib: etree._Element, now: float, silent: Collection[int] = (), recalled: Collection[str] = ()
 ) -> WorkingSet:
-    """Parse a CIB into the scheduler's model of the cluster (a WorkingSet), without modifying the CIB.
+    """Parse a CIB into the scheduler's model of the cluster for status display, without modifying the CIB.
 
     Rules and failure timeouts are evaluated at `now`, in epoch seconds.
 
-    `silent` holds the ids of lost nodes whose fencing leases have expired. A resource that has been recovered elsewhere
-    is not shown as active on those nodes.
+    `silent` holds the ids of lost nodes whose fencing leases have expired. Resources that have failed over are not
+    shown as active on those nodes.
 
-    `recalled` lists operation names, such as "stop". A resource with such an operation pending still counts as started,
-    even if the operation has overwritten the record of its start.
+    A pending operation can overwrite the record of a resource's start, which makes the resource look stopped. The start
+    record is restored for the operations named in `recalled`, such as "stop".
     """
     upgraded = copy.deepcopy(cib)
     for history in SchedulerInputPreparer().taken_over(upgraded) if silent else ():
@@ -112,10 +112,7 @@ def find_connection_attempt(working_set: WorkingSet, node: Node) -> tuple[str, i
 
 
 def read_full_status(cib: etree._Element, now: float) -> WorkingSet:
-    """Parse the cluster state in a CIB, including details that crm_mon does not always show.
-
-    Unlike `read_status`, this applies ticket constraints and keeps the nodes of resources that are stopping.
-    """
+    """Parse the cluster state in a CIB, including ticket constraints and the nodes of stopping resources."""
     working_set = read_status(cib, now, recalled=LEAVING)
     for constraint in working_set.cib.iterfind("configuration/constraints/rsc_ticket") if working_set.accepted else ():
         unpack_ticket(working_set, constraint)
@@ -225,11 +222,10 @@ def _has_failed_device(working_set: WorkingSet) -> bool:
 
 
 def with_daemon_state(board: Board, cib: etree._Element, beside: DaemonState, now: float) -> Board:
-    """Return the cluster status extended with data that is not in the CIB, such as the fencing history.
+    """Return the cluster status extended with `beside`, the data that comes from the daemons, not the CIB.
 
-    `beside` holds that data as the daemons reported it. Warnings about a mixed hashell and Pacemaker cluster are
-    enabled only if the queried node runs hashell. Such a node is recognized by the fact that it reports a fencing lease
-    state.
+    Examples are the fencing history and the membership. The fields that warn of a mixed hashell and Pacemaker cluster
+    are set only if the queried node runs hashell.
     """
     version = CibQuery(cib).options().get("dc-version")
     foreign = version is not None and HASHELL_MARKER not in version
@@ -316,13 +312,12 @@ def _resource(rsc: Resource, depth: int, idle: Collection[str]) -> Iterator[Reso
 
 
 def _find_stop_times(ws: WorkingSet, rests: Collection[str], unled: Collection[str]) -> dict[str, int]:
-    """Return the time at which each deliberately stopped or demoted resource went down, by resource id.
+    """Map each resource that the user stopped or demoted, and its parents, to the time when that happened.
 
-    `rests` holds the ids of the stopped resources, and `unled` holds the ids of the demoted clones. The result also
-    includes their parent resources.
+    `rests` holds the ids of the stopped resources, and `unled` those of the demoted clones. A parent gets the earliest
+    known time of its members.
 
-    The time is 0 (unknown) if the resource was probed afterwards. Such a probe means that a node has restarted or lost
-    its operation history.
+    The time is 0 (unknown) if the resource was probed later, because a node may have lost its operation history.
     """
     found: dict[str, int] = {}
     leaves = [leaf for top in ws.resources for leaf in top.leaves() if leaf.id in rests or top.id in unled]

@@ -16,7 +16,10 @@ Warnings = tuple[tuple[str, str, str], ...]  # object id, message and remedy
 
 
 def with_warnings(board: Board, cib: etree._Element, known: Warnings | None = None) -> Board:
-    """Return the cluster status with configuration warnings added, reusing cached ones if they are given."""
+    """Return the cluster status with warnings about the configuration in `cib` added.
+
+    Pass previously computed warnings as `known` to avoid checking the configuration again.
+    """
     if board.partial:  # the hidden parts would cause false warnings
         return board
     return replace(board, warnings=find_config_warnings(cib) if known is None else known)

@@ -39,7 +39,10 @@ class DaemonState:
 def daemon_state_from_ring(
     fencing: Sequence[FencingEvent], ring: RingView | None, lease: LeaseView | None
 ) -> DaemonState:
-    """Combine already fetched fencing history, membership and fencing lease data into a DaemonState."""
+    """Bundle the status data that the CIB lacks: fencing history, Corosync membership and fencing lease state.
+
+    No daemon is queried. `ring` is the membership data, or None if it is unavailable.
+    """
     return (
         DaemonState(fencing, lease=lease)
         if ring is None

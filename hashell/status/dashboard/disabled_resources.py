@@ -29,9 +29,9 @@ def find_demoted_clones(ws: WorkingSet) -> list[Resource]:
 
 
 def find_disabled_resources(ws: WorkingSet) -> dict[str, str]:
-    """Map each deliberately inactive resource to the resource that the user stopped or demoted.
+    """Map the id of each resource that is down because of a `target-role` to the resource with that setting.
 
-    That is either the resource itself or one that it depends on.
+    For example, if the user stopped `db` and `web` depends on it, both `db` and `web` map to `db`.
     """
     found: dict[str, str] = {}
     for top in ws.resources:
@@ -91,7 +91,7 @@ def _constraint_dependencies(ws: WorkingSet, *, of_primary: bool = False) -> Ite
 
 
 def _parse_dependency(element: etree._Element) -> tuple[str, str] | None:
-    """Return the (dependent, dependency) ids of a constraint, or None if it is not mandatory for starting."""
+    """Return the ids (A, B) if a colocation or order constraint keeps A from starting without B, else None."""
     if element.tag == "rsc_colocation":
         own = (element.get("rsc-role") or "").lower() in _PROMOTED
         binding = score(element.get("score")) >= INF and not own

@@ -64,10 +64,9 @@ def advise_on_failure(failure: FailureView | None) -> str:
 
 
 def failure_times(failures: list[FailureView]) -> tuple[int, int]:
-    """Return the timestamps to display for a group of failures, as (first failure, last failure).
+    """Return the time to display for a group of failures, as (first failure, 0) or (0, last failure).
 
-    Only one of the two is set, and the other is 0. Normally the time of the first failure is set. If an operation has
-    failed repeatedly, the CIB no longer has that time, so the time of the last failure is set instead.
+    The second form is used if an operation failed repeatedly, because the CIB then no longer has the first time.
     """
     if any(f.count > 1 for f in failures):
         return 0, max(f.when for f in failures)

@@ -52,9 +52,9 @@ def failures_of(ws: WorkingSet) -> Iterator[FailureView]:
 
 
 def infer_exit_reason(entry: etree._Element) -> str:
-    """Return an explanation for a probe that failed with exit code 1, or "" for any other history entry.
+    """Return a hint about a likely agent bug if a history entry is a probe that exited with 1, otherwise "".
 
-    New agents often return 1 instead of 7 for a stopped resource.
+    Newly written agents often return 1 (OCF_ERR_GENERIC) for a stopped resource, instead of 7 (OCF_NOT_RUNNING).
     """
     is_probe = entry.get("operation") == "monitor" and entry.get("interval", "0") == "0"
     returned = integer_of(entry, "op-status") in (ExecStatus.DONE, ExecStatus.ERROR)

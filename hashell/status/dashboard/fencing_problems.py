@@ -18,9 +18,10 @@ STARTING = "no node has joined yet: the cluster is starting and will fence nodes
 
 
 def report_fencing_disabled(board: Board) -> Problem:
-    """Return the problem for disabled fencing.
+    """Return the status warning that fencing is disabled.
 
-    Enabling it is suggested only if a fence device exists, because otherwise no resource could start.
+    It suggests `stonith-enabled=true` only if a fence device is configured. Without a device, that setting would keep
+    all resources from starting.
     """
     what = "fencing is disabled: a lost node's resources may run twice and corrupt data, or not be recovered"
     if any(is_fence_agent(resource.agent) for resource in board.resources):

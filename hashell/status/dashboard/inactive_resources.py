@@ -16,8 +16,8 @@ from hashell.status.dashboard.status_model import Board, ResourceView
 def find_inactive_parts(ws: WorkingSet, rests: Collection[str] = ()) -> set[str]:
     """Return the ids of resources, including members and instances, that should run but are active nowhere.
 
-    A clone or bundle counts only if none of its instances is active. Deliberately stopped resources (`rests`) are
-    excluded.
+    `rests` lists the deliberately stopped resources, which are omitted. A clone or bundle counts only if none of its
+    instances is active.
     """
     if ws.stop_all:
         return set()
@@ -90,9 +90,9 @@ def _with_missing_count(view: ResourceView, count: int) -> ResourceView:
 
 
 def _count_failed_instances(ws: WorkingSet, rsc: Resource) -> int:
-    """Count a clone's primitive instances that stay stopped because they failed too often.
+    """Count the instances of a partly running clone that cannot start because of `migration-threshold`.
 
-    They have reached `migration-threshold` on online nodes that run no instance of the clone.
+    For a cloned group, each member of such an instance is counted.
     """
     if is_disabled(rsc):
         return 0

@@ -26,8 +26,8 @@ def with_unmonitored(board: Board, ws: WorkingSet) -> Board:
 def _suggest_monitor_interval(ws: WorkingSet, rsc: Resource) -> int:
     """Suggest a monitor interval, in seconds, for a running resource that is unmonitored; otherwise return 0.
 
-    The interval differs from those configured for other roles. Fence devices are exempt because nothing runs between
-    their uses.
+    The suggestion avoids the intervals of the resource's existing monitors, such as those for other roles. Fence
+    devices get no suggestion, because they have no running service to monitor.
     """
     active = [leaf for leaf in rsc.leaves() if leaf.active_nodes and not leaf.removed and not leaf.fence_device]
     if not active or any(_is_monitored(ws, leaf) for leaf in active):

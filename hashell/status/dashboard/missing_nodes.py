@@ -17,10 +17,10 @@ if TYPE_CHECKING:
 
 
 def explain_absences(membership: Membership, problems: Sequence[Problem], no_quorum: str) -> list[Problem]:
-    """Return the list of cluster problems, with explanations of why absent nodes cannot join added at the top.
+    """Return the list of cluster problems, headed by the reasons why absent nodes cannot join.
 
-    Problems that only advise starting those nodes are removed, because that would not help. The problem about lost
-    quorum is updated with the same information. It is recognized by a `state` field that equals `no_quorum`.
+    Problems that only advise starting those nodes are removed, because that would not help. `no_quorum` is the `state`
+    value that identifies the lost-quorum problem, which is reworded to take the absent nodes into account.
     """
     known = [each for each in membership.absent if each.cause]
     futile = {f"cluster start {each.node}" for each in known}

@@ -60,7 +60,10 @@ def attribute_to_author(notices: Sequence[Problem], board: Board) -> list[Proble
 
 
 def merge_by_urgency(problems: Iterable[Problem], notices: Iterable[Problem]) -> list[Problem]:
-    """Merge problems and notices by urgency. A deliberately stopped resource ranks above a recovered failure."""
+    """Combine the problems and informational notices of the cluster status into one list, most urgent first.
+
+    A notice that a resource is down on purpose comes before minor problems, such as an already recovered failure.
+    """
     return sorted(
         [*problems, *notices], key=lambda each: (not each.grave and not (each.notice and each.down), each.notice)
     )

@@ -43,10 +43,10 @@ _PROBE = f"status//{_UNDER_WAY}[@operation='monitor']"
 
 
 def with_pending_starts(board: Board, cib: etree._Element, now: float, forgotten: float = 0.0) -> Board:
-    """Return the cluster status with a mark on inactive resources that are about to be started or probed.
+    """Return the cluster status, marking the inactive resources that are about to be started or probed.
 
-    `forgotten` is the time at which the caller last saw a resource's operation history being erased, for example by a
-    cleanup. Probes follow such an event, but the CIB does not record when it happened. Times are in epoch seconds.
+    `forgotten` is when the caller last saw operation history erased, as by a cleanup, in epoch seconds. Probes are
+    expected soon after that time, which the CIB does not record.
     """
     judged = list(_pending_actions(board.resources, _plan(board, cib, now, forgotten), _find_failing(board)))
     if all(view.coming == coming for view, coming in judged):
@@ -76,7 +76,7 @@ def _can_make_progress(board: Board) -> bool:
 
 
 def _find_failing(board: Board) -> set[str]:
-    """Return the names of resources with a failure that could still be keeping them down."""
+    """Return the names of resources with an unresolved operation failure, without clone instance numbers."""
     return {base_name(failure.resource) for failure in board.failures if not failure.refused and not failure.over}
 
 
@@ -145,7 +145,8 @@ def _predict_actions(cib: etree._Element, now: float, busy: set[str]) -> dict[st
 def _run_scheduler(question: etree._Element, now: float) -> tuple[WorkingSet, dict[str, set[str]]]:
     """Run the scheduler on a CIB to find the resources that it would start, promote or probe.
 
-    Return its working set, and the ids of those resources and their parents by action.
+    Return the working set and a mapping from "start", "promote" and "monitor" (probe) to resource ids. The ids include
+    the enclosing groups, clones and bundles.
     """
     planned: dict[str, set[str]] = {"start": set(), "promote": set(), "monitor": set()}
     ws = schedule(question, now=from_epoch(int(now), time.localtime(now).tm_gmtoff)).working_set

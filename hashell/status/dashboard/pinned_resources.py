@@ -21,8 +21,8 @@ if TYPE_CHECKING:
 def find_confined_resources(ws: WorkingSet, rests: Collection[str]) -> Iterator[ConfinedView]:
     """Yield the resources that cannot fail over because location bans leave at most one available node.
 
-    Deliberately stopped resources (`rests`) are skipped. Nothing is reported with symmetric-cluster=false, where
-    positive scores decide placement.
+    `rests` holds the ids of deliberately stopped resources, which are skipped. The check applies only to symmetric
+    clusters, because positive scores rather than bans decide placement in an opt-in cluster.
     """
     if not ws.symmetric_cluster or not (rules := _read_location_constraints(ws)):
         return
@@ -54,7 +54,7 @@ def find_unplaced_devices(ws: WorkingSet, users: Users) -> Iterator[str]:
 
 
 def _read_location_constraints(ws: WorkingSet) -> list[etree._Element]:
-    """Return the location constraint elements, unpacking them into the working set if necessary."""
+    """Return the CIB's `rsc_location` elements, and make sure that the scheduler's working set has parsed them."""
     rules = ws.cib.findall("configuration/constraints/rsc_location")
     if not ws.location_constraints:
         for element in rules:

@@ -253,7 +253,8 @@ def _offline_problem(board: Board, node: NodeView) -> Problem:
 def _missing_voters(board: Board) -> Iterator[Problem]:
     """Yield a problem for each quorum-only node (voter) that is offline.
 
-    The message warns if starting the voter would cause nodes that have not joined to be fenced.
+    If other nodes have not joined either, the advice is to start those first. The voter could otherwise give this
+    partition quorum, and the missing nodes would be fenced.
     """
     what, advice = "its vote will be missing if another node is lost", _BACK
     if board.unseen:

@@ -58,11 +58,11 @@ def _is_completed(event: FencingEvent) -> bool:
 def find_relevant_fencing(
     fencing: Iterable[FencingEvent], nodes: Iterable[NodeView], cib: etree._Element, now: float
 ) -> tuple[FencingEvent, ...]:
-    """Return the fencing events to show in the cluster status: at most the latest one for each node.
+    """Return the completed fencing events to show in the cluster status, at most the latest one per node.
 
-    An event is shown if it is recent as of `now` (epoch seconds), or if its target has been offline ever since. Fencing
-    erases a node's resource history. An offline node that has a history must therefore have rejoined and then shut down
-    cleanly.
+    For a node that is back, the event is shown while it is recent as of `now` (epoch seconds). For an offline node, it
+    is shown if the node has not rejoined since. That is recognized by the node's missing resource history, which
+    fencing erases.
     """
     last: dict[str, FencingEvent] = {}
     for event in sorted(fencing, key=lambda each: each.moment):

@@ -45,7 +45,10 @@ class TicketView:
 
 @dataclass(frozen=True)
 class Snapshot:
-    """A status board together with the CIB it was built from. `when` is in epoch seconds."""
+    """The cluster status at one moment, ready for display, together with the CIB it was derived from.
+
+    `when` is that moment, in epoch seconds.
+    """
 
     board: Board = field(default_factory=Board)
     cib: etree._Element | None = None
@@ -66,7 +69,10 @@ def snapshot_of(
     ring: RingView | None = None,
     lease: LeaseView | None = None,
 ) -> Snapshot:
-    """Build a snapshot from a CIB at `when` (epoch seconds, by default the current time)."""
+    """Build the cluster status for display from a CIB and optional fencing, membership and lease data.
+
+    The CIB is evaluated at the time `when`, in epoch seconds, by default now.
+    """
     moment = time.time() if when is None else when
     ws = read_full_status(cib, moment)
     board = board_of(ws, cib, daemon_state_from_ring(fencing, ring, lease))

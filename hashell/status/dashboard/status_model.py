@@ -217,7 +217,7 @@ class MoveConstraintView:
 
 @dataclass(frozen=True)
 class ConfinedView:
-    """A resource that location constraints restrict to at most one available node."""
+    """A status entry for a resource that cannot fail over, as location constraints leave it one node or none."""
 
     resource: str
     places: tuple[str, ...]  # the remaining allowed node, if any
@@ -292,16 +292,17 @@ class Board:
             return 0.0
 
     def count_running(self) -> tuple[int, int]:
-        """Count the cluster's resources, and return (number running and monitored, total number).
+        """Return the (running, total) resource counts for the status summary.
 
-        A fully stopped clone counts as one.
+        A resource that the cluster has stopped monitoring does not count as running. A fully stopped clone adds one to
+        the total.
         """
         ends = self._leaves()
         given_up = sum(r.given_up for r in self.resources)
         return sum(r.serves and not r.unwatched for r in ends), len(ends) + given_up
 
     def unwatched(self) -> int:
-        """Return the number of resources that were last known to be running but are not monitored."""
+        """Count the running resources that are unmonitored because of maintenance or a missing monitor operation."""
         return sum(r.serves and r.unwatched for r in self._leaves())
 
     def count_probing(self) -> int:
@@ -348,7 +349,7 @@ class Board:
         return list(dict.fromkeys(r.id for r in self.resources if r.kind == "primitive" and node in r.nodes))
 
     def find_standby_cause(self, name: str) -> str:
-        """Return the resource whose failure keeps node `name` in standby until cleanup, or ""."""
+        """Return a failed resource on a node that is in standby because of `on-fail=standby`, or ""."""
         failed = any(node.name == name and node.fail_standby for node in self.nodes)
         return next((each.resource for each in self.failures if failed and each.node == name), "")
 

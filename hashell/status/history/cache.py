@@ -1,4 +1,7 @@
-"""A cache for extracted reports and fetched history, so that paths printed by commands remain valid."""
+"""A disk cache for unpacked cluster reports, and for logs and scheduler inputs fetched from other nodes.
+
+The files outlive the command, so that the user can still open the paths that it printed.
+"""
 
 from __future__ import annotations
 

@@ -38,9 +38,10 @@ class Names:
         return cls(nodes, frozenset(each.get("id", "") for each in devices), members, copied, running=running)
 
     def merge_earlier(self, former: Names) -> Names:
-        """Return a copy of this name table, extended with the nodes and fence devices of an earlier CIB.
+        """Return a copy of this CIB data for interpreting logs, combined with the data of an earlier CIB, `former`.
 
-        The resource placement is taken from the earlier CIB.
+        Old log lines may mention nodes and fence devices that have since been removed, so those of both CIBs are
+        included. The list of resources running on each node comes from `former` alone.
         """
         nodes = {**self.nodes, **former.nodes}
         return replace(self, nodes=nodes, devices=self.devices | former.devices, running=former.running)

@@ -54,7 +54,10 @@ def read_log_tail(path: str) -> tuple[bytes, bool]:
 
 
 class Collector:
-    """Writes one node's history to a tar stream, naming the members without their source directories."""
+    """Writes one node's logs, scheduler inputs and other diagnostic data to a tar stream.
+
+    File names in the archive omit the directories that the files came from.
+    """
 
     def __init__(self, wanted: dict[str, Any], tar: tarfile.TarFile) -> None:
         self.wanted, self.tar = wanted, tar
@@ -83,9 +86,9 @@ class Collector:
         self.add("collected.json", json.dumps(about).encode(), time.time())
 
     def hidden(self, pattern: str) -> list[str]:
-        """Check whether a glob pattern matched no files only because its directory cannot be read.
+        """Record a glob pattern's directory as unreadable if it cannot be listed, and return [].
 
-        If so, the directory is recorded as unreadable. The result is always an empty list.
+        Call this when the pattern matched no files, because `glob` silently ignores permission errors.
         """
         self.names_in(os.path.dirname(pattern))
         return []

@@ -131,9 +131,10 @@ class Loss:
         return last if last is not None and last.event is Stage.NO_QUORUM else None
 
     def list_confirmation_methods(self) -> list[str]:
-        """Return how the cluster confirmed that the lost nodes were inactive: by "lease" expiry or "fencing".
+        """Return how the cluster made sure that the lost nodes had stopped serving: "lease", "fencing" or both.
 
-        A method is listed only if it covered all the lost nodes.
+        "lease" means that the fencing leases of all lost nodes expired, and "fencing" that all were fenced. The list is
+        empty if neither is true.
         """
         silent = {
             name for step in self.steps if step.event is Stage.SILENT for name in step.about.split(NAME_SEPARATOR)
@@ -311,7 +312,11 @@ def _find_recovery_end(
 
 
 def _precedes_recovery(moments: list[tuple[float, LogLine]], ring: _Ring, joined: float) -> bool:
-    """Return whether a lost node rejoined before the DC had started recovery, as happens after a fast reboot."""
+    """Return whether a lost node rejoined before the DC began to recover its resources, as in a fast reboot.
+
+    `ring` is the membership change that lost the node, and `joined` is the time of its return. `moments` holds the log
+    lines with their times.
+    """
     return joined < ring.when + _NOTIFY_SECONDS or any(
         _is_decision(line) for when, line in moments if joined <= when < ring.when + _SETTLED
     )
@@ -355,9 +360,9 @@ def _is_isolated_side(ring: _Ring, other: _Ring, lines: list[LogLine], names: Na
 
 
 def _is_logged_by_full_node(ring: _Ring, lines: list[LogLine], names: Names) -> bool:
-    """Return whether a node loss was logged by a node that can run resources, not only by vote-only members.
+    """Return whether the logs confirm a node loss, which normally takes the log of a node that runs resources.
 
-    A vote-only member's log is sufficient if the logs of all other survivors are missing.
+    The log of a quorum-only node (voter) is accepted if no other surviving node's log is available.
     """
     if ring.formed.keys() - names.voters.values():
         return True
@@ -366,9 +371,9 @@ def _is_logged_by_full_node(ring: _Ring, lines: list[LogLine], names: Names) -> 
 
 
 def _is_total_split(ring: _Ring, rings: list[_Ring], names: Names) -> bool:
-    """Return whether a membership results from a network split that left no partition with quorum.
+    """Return whether the logged membership `ring` arose from a network split in which no partition kept quorum.
 
-    A switch failure is the typical cause.
+    `rings` holds the memberships that all nodes logged. A switch failure is the typical cause of such a split.
     """
     parts = [part for part in rings if part.before == ring.before and abs(part.when - ring.when) < _FORMING]
     parts = [part for part in parts if part.formed.keys() - names.voters.values()]  # voters do not log quorum
@@ -486,9 +491,10 @@ def _steps_after_rejoin(
     known: list[Step],
     names: Names,
 ) -> list[Step]:
-    """Return the failover steps of resources that came back only when the lost node rejoined.
+    """Return failover timeline entries for resources that recovered only on the lost node, after it rejoined.
 
-    They appear only in that node's own log. `loss` is (node, time of the loss, time at which recovery ended).
+    These starts and promotions appear only in that node's own log. `loss` is (node name, time of the loss, time at
+    which recovery ended).
     """
     node, lost, rest = loss
     back = (
@@ -516,7 +522,7 @@ def _steps_after_rejoin(
 
 
 def _read_start_or_stop(line: LogLine) -> list[tuple[str, str]]:
-    """Return [(resource, action)] if the line reports a start or stop, otherwise an empty list."""
+    """Return [(resource, action)] if a log line reports the result of a resource start or stop, else []."""
     result = line.match(EventId.OPERATION_RESULT)
     return [(result["resource"], result["action"])] if result and result["action"] in ("start", "stop") else []
 

@@ -229,7 +229,10 @@ class _Stream:
 
 
 def _diagnose_failure(host: Host, folder: Path, code: int, errors: bytes) -> FetchResult:
-    """Return a failed result based on the exit code and error output of ssh or the remote shell."""
+    """Return the cause and remedy for a failed attempt to fetch a node's logs over ssh.
+
+    Both are derived from the command's exit code and error output.
+    """
     lines = errors.decode(errors="replace").strip().splitlines()
     reason = next((line for line in reversed(lines) if line.strip()), "failed without an error message")
     if "timed out" in reason or "imeout" in reason:

@@ -153,12 +153,10 @@ class Records:
         return found
 
     def lines(self, nodes: list[str] | None = None, *, agents: bool = False) -> list[LogLine]:
-        """Return the log lines of `nodes` (all nodes by default) in chronological order.
+        """Return the log lines of `nodes` (default: all) within this history's time range, oldest first.
 
-        Lines outside the selected period, and lines that match one of the `exclude` patterns, are omitted.
-
-        The output of resource agents is included only if `agents` is true. It could be mistaken for cluster events, for
-        example when a database logs "quorum lost".
+        Lines that match a pattern in `self.exclude` are omitted. Resource agent output is omitted unless `agents` is
+        true, because a database's "quorum lost" could be mistaken for a cluster event.
         """
         found: list[LogLine] = []
         unwanted = [patterns.compile_re2(p) for p in self.exclude]
@@ -173,7 +171,7 @@ class Records:
         return sorted(found, key=lambda line: line.when)
 
     def _lines_of(self, node: str, logs: list[Path]) -> list[LogLine]:
-        """Return a node's merged log lines, cached until one of its files changes."""
+        """Return the lines of all of a node's log files as one list, cached until one of the files changes."""
         stamps: dict[Path, tuple[int, int]] = {}
         for path in logs:
             try:
@@ -247,7 +245,7 @@ def logs_of(settings: NodeSettings) -> list[Path]:
 
 
 def records_in_place(nodes: Iterable[NodeSettings]) -> Records:
-    """Return access to the logs and saved scheduler inputs of nodes on this host, without copying any files."""
+    """Open the logs and saved scheduler inputs of nodes that run on this host, without copying the files."""
     return Records("live", [(node.name, [node.pengine_dir], logs_of(node)) for node in nodes])
 
 

@@ -154,5 +154,5 @@ def is_about_nodes(text: str) -> bool:
 
 
 def find_changed_resources(text: str) -> list[str]:
-    """Return the resources whose role or node an action in this line changes."""
+    """Return the ids of the resources for which a log line initiates a change, such as a start or stop."""
     return _INITIATED.findall(text) if is_step(text) else []

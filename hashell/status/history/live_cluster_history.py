@@ -62,7 +62,7 @@ ProgressReporter = Callable[[list[str]], AbstractContextManager[Progress]]
 
 @dataclass
 class LiveRecords(Records):
-    """History records that can be refreshed from a running cluster."""
+    """The logs and scheduler inputs of a running cluster, fetched from its nodes and refreshed on request."""
 
     hosts: list[Host] = field(default_factory=list)
     silent: set[str] = field(default_factory=set)  # nodes that failed, and are retried only when forced
@@ -72,10 +72,10 @@ class LiveRecords(Records):
     _folder: Path | None = None
 
     def renew(self, told: ProgressReporter, *, force: bool = False) -> list[FetchResult]:
-        """Fetch the nodes' logs and scheduler inputs if the local copies are stale or do not cover the period.
+        """Fetch the nodes' logs and scheduler inputs if the local copies are stale or start too late.
 
-        Return the fetch results of only those nodes that no earlier call has returned. This way, the caller shows each
-        node's errors only once. `force` fetches from all nodes and returns all results again.
+        Only the result of each node's first fetch is returned, so that the caller shows its errors once. `force` always
+        fetches, retries the nodes that failed, and returns every result.
         """
         if force:
             self.silent.clear()

@@ -56,7 +56,10 @@ class LogLine:
         return self.event if self.event and self.event.id in ids else None
 
     def field(self, event_id: EventId, name: str) -> str:
-        """Return the named field of this log line's event, or "" if the event is not of the given type."""
+        """Return the field `name` of the structured event that this log line reports.
+
+        Return "" if the line does not report an event of type `event_id`.
+        """
         return event[name] if (event := self.match(event_id)) else ""
 
     @property
@@ -148,9 +151,10 @@ def offset_in(text: str) -> float | None:
 
 
 def read_lines(text: str, node: str, clock: Clock, latest: float) -> Iterator[LogLine]:
-    """Parse a log into lines. A line without a timestamp inherits that of the previous one.
+    """Parse a log file's text into LogLine records. A line without a timestamp gets that of the previous line.
 
-    `node` is the default node name, and `latest` the time of the last write in epoch seconds.
+    `node` is the node name to assume until a line names one. `latest` is the time at which the file was last written,
+    in epoch seconds.
     """
     when, name, process = 0.0, node, ""
     structured: set[str] = set()

@@ -71,9 +71,10 @@ class OperationLog:
         self._most = most
 
     def add(self, cib: etree._Element, when: float, changed: frozenset[tuple[str, str]] | None = None) -> None:
-        """Record the completed operations in a CIB that was read at `when` (epoch seconds).
+        """Add the completed resource operations from a CIB's history to the operation statistics.
 
-        `changed` limits this to the given (node id, resource) histories; None means all.
+        `when` is the time at which the CIB was read, in epoch seconds. If `changed` is given, only those (node id,
+        resource) pairs are examined.
         """
         if changed is not None and not changed:
             return
@@ -83,7 +84,7 @@ class OperationLog:
             del self._runs[next(iter(self._runs))]
 
     def runs(self) -> list[Run]:
-        """Return the recorded operations, newest first."""
+        """Return the completed resource operations that have been collected from the CIB so far, newest first."""
         return sorted(self._runs.values(), key=lambda run: (run.when, run.call), reverse=True)
 
     def by_agent(self) -> list[AgentTimes]:

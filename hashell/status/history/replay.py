@@ -44,8 +44,9 @@ class Replay:
         return snapshot_of(cib, when=when, title=f"{chosen.name} of {chosen.node}" if chosen.node else chosen.name)
 
     def log_lines(self, words: tuple[str, ...], when: float) -> list[str]:
-        """Return the log lines containing any of `words` that are closest to `when` (epoch seconds), or the newest if
-        it is 0.
+        """Return a limited number of log lines that contain any of `words`, from around the time `when`.
+
+        `when` is in epoch seconds. Pass 0 to get the newest matching lines.
         """
         lines = self.records.filter_verbose(self.records.lines(agents=True))
         found = [line for line in lines if any(word in line.text for word in words)]

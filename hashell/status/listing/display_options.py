@@ -9,7 +9,10 @@ from hashell.lightclass import dataclass, field
 
 @dataclass(frozen=True)
 class Display:
-    """Display options. The defaults are those of crm_simulate; `hashell.status.crm_mon` has those of crm_mon."""
+    """Options that select the sections and level of detail of a cluster status listing.
+
+    The defaults match crm_simulate's output.
+    """
 
     inactive: bool = True  # include inactive resources (-r)
     pending: bool = False  # show pending operations as states, such as Starting

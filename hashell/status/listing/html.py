@@ -43,7 +43,10 @@ class HtmlOutline(Outline):
         self._lists.append(etree.SubElement(place, "ul"))
 
     def begin_in_item(self, heading: str) -> None:
-        """Open a list nested in the last item."""
+        """Start an HTML sublist with a heading inside the current list's last item.
+
+        Later items go into the sublist.
+        """
         place = etree.SubElement(self._lists[-1][-1], "li")
         etree.SubElement(place, "h3").text = heading
         self._lists.append(etree.SubElement(place, "ul"))

@@ -27,7 +27,7 @@ class Outline:
         self._depth -= 1
 
     def begin_part(self, heading: str) -> None:
-        """Start a nested list, first writing its heading as a list item unless the heading is empty."""
+        """Start an indented sublist in the status listing. A non-empty `heading` is written as its parent item."""
         if heading:
             self.item(heading)
         self._depth += 1
@@ -53,7 +53,7 @@ class Outline:
         return False
 
     def begin_in_item(self, heading: str) -> None:
-        """Start a list with a heading, nested inside the preceding item or list."""
+        """Start a sublist with the given heading under the latest entry of the status listing."""
         self.begin(heading)
 
     def page_only(self, spans: list[tuple[str, str]]) -> None:
@@ -75,7 +75,7 @@ class Outline:
         self.lines.append("")
 
     def text(self, text: str) -> None:
-        """Add a line verbatim."""
+        """Append a line to the status listing, without indentation or a bullet."""
         self.lines.append(text)
 
     def info(self, text: str) -> None:

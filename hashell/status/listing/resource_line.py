@@ -151,5 +151,5 @@ def primitive_line(
 
 
 def is_hidden(rsc: Resource) -> bool:
-    """Return whether the resource was created implicitly as part of another."""
+    """Return whether status listings hide a resource because it is implicit, like a guest node's connection."""
     return is_true(rsc.meta.get("internal_rsc"))

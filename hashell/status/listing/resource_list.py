@@ -126,7 +126,7 @@ def _write_clone(ws: WorkingSet, rsc: Resource, out: Outline, display: Display) 
 
 
 def _is_active_nowhere(rsc: Resource) -> bool:
-    """Return whether a group, clone or bundle counts as active although it has no active node.
+    """Return whether a group, clone or bundle has active members but no node to show as its location.
 
     This happens when all its active members are unmanaged and on lost nodes.
     """

@@ -34,9 +34,9 @@ class ControllerWatch:
             await asyncio.sleep(PAUSE)
 
     def told(self, board: Board) -> Board:
-        """Return the cluster status annotated with the unresponsive controller daemon, if there is one.
+        """Return the cluster status with a report of any controller daemon that has stopped responding.
 
-        If the DC had stopped responding and another node has since become the DC, the hang is no longer reported.
+        A report about the DC is dropped once another node becomes the DC.
         """
         if board.dc != self._dc:
             self._dc = board.dc

@@ -145,7 +145,10 @@ def _map_top_level_resources(cib: etree._Element) -> dict[str, etree._Element]:
 
 
 def _reduce_cib(cib: etree._Element, tops: dict[str, etree._Element]) -> etree._Element:
-    """Return a copy of the CIB that has only the given top-level resources and no constraints."""
+    """Return a copy of the CIB that has only the top-level resources in `tops` and no constraints.
+
+    The status of a few changed resources can then be recomputed without processing the whole CIB.
+    """
     root = etree.Element("cib", _attributes(cib))
     configuration = etree.SubElement(root, "configuration")
     for section in cib.iterfind("configuration/*"):
@@ -203,7 +206,10 @@ def _merge_boards(old: Board, part: Board, tops: list[str]) -> Board | None:
 
 
 def _blocks(views: tuple[ResourceView, ...]) -> dict[str, list[ResourceView]]:
-    """Group resource views by the key of their top-level resource."""
+    """Split the flat list of resource status rows into one list per top-level resource and its members.
+
+    The result is indexed by the `key` of each top-level row.
+    """
     found: dict[str, list[ResourceView]] = {}
     block: list[ResourceView] = []
     for view in views:

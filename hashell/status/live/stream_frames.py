@@ -128,7 +128,7 @@ def _moment(text: str) -> tuple[int, int]:
 
 
 class Frames:
-    """An incremental decoder for a stream of status frames."""
+    """Splits the output of `hashell monitor --stream` into its NUL-terminated XML documents and parses them."""
 
     def __init__(self, sender: str) -> None:
         self._sender = sender

@@ -58,7 +58,7 @@ class Absence:
 
     @property
     def is_running(self) -> bool:
-        """Return whether the node's membership daemon is known to run."""
+        """Whether the node's membership daemon is known to be running, although the node has not joined."""
         return self.cause not in ("", "failed")
 
     def describe(self) -> tuple[str, str, str]:

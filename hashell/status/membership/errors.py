@@ -15,7 +15,7 @@ from hashell.stack.wire.ipc.client import IpcError
 
 @contextmanager
 def translate_errors() -> Iterator[None]:
-    """Raise HashellError for a refused connection or request inside the block."""
+    """Convert failed connections and requests to the membership daemon into HashellError in a `with` block."""
     try:
         yield
     except IpcError as error:

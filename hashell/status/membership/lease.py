@@ -65,7 +65,7 @@ class LeaseView:
     def under(self, cib: _Element) -> LeaseView:
         """Return this node's fencing lease state as it would be with the configuration in `cib`.
 
-        If a setting disables leases, it is given as the reason.
+        If a setting such as `no-quorum-policy=ignore` disables leases, the result's `reason` field names that setting.
         """
         against, command = _find_lease_obstacle(cib)
         if against and self.state != "muted":
@@ -80,7 +80,7 @@ class LeaseView:
         return before | set(lost if self.held else ())
 
     def remedy(self) -> str:
-        """Return the shell command to run for a missing lease, or "" if no single command helps."""
+        """Return the hashell command to suggest when this node has no valid fencing lease, or "" if none helps."""
         if self.state == "muted":
             return "cluster health" if self.stale else "cluster restart"
         return self.command if self.state == "none" else ""
@@ -90,7 +90,7 @@ class LeaseView:
         return "{} shows how to fix it" if self.state == "muted" and self.stale else "{} changes that"
 
     def text(self) -> str:
-        """Describe the lease state and its consequence in one sentence."""
+        """Describe in one sentence whether this node holds a fencing lease, and how that affects failover."""
         why = f": {self.reason}" if self.reason else ""
         if self.state == "muted":
             return f"this node is blocked from sending from {' '.join(self.stale) or 'its virtual IPs'}{why}"
@@ -178,9 +178,10 @@ async def lease_of(source: Source | None) -> LeaseView | None:
 
 
 async def expected_lease(source: Source | None) -> LeaseView | None:
-    """Return the node's fencing lease state, including whether quorum would survive another node failure.
+    """Return the local node's fencing lease state, for predicting how resources would fail over.
 
-    Return None for a CIB file, an embedded cluster or a node without lease support.
+    The result's `spare` field states whether quorum would survive the loss of another node. Return None for a CIB file,
+    an embedded cluster or a node without lease support.
     """
     lease = await lease_of(source)
     if lease is None or not isinstance(source, LiveSource):

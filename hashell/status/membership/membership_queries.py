@@ -55,7 +55,7 @@ C = TypeVar("C", bound=_Client)
 
 @asynccontextmanager
 async def connected(client: C) -> AsyncIterator[C]:
-    """Connect a service client for the duration of the block."""
+    """Keep a client of a Corosync IPC service connected for the duration of an `async with` block."""
     await client.connect()
     try:
         yield client
@@ -83,7 +83,10 @@ async def node_list(settings: NodeSettings) -> dict[int, ListedNode]:
 
 
 async def voters(settings: NodeSettings) -> dict[str, bool]:
-    """Map each voter's name to whether it is a current member."""
+    """Map the name of each voter to whether it is currently a cluster member.
+
+    A voter is a node that contributes to quorum but runs no resources.
+    """
     found: dict[str, bool] = {}
     async with connected(CmapClient(settings)) as client:
         for key in await client.keys("nodelist.node."):
@@ -96,7 +99,10 @@ async def voters(settings: NodeSettings) -> dict[str, bool]:
 
 
 async def voters_of(source: Source | None) -> dict[str, bool]:
-    """Map each voter to whether it is a current member. The result is empty if no membership daemon answers."""
+    """Map the name of each voter (quorum-only node) to whether it is currently a cluster member.
+
+    The result is empty if no membership daemon answers.
+    """
     if isinstance(source, LiveSource):
         with contextlib.suppress(IpcError, CorosyncError, TimeoutError, OSError):
             async with asyncio.timeout(RING_QUERY_TIMEOUT):

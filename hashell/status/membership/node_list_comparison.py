@@ -22,15 +22,17 @@ class NodeLists:
     voters: tuple[str, ...] = ()  # the voters in the file, which are not in the CIB
 
     def find_incomplete_joins(self, known: Iterable[str]) -> list[str]:
-        """Return the nodes in corosync.conf that have not completed their join. `known` lists the nodes in the CIB."""
+        """Return the nodes in corosync.conf that are missing from the running cluster's node list or from the CIB.
+
+        `known` lists the nodes in the CIB. Quorum-only nodes (voters) need no CIB entry.
+        """
         ring, there = _casefold_all(self.ring), _casefold_all((*known, *self.voters))
         return [name for name in self.file if name.casefold() not in ring & there]
 
     def find_incomplete_removals(self, away: Iterable[str]) -> list[str]:
-        """Return the nodes whose removal from the cluster is incomplete.
+        """Return the nodes that are gone from corosync.conf but still known to the membership daemon or the CIB.
 
-        They are gone from corosync.conf, but the membership daemon still knows them or the CIB lists them as offline
-        (`away`).
+        `away` names the nodes that the CIB lists as offline.
         """
         left = _casefold_all(self.file)
         return [name for name in dict.fromkeys((*self.ring, *away)) if name.casefold() not in left]

@@ -34,16 +34,16 @@ cat {conf}
 
 
 def find_authkey(settings: NodeSettings, conf: CorosyncText) -> Path | None:
-    """Return the path of the key file, or None if the cluster uses none."""
+    """Return the path of Corosync's authkey, or None if authentication is off or the key is in corosync.conf."""
     if conf.is_open() or conf.value("totem.key"):
         return None
     return Path(conf.value("totem.keyfile") or settings.authkey)
 
 
 def inspect_absent_nodes(source: Source, membership: Membership, timeout: float = _TIMEOUT) -> Membership:
-    """Diagnose over SSH why nodes are absent from the cluster, and return the membership with the causes.
+    """Diagnose over SSH why nodes are absent from the cluster, and return `membership` with the causes added.
 
-    It is returned unchanged unless this process runs as root on a real cluster node.
+    The diagnosis needs root on a node of a live, non-embedded cluster, and is skipped elsewhere.
     """
     if not membership.absent or not isinstance(source, LiveSource) or source.settings.embedded or os.geteuid():
         return membership

@@ -43,7 +43,7 @@ SHOWN_SETTINGS = (
 
 @dataclass(frozen=True)
 class LinkView:
-    """One link to another node."""
+    """The status of one Corosync network link to another node: addresses, connectivity, loss and latency."""
 
     node: int
     number: int
@@ -190,7 +190,11 @@ def _number(values: Maps, key: str, default: int = 0) -> int:
 def view(
     here: int, config: Maps, stats: Maps, links: Mapping[int, tuple[LinkView, ...]], votes: Votes | None = None
 ) -> RingView:
-    """Build a `RingView` from cmap keys. `links` holds each node's link addresses and states from the cfg service."""
+    """Summarize membership, link health and token timing, as seen from the node with the id `here`.
+
+    `config` and `stats` hold the cmap configuration and statistics keys. `links` holds each node's link addresses and
+    states.
+    """
     nodes = listed_nodes(config)
     joined = [
         int(key.split(".")[2])

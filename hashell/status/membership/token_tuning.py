@@ -57,7 +57,10 @@ class _TimeoutBound:
 
 
 def propose(view: RingView) -> Proposal:
-    """Return the smallest token timeout that covers the measured delays."""
+    """Recommend a Totem token timeout from the measured scheduling delays, network latency and packet loss.
+
+    The result includes the reasons for the recommendation.
+    """
     current = round(view.configured_token * 1000)
     if view.late and view.minutes < MIN_MEASURED_MINUTES:
         text = f"this node has only {view.minutes} min of measurements, and a proposal needs {MIN_MEASURED_MINUTES} min"

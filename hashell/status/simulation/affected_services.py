@@ -45,10 +45,10 @@ def _find_addresses(cib: _Element) -> dict[str, str]:
 
 
 def _services(cib: _Element, names: Collection[str], changed: Collection[str] = ()) -> Iterator[str]:
-    """Yield a label such as `web (192.0.2.9)` for each top-level resource that contains one of `names`.
+    """Yield a label such as `web (192.0.2.9)` for each service affected by disrupting the named resources.
 
-    The label lists the IP addresses at which clients are affected. `changed` holds the addresses that are being
-    replaced. They are left out, because the caller reports them separately.
+    A service is a top-level resource, and is shown with its affected virtual IPs. The addresses in `changed` are
+    omitted, because the caller reports their replacement separately.
     """
     served = _find_addresses(cib) if names else {}
     for top in cib.iterfind("configuration/resources/*"):

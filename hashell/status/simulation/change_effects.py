@@ -79,9 +79,9 @@ def effects(
 
 
 def describe_no_effects(present: _Element) -> list[str]:
-    """Return the message stating that a change stops or moves no service.
+    """Return the preview message for a harmless change: "no service stops or moves".
 
-    Without quorum, the message is limited to the local partition.
+    If the CIB `present` shows no quorum, "in this partition" is appended.
     """
     return ["no service stops or moves" + " in this partition" * (present.get("have-quorum") == "0")]
 

@@ -80,7 +80,10 @@ class Outcome:
         return bool(self.down or self.unfenced or self.moved or self.fewer or beyond)
 
     def has_no_place_for(self, top: Resource) -> bool:
-        """Return whether the simulated fault leaves a resource fully stopped despite quorum and working fencing."""
+        """Return whether a simulated failure leaves a resource with no node to run on.
+
+        All of the resource's primitives must be down. An outage with lost quorum or an unfenced node does not count.
+        """
         return self.quorum and not self.unfenced and all(leaf.display_id() in self.down for leaf in top.leaves())
 
     def severity(self) -> tuple[int, ...]:
@@ -145,7 +148,10 @@ class FaultSimulator:
 
     @cached_property
     def _board(self) -> Board | None:
-        """The cluster status before any simulated fault, or None if the CIB records no failed operations."""
+        """The cluster status before any simulated fault, which is used to find failed fence devices.
+
+        It is None if the CIB records no failed operations, because there is then nothing to find.
+        """
         return build_board(self.cib, now=self.now.epoch()) if self.usual.failed else None
 
     def list_device_warnings(self) -> list[str]:
@@ -179,7 +185,7 @@ class FaultSimulator:
         return len(left) > len(self.names) // 2 or (len(self.names) == 2 and len(left) == 1)
 
     def outcome(self, loss: Loss) -> Outcome:
-        """Simulate a fault and return its effects after recovery."""
+        """Simulate a node loss or resource failure, and return its effects on quorum, fencing and resources."""
         cib = self.with_loss(loss)
         unfenced = self._unfenced(cib) if loss.nodes and self.usual.fencing_enabled else ()
         ws = self._decide(cib)
@@ -206,7 +212,10 @@ class FaultSimulator:
         return {unit: tuple(n for n in new if n in kept.get(unit, new)) for unit, new in after.items()}
 
     def _fail(self, recorder: Recorder, loss: Loss) -> None:
-        """Record a failed monitor for the resource, preceded by a start if it is not active yet."""
+        """Simulate a resource failure by adding a failed monitor and a fail count to the CIB's status section.
+
+        If the resource is not yet active on the node, a successful start is recorded first.
+        """
         rsc = next(
             leaf
             for leaf in self._leaves()
@@ -247,7 +256,10 @@ class FaultSimulator:
                 del entry.attrib["on_node"]
 
     def _decide(self, cib: _Element) -> WorkingSet:
-        """Run the scheduler on `cib`, modifying it."""
+        """Run the scheduler on a simulated cluster state, and return the working set with its decisions.
+
+        `cib` is modified in place to prepare it as scheduler input.
+        """
         SchedulerInputPreparer().prepare(cib, ())
         ws = new_working_set(cib, now=self.now)
         run(ws)
@@ -326,7 +338,7 @@ def compare(before: Places, after: Places, outcome: Outcome) -> None:
 
 
 def find_restarted(ws: WorkingSet, loss: Loss) -> list[str]:
-    """Return the resources that are restarted in place."""
+    """Return the resources that a simulated failure causes to restart or be re-promoted on the same node."""
     kinds = ("Restart", "Recover", "Re-promote")
     found = [change.id for change in resource_changes(ws) if change.kind in kinds and "->" not in change.details]
     names = [rsc.display_id() for id in found if (rsc := find_resource(ws, id)) is not None]

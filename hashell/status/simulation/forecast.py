@@ -58,9 +58,10 @@ class Forecast:
     problem: str = ""  # why the prediction failed, if it did
 
     def relative_to(self, before: Forecast) -> Forecast:
-        """Return a copy of this forecast that distinguishes a change's effects from actions that happen anyway.
+        """Return a copy of these predicted cluster actions, with `before` as the baseline for comparison.
 
-        `before` is the forecast for the unchanged configuration.
+        `before` is the prediction for the unchanged configuration. Its actions would happen anyway, so they are not
+        attributed to the change.
         """
         return replace(self, baseline=before.plan)
 
@@ -128,7 +129,7 @@ class Forecast:
 
     @property
     def waiting(self) -> tuple[str, ...]:
-        """The resources whose scheduled actions are blocked, whether or not the configuration change is made."""
+        """The resources with blocked actions that the previewed configuration change did not cause."""
         return tuple(dict.fromkeys(step.about for step in self._unrelated if step.counted == BLOCKED))
 
     def line(self) -> str:
@@ -184,9 +185,9 @@ def node_loss_table(cib: etree._Element, ring: RingView | None = None) -> list[s
 
 
 def answer(question: str, cib: etree._Element, silent: Collection[int], ring: RingView | None) -> object:
-    """Run the requested simulation on a CIB and return its result as JSON-serializable data.
+    """Run the simulation that `question` selects on a CIB, and return a JSON-serializable result.
 
-    The query "plan" predicts the cluster's next actions; any other simulates the loss of each node.
+    If `question` is "plan", predict the cluster's next actions. Otherwise simulate the loss of each node.
     """
     return encode_forecast(forecast_of(cib, silent)) if question == "plan" else node_loss_table(cib, ring)
 

@@ -20,7 +20,10 @@ from hashell.status.time_formats import host_now
 
 
 def as_if_started(configuration: etree._Element) -> tuple[etree._Element, tuple[str, ...]]:
-    """Return a CIB with the simulated running state of `configuration`, and the names of its nodes."""
+    """Simulate starting a cluster with this configuration, and return the resulting CIB and the node names.
+
+    Every clone instance gets a promotion score. Fencing is disabled if no fence device is configured.
+    """
     named = copy.deepcopy(configuration)
     _add_nodes(named)
     cib, names = as_if_up(named)

@@ -150,9 +150,10 @@ def check_leaves_nothing(cib: Element, node: str) -> None:
 
 
 def describe_partition_risk(cib: Element, nodes: Sequence[str], then: str = "those resources will stop") -> str:
-    """Return a warning that unreachable nodes may be running resources in another partition.
+    """Return a warning that nodes outside this inquorate partition may be running resources.
 
-    Return "" if the local partition has quorum. `then` is the text that describes the consequence.
+    `then` ends the warning with the consequence of going ahead, such as "those resources will stop". The result is ""
+    if the partition has quorum or contains all of `nodes`.
     """
     heard = {state.get("uname") for state in cib.iterfind("status/node_state") if is_member(state)}
     away = [name for name in nodes if name not in heard]

@@ -141,7 +141,10 @@ class Simulation:
 
     @collector_paused()
     def decide(self) -> Schedule:
-        """Run the scheduler, and show scores and utilization if requested."""
+        """Run the scheduler on the simulated cluster, and return the scheduled actions.
+
+        Also print node scores and utilization if the simulation's options ask for them.
+        """
         ws, request = self.model, self.request
         ws.output_scores = request.show_scores
         ws.show_utilization = request.show_utilization
@@ -165,7 +168,7 @@ class Simulation:
         return build_dot(self.model, all_actions)
 
     def show_summary(self) -> None:
-        """Write the transition summary."""
+        """Print the actions that the simulation scheduled, as crm_simulate's "Transition Summary", unless quiet."""
         out = Outline()
         out.blank()
         assert self.result is not None

@@ -94,7 +94,7 @@ class Recorder:
         return state
 
     def set_up(self, name: str) -> None:
-        """Mark the node as an online member."""
+        """Mark a node as an online cluster member in the simulated CIB's status section."""
         self._set_state(name, "true", "online", "member", "member")
 
     def set_down(self, name: str) -> None:
@@ -110,7 +110,7 @@ class Recorder:
         self._set_state(name, "false", "online", "member", "member")
 
     def _lose_connection(self, name: str, host: str) -> None:
-        """Record a failed monitor for a remote connection resource."""
+        """Simulate losing the connection to remote node `name`, by recording a failed monitor on node `host`."""
         primitive = etree.Element("primitive", {"id": name, "class": "ocf", "provider": "pacemaker", "type": "remote"})
         resource, only = self.lrm_resource(host, None, name, primitive)
         monitors = (entry for entry in resource.iterchildren("lrm_rsc_op") if entry.get("operation") == "monitor")
@@ -119,7 +119,7 @@ class Recorder:
         self.record(resource, host, Operation(name, "monitor", interval, result=failure), only=only)
 
     def fence(self, name: str, id: str) -> None:
-        """Mark the node as fenced."""
+        """Simulate fencing a node by marking it as down in the CIB's status section."""
         self.node_state(name, id)
         self.set_down(name)
 
@@ -161,9 +161,8 @@ class Recorder:
     def record(self, resource: _Element, node: str, op: Operation, *, target_rc: int = 0, only: bool = True) -> None:
         """Write a simulated operation result into a resource's operation history in the CIB.
 
-        The new entry normally gets the next call id in that history. Pass `only=False` if the node has several
-        `lrm_resource` elements for the resource. The call id is then 1, because it is unclear which sequence to
-        continue.
+        `only` means that the node has just one `lrm_resource` element for the resource. The result then gets the next
+        call id in that history. With duplicate elements, it gets call id 1.
         """
         known = [integer(entry.get("call-id")) for entry in resource.iterchildren("lrm_rsc_op")] if only else []
         op.call_id = 1 + max(known, default=0)

@@ -19,7 +19,7 @@ CANNOT_FENCE = "Cannot fence"
 
 
 def write_summary(ws: WorkingSet, out: Outline, heading: str = "Transition Summary") -> None:
-    """Write the node actions, then the resource changes in aligned columns."""
+    """Write a crm_simulate-style "Transition Summary": node actions such as fencing, then resource changes."""
     out.begin(heading)
     for action in node_actions(ws):
         out.item(str(action))

@@ -117,9 +117,9 @@ def schedule_cib(
 ) -> Schedule:
     """Run the scheduler on a copy of `cib` at the current time, and return its result.
 
-    The copy is first adjusted for fencing leases, as the DC would adjust it. `silent` holds the ids of lost nodes whose
-    leases have expired. Pass `silent=None` to skip that step if `cib` is a saved scheduler input, which the DC has
-    already adjusted.
+    `silent` holds the ids of lost nodes whose fencing leases have expired. As on the DC, the copy is first edited so
+    that eligible resources can leave those nodes without waiting for fencing. Pass `silent=None` for a saved scheduler
+    input, which already contains the DC's edits.
     """
     newest = copy.deepcopy(cib)
     if silent is not None:
@@ -132,7 +132,8 @@ def schedule_cib(
 def plan_of(cib: etree._Element, silent: Collection[int] | None = ()) -> Plan:
     """Run the scheduler on a CIB that includes status, and return the predicted actions.
 
-    `silent` holds the ids of lost nodes whose fencing leases have expired; pass None for a saved scheduler input.
+    Like the DC, this first adjusts the input for lost nodes whose fencing leases have expired. `silent` holds their
+    ids. Pass None for a saved scheduler input, which the DC has already adjusted.
     """
     return plan_from(schedule_cib(cib, silent).working_set)
 
@@ -148,7 +149,11 @@ def plan_from(working_set: WorkingSet) -> Plan:
 
 
 def _block_unfenceable(plan: Plan, working_set: WorkingSet) -> Plan:
-    """Mark actions as blocked if no device can fence their node. The scheduler does not check device targets."""
+    """Return a predicted transition, corrected for nodes that need fencing but that no device can fence.
+
+    The recovery of their resources is marked as blocked. The scheduler itself does not check which nodes a device can
+    fence.
+    """
     cib = working_set.cib
     lacking = find_fencing_gaps_at(cib, working_set.now.epoch()) if plan.fencing else {}
     why = {node: lack for node, lack in lacking.items() if node in plan.fencing}
@@ -175,6 +180,7 @@ def score_lines(
 ) -> list[str]:
     """Run the scheduler on a CIB, and return its placement scores or remaining node capacities as text.
 
-    `silent` holds the ids of lost nodes whose fencing leases have expired; pass None for a saved scheduler input.
+    `silent` holds the ids of lost nodes whose fencing leases have expired, so that their resources may fail over before
+    fencing. Pass None if `cib` is a scheduler input saved by the DC, which already accounts for leases.
     """
     return list(schedule_cib(cib, silent, scores=scores, utilization=utilization).scores)

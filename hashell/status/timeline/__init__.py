@@ -1,1 +1,1 @@
-"""The monitor's history timeline, with details for each entry and comparison of two points in time."""
+"""The terminal UI's timeline of cluster history, with entry details and comparison of two points in time."""

@@ -1,4 +1,7 @@
-"""Incremental loading of the timeline: first each node's logs as they arrive, then the transitions."""
+"""Loads a cluster's event history in batches, so that it can be displayed before loading has finished.
+
+Events from each node's logs come first, followed by transitions from saved scheduler inputs.
+"""
 
 from __future__ import annotations
 

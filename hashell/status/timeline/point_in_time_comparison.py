@@ -81,7 +81,7 @@ def diff_configurations(old: etree._Element, new: etree._Element) -> list[str]:
 
 
 def _configuration(cib: etree._Element) -> Configuration:
-    """Copy only the configuration section, because the status section may be large."""
+    """Return a copy of a CIB's configuration for comparison, omitting the potentially large status section."""
     root = etree.Element("cib")
     root.extend(deepcopy(section) for section in cib.iterfind("configuration"))
     return Configuration(root)

@@ -27,7 +27,10 @@ _NICE = 10
 
 
 class Service:
-    """Writes timeline batches and query results to `out` as JSON lines."""
+    """Serves the monitor's history screen from a helper process, by writing JSON lines to `out`.
+
+    It sends the timeline of cluster events, and answers requests to explain an event or compare two points in time.
+    """
 
     def __init__(self, past: TimelineLoader, out: TextIO) -> None:
         self._past, self._out = past, out
@@ -84,7 +87,10 @@ def decode_entry(told: dict[str, Any]) -> TimelineEntry:
 
 
 def main() -> None:
-    """Serve a front end over standard input and output."""
+    """Run the helper process that loads the cluster's event timeline for the monitor's history screen.
+
+    Requests arrive on stdin and replies go to stdout, as JSON lines. The first line specifies which history to load.
+    """
     os.nice(_NICE)
     wanted = json.loads(sys.stdin.readline())
     try:

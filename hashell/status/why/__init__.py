@@ -31,7 +31,10 @@ if TYPE_CHECKING:
 
 
 def explain(cib: _Element, *words: str, form: str = "text", **state: Any) -> list[str]:
-    """Explain why a resource is in its current state, as lines of text, JSON or XML."""
+    """Return the output lines of `hashell why`, which explains the current state of a resource.
+
+    `words` are the command's arguments, RESOURCE [NODE]. `form` is "text", "json" or "xml".
+    """
     return render_explanation(build_explanation(cib, *words, **state), form)
 
 

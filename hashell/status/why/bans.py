@@ -74,10 +74,10 @@ def location_name(case: SchedulerDecisions, id: str) -> tuple[str, str]:
 
 
 def pending_stop_cause(constraint: str, node: Node) -> Cause | None:
-    """Explain that a resource is temporarily banned from a node because a resource is still stopping there.
+    """Explain a temporary ban that keeps a resource off a node until a stop operation there has finished.
 
-    hashell creates such a ban internally for a node that has just joined. Return None if `constraint` is the id of any
-    other constraint.
+    hashell creates such bans internally when a node joins with a stop in progress. Return None if `constraint` is not
+    the id of such a ban.
     """
     ground = stopping_resource_of_ban(constraint)
     text = f"{ground} is still stopping on {node.name}; the cluster continues automatically afterwards"

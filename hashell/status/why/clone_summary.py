@@ -14,9 +14,10 @@ _SINGLE, _NAMED = 3, 12
 
 
 def condense_clone_answers(clone: str, answers: Sequence[Answer]) -> list[Answer]:
-    """Shorten the explanation of a clone that runs on many nodes by merging similar statements.
+    """Shorten the explanation of a large clone's placement by merging its per-node entries.
 
-    One statement covers all instances that stay in place; nodes without an instance are grouped by reason.
+    Instances that stay in place become one "CLONE runs on NODES" entry. Nodes without an instance get one entry per
+    reason.
     """
     here = [answer for answer in answers if answer.question == "here" and answer.node]
     nodes = list(dict.fromkeys(answer.node for answer in here))  # a cloned group has one answer per member

@@ -37,9 +37,10 @@ def colocation_causes(
 
 
 def _find_deciding_partner(case: SchedulerDecisions, rsc: Resource, node: Node) -> ColocationPartner | None:
-    """Return the colocated resource that keeps this resource off an otherwise usable node, or None.
+    """Return the colocated resource that explains why `rsc` is placed on `node` and not elsewhere, or None.
 
-    Within a group, the chain is followed back to the first member.
+    Each group member follows the member before it. For a group, the result is therefore the earliest member that
+    determines the placement.
     """
     for other in case.ws.nodes:
         if other is node or not is_node_available(other) or any(map(_is_own, ban_causes(case, rsc, other))):

@@ -18,9 +18,10 @@ _ROLES = {Role.PROMOTED: "promoted", Role.UNPROMOTED: "unpromoted"}
 
 
 class ColocationPartner:
-    """The resource that another one is colocated with, together with text for explaining the constraint.
+    """The other resource in a colocation, as described when `why` explains a resource's placement.
 
-    `words` describes the constraint, and `place` names the partner's nodes.
+    If `web` is colocated with `db`, the partner of `web` is `db`. `words` is then "it must run with db", and `place`
+    names the nodes to which `db` is assigned.
     """
 
     def __init__(
@@ -44,7 +45,10 @@ class ColocationPartner:
 
 
 def find_colocation_partner(case: SchedulerDecisions, rsc: Resource, entry: Entry) -> ColocationPartner | None:
-    """Return the colocated resource that caused one of the scheduler's recorded placement decisions, or None."""
+    """Return the other resource and the colocation constraint behind a placement decision for `rsc`.
+
+    `entry` is that decision's record in the scheduler's decision log. Return None if no colocation caused it.
+    """
     coloc = case.colocation(entry.id, rsc, entry.other) if entry.other is not None else None
     return (
         ColocationPartner(case, rsc, entry, entry.other, coloc)

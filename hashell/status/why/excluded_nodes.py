@@ -1,4 +1,4 @@
-"""Corrects explanations for nodes that the CIB lists as offline although their cluster service is running."""
+"""Makes `why` report nodes that are running but unable to join, which the CIB lists merely as offline."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Detection of expired date rules."""
+"""Detects rules whose end date has passed, such as that of a temporary ban, for `hashell why`."""
 
 from __future__ import annotations
 

@@ -33,9 +33,9 @@ if TYPE_CHECKING:
 
 
 class CauseTracer(SchedulerDecisions):
-    """A scheduler result with methods that explain why a resource is stopped, unmanaged or promoted.
+    """Explains from a scheduler result why a resource is stopped, unmanaged or promoted.
 
-    The explanation of one resource calls these methods when the cause lies in another resource that it depends on.
+    It lets an explanation follow dependencies, for example from a stopped web server to the file system that it needs.
     """
 
     def stopped_causes(self, rsc: Resource, depth: int = 0) -> list[Cause]:
@@ -94,7 +94,10 @@ def answers_about(case: SchedulerDecisions, rsc: Resource, node: Node | None) ->
 
 
 def _early_failover_answers(case: SchedulerDecisions, rsc: Resource) -> list[Answer]:
-    """Report where the resource runs if it has failed over from a lost node that is not yet fenced, else []."""
+    """Return an "already runs on NODE" explanation for a resource that failed over ahead of fencing.
+
+    The list is empty for any other resource.
+    """
     lost = rsc.id in case.taken_over or any(node.unclean for node in rsc.active_nodes)
     up = [node.name for node in rsc.active_nodes if node.online and not node.unclean]
     if not lost or not up:
@@ -226,7 +229,10 @@ def _is_forbidden(rsc: Resource, causes: list[Cause]) -> bool:
 
 
 def _global_stop(case: SchedulerDecisions, rsc: Resource, node: Node) -> list[Cause]:
-    """Return the cluster-wide reasons why a resource is stopped, followed by those specific to the node."""
+    """Return the reasons why a stopped resource does not run on `node`.
+
+    Reasons that apply to every node come first, followed by the bans from this node.
+    """
     found = [cause for cause in stopped_causes(case, rsc) if not cause.node]
     keys = {(cause.kind, cause.id) for cause in found}
     return found + [cause for cause in ban_causes(case, rsc, node) if (cause.kind, cause.id) not in keys]
@@ -300,10 +306,9 @@ def _instance_causes(case: SchedulerDecisions, clone: Resource, spare: Resource,
 
 
 def explain_unmatched_rules(case: SchedulerDecisions, rsc: Resource, node: Node | None) -> list[Answer]:
-    """Return a statement for each of the resource's location rules that currently has no effect.
+    """Return an explanation for each location rule of a resource or its parents that does not match `node`.
 
-    If `node` is None, these are the rules that match no node at all. Otherwise they are the rules that do not match
-    `node`.
+    If `node` is None, explain the rules that match no node at all.
     """
     answers: list[Answer] = []
     each: Resource | None = rsc

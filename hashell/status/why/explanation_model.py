@@ -61,7 +61,7 @@ class Cause:
 
 @dataclass(frozen=True, kw_only=True)
 class Answer:
-    """One statement about a resource or node, with its causes."""
+    """One finding of the `why` command, such as that a resource is stopped, together with its causes."""
 
     question: str  #: here, not-there, stopped, unmanaged, moves, waits, role, starts, changes, failures, incident
     text: str
@@ -138,9 +138,10 @@ def walk(causes: Iterable[Cause]) -> Iterator[Cause]:
 
 
 def is_soft_cause(cause: Cause) -> bool:
-    """Return whether a reason for a resource's placement is one that an explicit move could override.
+    """Return whether `resource move` could override this reason for a resource's placement.
 
-    This holds for mere preferences, and for colocations with resources that could move too.
+    It can override a preference, such as a finite location score. It can override a colocation if the reasons for the
+    other resource's placement can all be overridden too.
     """
     if cause.kind in (Kind.COLOCATION, Kind.DEPENDENT):
         return all(is_soft_cause(deeper) for deeper in cause.because)

@@ -32,7 +32,11 @@ def takeover_answers(cib: _Element, name: str, lease: LeaseView) -> list[Answer]
 
 
 def _explain_no_failover(cib: _Element, name: str, *, spare: bool) -> str:
-    """Return why the resource would not fail over even after fencing, or "" if it would."""
+    """Return why a resource would stay down after its node is lost and fenced, or "" if no reason is found.
+
+    One reason is that the resource is unmanaged. With `spare`, a simulation also checks whether another node could run
+    it. Only top-level resources placed on a single node are examined.
+    """
     survival = FaultSimulator(cib, 0, host_now())
     top = next((top for top in survival.usual.resources if top.id == name), None)
     nodes = {node for leaf in top.leaves() if (node := current_or_planned_node(leaf))} if top is not None else set()

@@ -47,9 +47,10 @@ def describe_fencing(event: FencingEvent, records: Records | None) -> list[str]:
 
 
 def describe_fencing_and_loss(event: FencingEvent, records: Records | None) -> tuple[list[str], bool]:
-    """Return sentences that describe a fencing event, and whether it may have followed the loss of the node.
+    """Explain a fencing event to the user, and return the pair (sentences, may_be_lost).
 
-    A node that was stopped or never joined can be fenced without having been lost.
+    `may_be_lost` is false if the logs show that the target did not drop out of the cluster unexpectedly. For example,
+    it may have been stopped, or may never have joined.
     """
     said, may_be_lost = [_describe_requester(event)], True
     if records is None:
@@ -84,13 +85,11 @@ def describe_fencing_and_loss(event: FencingEvent, records: Records | None) -> t
 
 
 def _had_rejoined(loss: Loss, node: str, before: float, decided: float) -> bool:
-    """Return whether a lost node had already rejoined, so that a later fencing was not caused by that loss.
+    """Return whether a lost node rejoined before a fencing event, which must then have had another cause.
 
-    Only events earlier than the time `before` are considered. `decided` is the time at which the scheduler decided on
-    the later fencing.
-
-    A rejoin counts if it happened well before that decision. It also counts if the node had already been fenced once
-    for the loss.
+    The scheduler decided on that fencing at the time `decided`. The rejoin must precede the decision by the time that
+    joining takes, unless the node had already been fenced for `loss`. Events from the time `before` onwards are
+    ignored.
     """
     own = [step for step in loss.steps if node in step.about.split(NAME_SEPARATOR) and loss.when + step.after < before]
     was_down = any(step.event in (Stage.FENCED, Stage.CONFIRMED) for step in own)
@@ -109,10 +108,11 @@ def _describe_requester(event: FencingEvent) -> str:
 def _decision(
     records: Records, node: str, moment: float
 ) -> tuple[_Element, float, str, dict[str, str], dict[str, str]] | None:
-    """Find the scheduler input that required the node's fencing, or return None.
+    """Find the latest saved scheduler input, up to the time `moment`, that calls for fencing a node.
 
-    The result has the CIB, its time, the fencing reason, the new node of each resource ("" for none), and the new node
-    of each promoted role.
+    Return (CIB, time, fencing reason, moves, promotions), or None. `moves` maps the node's resources to their new
+    nodes, or to "" if they stop. `promotions` maps the resources that were promoted there to the nodes that take over
+    that role.
     """
     inputs = [each for each in records.inputs() if each.when <= moment + 1]
     for each in reversed(inputs[-_DECISIONS:]):

@@ -116,7 +116,7 @@ def _is_due_to_dependent(cause: Cause) -> bool:
 
 
 def negative_contributions(case: SchedulerDecisions, rsc: Resource, node: Node) -> list[Cause]:
-    """Return the negative contributions to the resource's score on the node."""
+    """Return the factors, such as location constraints, that lower a resource's placement score on a node."""
     return [cause for cause in contributions(case, rsc, node) if (cause.value or 0) < 0]
 
 

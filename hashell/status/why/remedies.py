@@ -15,14 +15,12 @@ _CLEANUP = re.compile(r"resource cleanup \S+")
 
 
 def suggest_commands(explanation: Explanation, places: Mapping[str, bool]) -> list[str]:
-    """Return the hashell commands that may fix a resource's problems, most helpful first.
+    """Return the hashell commands that may fix a resource's problems, most helpful first, or [] if it has none.
 
-    The list is empty if the resource is healthy. `places` maps each node on which the resource is active to whether it
-    is promoted there.
+    `places` maps each node on which the resource is active to whether it is promoted there.
 
-    If the resource is running, no command is suggested to remove a configured ban from another node. If it is promoted,
-    none is suggested to promote another instance. Neither case is a problem, and such a command could interrupt the
-    resource.
+    A configured ban is no problem while the resource runs elsewhere. Nor is an unpromoted instance while another is
+    promoted. No command is suggested for these cases, because it could interrupt the resource.
     """
     amiss = [*_PROBLEM_QUESTIONS] if places else [*_PROBLEM_QUESTIONS, "not-there"]
     if not any(places.values()):

@@ -49,7 +49,7 @@ class DetailReport:
     by_hand: list[str] = field(default_factory=list)
 
     def add(self, heading: str, lines: Iterable[str]) -> None:
-        """Append a section unless it is empty, masking any secrets from the configuration or logs."""
+        """Add a heading and its lines to this detail view, with secrets redacted. Do nothing if there is no text."""
         if text := "\n".join(lines):
             self.sections.append((heading, redact_configuration(text).split("\n")))
 
@@ -66,7 +66,7 @@ LogReader = Callable[[tuple[str, ...], float], list[str]]
 
 
 def no_logs(_words: tuple[str, ...], _when: float) -> list[str]:
-    """Return no lines. This is the log reader for sources without logs."""
+    """Return no log lines, as a stand-in for the log search when the cluster's logs are unavailable."""
     return []
 
 

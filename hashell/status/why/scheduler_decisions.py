@@ -32,12 +32,11 @@ if TYPE_CHECKING:
 
 
 class SchedulerDecisions(ABC):
-    """A scheduler run on a copy of a CIB, with the reason for each decision recorded for later lookup.
+    """Runs the scheduler on a copy of a CIB and records the reason for each decision, for the `why` command.
 
-    The explanation of one resource often needs to explain another resource too. The abstract methods do that, and
-    `explain.CauseTracer` implements them.
+    A subclass implements the abstract methods, which trace causes from one resource to another.
 
-    `now` is the date at which rules are evaluated. It defaults to the CIB's `execution-date`, or else the current time.
+    `now` is the date at which rules are evaluated: by default the CIB's `execution-date`, or else the current time.
     `silent` holds the ids of lost nodes whose fencing leases have expired. Raises HashellError if the scheduler rejects
     the CIB.
     """
@@ -138,7 +137,7 @@ class SchedulerDecisions(ABC):
         return self._losses.get(action.id, [])
 
     def colocation(self, id: str, rsc: Resource, other: Resource) -> Colocation | None:
-        """Return the colocation constraint that has this id and involves the given partner resource, or None."""
+        """Return the colocation with this id whose primary or dependent resource is `other`, or None."""
         for coloc in self.ws.colocation_constraints:
             if coloc.id == id and (coloc.primary is other or coloc.dependent is other):
                 return coloc
@@ -182,7 +181,11 @@ class SchedulerDecisions(ABC):
         return "" if pair is None else pair.get("id", "")
 
     def node_pair(self, node: Node, *names: str) -> tuple[str, bool]:
-        """Return the id of a node attribute whose name starts with one of `names`, and whether it is transient."""
+        """Find the nvpair that sets a node attribute such as `standby`, so that an explanation can cite it.
+
+        `names` are prefixes of the attribute's name. Return (nvpair id, is transient), or ('', False) if none matches.
+        Transient attributes are searched first.
+        """
         for transient, tag in ((True, "node_state"), (False, "node")):
             for element in self.ws.cib.iter(tag):
                 if (element.get("uname") or "").lower() != node.name.lower():

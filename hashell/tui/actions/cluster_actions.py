@@ -1,4 +1,7 @@
-"""Key actions that change a cluster. Each asks for confirmation, and most can be undone with z."""
+"""The terminal UI's keyboard commands that change the cluster.
+
+Each asks for confirmation, and most can be undone by pressing `z`.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +44,10 @@ _TOAST_LINES = 4
 
 
 class ClusterActions(MonitorBase):
-    """Key handlers that change the cluster. They are disabled in read-only views and on past states."""
+    """The monitor's handlers for keys that change the cluster.
+
+    They refuse to act if the view is read-only or does not show the live cluster state.
+    """
 
     def __init__(self) -> None:
         super().__init__()

@@ -1,4 +1,4 @@
-"""Key handlers that open the configuration editor, and that save and restore its uncommitted changes."""
+"""The terminal UI's handlers for opening the configuration editor and preserving uncommitted edits."""
 
 from __future__ import annotations
 
@@ -165,11 +165,11 @@ class EditorActions(ViewActions):
 
 
 def _connection(view: ClusterView, usual: Source) -> Connection:
-    """Return the connection through which the configuration editor reaches the monitored cluster.
+    """Return the configuration editor's connection to the cluster.
 
-    It normally goes to the node that the monitor is currently connected to. A read-only SSH fallback cannot be used for
-    editing, so in that case it goes to the original node, `usual`. The resulting error shows the user why that node is
-    unavailable.
+    The editor uses the same node as the status display. If the display has fallen back to read-only SSH access, the
+    editor tries the originally selected node, `usual`, instead. If that node is still unavailable, the connection error
+    shows the user why.
     """
 
     def place() -> Source:

@@ -17,7 +17,10 @@ from hashell.tui.widgets.grid import Grid, Row
 
 
 class MonitorBase(TypeAhead):
-    """Base class of the monitor, with its state and cursor queries. Subclasses add key actions and drawing."""
+    """Base class of the `hashell monitor` UI, which tracks the displayed clusters and the current selection.
+
+    Subclasses add key handlers and drawing.
+    """
 
     views: list[ClusterView]
     feeds: list[Feed]

@@ -107,7 +107,7 @@ class NavigationActions(EditorActions):
             self.screen.dismiss(None)
 
     def go_to(self, name: str) -> None:
-        """Select a node or resource on the board, or a constraint on the Graph tab."""
+        """Move the cursor to the named node or resource in the status table, or constraint on the Graph tab."""
         board = self.view.shown.board
         if name in (node.name for node in board.nodes):
             self.action_tab("board")

@@ -1,4 +1,4 @@
-"""Read-only key actions: details, what-if simulation, past states, filters, folding and tabs."""
+"""The terminal UI's keyboard commands that leave the cluster unchanged, such as filters and simulations."""
 
 from __future__ import annotations
 
@@ -35,8 +35,8 @@ _READING = ("story", "what-if", "travel")
 def _row_shows_problem(problem: Problem, row: Row, said: str) -> bool:
     """Return whether a table row represents the given cluster problem.
 
-    The row matches if its text equals `said`, the problem's current message. It also matches if it refers to the same
-    cluster object, because the message changes when a failure repeats.
+    A row matches if it shows the problem's current message, `said`. A row with the same problem kind and cluster object
+    matches too, because the message changes when a failure repeats.
     """
     return said == row.cells[-1][0] or (
         bool(row.subject) and (problem.kind, problem.subject) == (row.kind, row.subject)
@@ -267,7 +267,10 @@ class ViewActions(ClusterActions):
         box.focus()
 
     def action_clear_search(self) -> None:
-        """Cancel any running computation; if there is none, clear the filters."""
+        """Cancel the monitor's pending background queries or, if there are none, reset the table's row filters.
+
+        The filters are the search text and the option to show only problems.
+        """
         if [worker for group in _READING for worker in self.workers.cancel_group(self, group)]:
             return
         box = self.query_one("#search", Input)

@@ -28,9 +28,10 @@ _WORD = re.compile(r"[\w*?][\w.:@*+-]*|-y|-F|--(all|force|help|keep|yes)|--(life
 
 
 def allows(name: str, words: Sequence[str]) -> bool:
-    """Return whether a browser session without --allow-shell may run a hashell command line.
+    """Return whether a hashell command is on the allowlist for users who run the terminal UI in a browser.
 
-    `words` is the command line, split into words. `name` is the full name of the command that it invokes.
+    The allowlist applies unless --allow-shell was given. `name` is the command's full name, and `words` is the whole
+    command line, split into words.
     """
     return name in COMMANDS and all(map(_WORD.fullmatch, words))
 

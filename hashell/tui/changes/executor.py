@@ -35,10 +35,16 @@ class ChangeExecutor(Protocol):
     """The interface through which the monitor changes a cluster. Methods raise HashellError if a change is refused."""
 
     async def carry_out(self, action: Action, tell: ProgressCallback) -> bool:
-        """Apply an action to the cluster, reporting progress until it ends. Return whether it can be undone."""
+        """Perform a user's request, such as a move or standby, and return whether it can be undone.
+
+        Progress is reported to `tell` until the request has finished.
+        """
 
     def last(self, cib: Element) -> Change | None:
-        """Return this user's latest change, from the monitor or the shell, that still has an effect in `cib`."""
+        """Return this user's latest configuration change that is still in effect in `cib`, or None.
+
+        Changes made in the terminal UI and in the shell both count.
+        """
 
     def undone(self, cib: Element) -> list[float]:
         """Return the timestamps (epoch seconds) of the configuration changes that this user later rolled back."""

@@ -49,9 +49,9 @@ Silent = Collection[int]  # ids of lost nodes whose traffic is known to be block
 class PlannedChange:
     """A cluster change that awaits the user's confirmation, with functions to preview it.
 
-    The function `tells` takes the current CIB and returns sentences that describe the change's effects. The function
-    `leaves` returns the CIB as it would be after the change. The flag `returns` is true if the change only edits the
-    configuration, and so can be rolled back automatically.
+    The field `tells` is a function that describes the change's effects in sentences. The field `leaves` is a function
+    that predicts the resulting CIB. The field `returns` is true if the change can be rolled back automatically, which
+    is possible only for configuration edits.
     """
 
     tells: Callable[[_Element, Silent], list[str]]
@@ -60,9 +60,10 @@ class PlannedChange:
 
 
 def planned_action(action: Action, ring: RingView | None = None) -> PlannedChange:
-    """Prepare the preview of a cluster action that the user requested with a key.
+    """Prepare the preview of an action requested in the terminal UI, such as stopping a resource.
 
-    A resource move gets no automatic rollback, because its constraint is temporary.
+    The result also states whether the action can be rolled back automatically. A resource move cannot, because its
+    location constraint is temporary.
     """
     returns = cib_edit_for(action) is not None and action.verb != "move"
     return PlannedChange(partial(forecast, action, ring=ring), partial(after_action, action, ring=ring), returns)
@@ -193,7 +194,10 @@ def forecast_command(
 
 
 def after_command(command: str, meant: CommandTraits, cib: _Element, ring: RingView | None = None) -> _Element | None:
-    """Return the CIB after a command, or None if it may have effects outside the CIB. Raises HashellError."""
+    """Predict the CIB that a shell command would produce, without changing the cluster.
+
+    Return None if the command cannot be simulated. Raises HashellError.
+    """
     match meant.name, meant.arguments:
         case "node clearstate", (node,):
             return as_if_down(cib, [node])

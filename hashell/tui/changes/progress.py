@@ -33,7 +33,10 @@ async def wait_until_idle(
 
 
 async def wait_for_action(cluster: Cluster, action: Action, tell: ProgressCallback) -> None:
-    """Wait until an action completes or the cluster is idle. Raises HashellError with the cause if it failed."""
+    """Wait until the cluster has carried out a user's action, such as a move, or has nothing left to do.
+
+    Raises HashellError if the action failed or the wait timed out.
+    """
     awaited = await asyncio.to_thread(_predict_placement, await cluster.newest())
 
     def is_over(cib: _Element) -> bool:
@@ -92,7 +95,10 @@ def _is_demoting(board: Board, nodes: Collection[str]) -> bool:
 
 
 def explain_action_failure(action: Action, cib: _Element) -> str:
-    """Return how and why an action failed, given the CIB of an idle cluster, or "" if it succeeded."""
+    """Explain why a user's request, such as a start or standby, did not take effect; return "" if it did.
+
+    `cib` must have been read after the cluster became idle.
+    """
     board = build_board(cib)
     places = board.places(action.subject)
     match action.verb:

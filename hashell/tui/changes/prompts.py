@@ -1,4 +1,4 @@
-"""The text of confirmation prompts for key actions and typed commands (pure)."""
+"""The wording of the monitor's prompts that ask the user to confirm a cluster change. No I/O."""
 
 from __future__ import annotations
 
@@ -48,8 +48,8 @@ _PROMPTS: Mapping[str, tuple[str, str]] = {
 def prompt_for(action: Action, called: Mapping[str, str] = KEYS) -> tuple[str, str]:
     """Return the confirmation question for a cluster action, and a one-line note on its effect.
 
-    The text may mention a related action, such as the one that reverses this action. `called` maps the name of each
-    such action to the key or command with which the user runs it.
+    `called` maps action names to the keys or commands that run them, so that the note can explain how to undo the
+    action.
     """
     known = _PROMPTS.get(f"{action.verb} {action.argument}") or _PROMPTS[action.verb]
     words = {**called, "it": action.subject or "the whole cluster", "to": action.argument}
@@ -69,7 +69,7 @@ def command_warning(meant: CommandTraits) -> str:
 
 
 def change_label(change: Change) -> str:
-    """Return a label for a change: the command or key action, or for a committed draft a summary of its edits."""
+    """Describe an undo history entry by the command that made it or, for an editor commit, by its edits."""
     return change.words() if change.command == DRAFT_COMMIT_COMMAND else change.command.removeprefix("monitor: ")
 
 

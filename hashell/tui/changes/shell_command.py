@@ -27,7 +27,10 @@ _CLEANUP_SECONDS = 10.0
 
 
 def invocation(source: Source, command: str, *options: str) -> tuple[list[str], dict[str, str]]:
-    """Return the argv and environment that run a hashell command against `source`. Raises HashellError."""
+    """Return the argv and environment that run a hashell command on a cluster or CIB file (`source`).
+
+    Raises HashellError.
+    """
     environment = dict(os.environ)
     if isinstance(source, FileSource):
         environment["CIB_file"] = str(source.path)
@@ -37,7 +40,11 @@ def invocation(source: Source, command: str, *options: str) -> tuple[list[str], 
 
 
 def split_command(command: str) -> list[str]:
-    """Split a command into the arguments of a process. Raises HashellError for an open quote or a secret value."""
+    """Split a hashell command line into arguments for a subprocess.
+
+    Raises HashellError for an unclosed quote, or if the command contains a secret, which would show in the process
+    list.
+    """
     if has_secret_argument(command):
         reason = "the value would show in the process list; use --file PATH, or the hashell prompt"
         raise HashellError(Refused(what=redact_command(command), reason=reason))
@@ -62,7 +69,10 @@ async def run_command(source: Source, command: str) -> str:
 
 
 async def dry_run_command(command: str, cib: etree._Element) -> etree._Element:
-    """Run a command on a copy of the CIB and return the copy. Raises HashellError if it fails or is not CIB-only."""
+    """Preview a hashell command by running it on a copy of the CIB, and return the modified copy.
+
+    Raises HashellError if the command fails or would do more than edit the CIB.
+    """
     with tempfile.TemporaryDirectory(prefix="hashell-") as folder:  # mode 0700
         path = Path(folder) / "cib.xml"
         path.write_bytes(etree.tostring(cib))

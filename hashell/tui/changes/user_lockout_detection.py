@@ -41,11 +41,10 @@ class Lockout:
     def of(cls, words: str, before: Element, after: Element, address: str) -> Lockout:
         """Create the warning and rollback data for a change that would cut the user's connection.
 
-        `words` is the warning text, and `address` is the IP address that the user is connected to. The rollback
-        normally restores the CIB `before`.
+        `words` is the warning text. `address` is the IP address that the user is connected to.
 
-        An earlier edit may already have given the IP resource a new address that has not yet taken effect. In that
-        case, the rollback sets the resource back to `address` instead.
+        The rollback normally restores the CIB `before`. That would not help if `before` already configures a new
+        address that has not taken effect yet. The rollback then only sets the IP resource back to `address`.
         """
         way, earlier = _parse_address(address), deepcopy(after)
         old, new = CibQuery(before), CibQuery(earlier)
@@ -85,7 +84,11 @@ def describe_lockout(forecast: Forecast, before: Element, source: LiveSource, ad
 
 
 def connection_resources(cib: Element, source: LiveSource, address: str) -> dict[str, str]:
-    """Return the resources on which the user's connection depends, each with an explanation. Usually empty."""
+    """Return the resources that could cut off the user's session, as a map from resource id to explanation.
+
+    Examples are the virtual IP that the user logged in to (`address`), and the connection resource of the remote node
+    on which the user works.
+    """
     here, way = source.settings.name or local_hostname(), _parse_address(address)
     configuration = cib.find("configuration")
     if configuration is None:
@@ -126,10 +129,10 @@ async def predict_lockout(leaves: CibPrediction, cib: Element | None, source: So
 
 
 def _changed_address_parameter(primitive: Element, values: Attributes, way: IPv4Address | IPv6Address | None) -> str:
-    """Return the name of a parameter that held the IP address `way` at the resource's start but has changed.
+    """Return the name of a resource's address parameter if it was changed from the IP address `way`, else "".
 
-    Return "" if there is no such parameter. The CIB does not keep old parameter values, only a digest of them. The
-    function therefore substitutes the address for the current value, and checks whether the digest then matches.
+    The old value is the one with which the resource was started. The CIB keeps only a digest of the start parameters.
+    This function therefore substitutes `way` for the current value, and checks whether the digest matches.
     """
     history = (
         f"status/node_state/lrm/lrm_resources/lrm_resource[@id={xpath_literal(primitive.get('id', ''))}]/lrm_rsc_op"

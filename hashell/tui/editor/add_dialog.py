@@ -25,9 +25,10 @@ class InstalledAgents(Protocol):
 
 
 def agents_of(draft: Draft) -> tuple[ClusterAgents, list[str], bool]:
-    """Return the agents available to a draft configuration.
+    """Return the information about resource agents that the editor's Add dialog needs.
 
-    The result is (agent catalogue, names of this host's agents, whether the catalogue is complete).
+    The result is (lookup object for the cluster's agents, names of this host's agents, whether all installed agents are
+    known).
     """
     return draft.agents, draft.agents.names_here(), draft.agents.are_all()
 
@@ -35,11 +36,10 @@ def agents_of(draft: Draft) -> tuple[ClusterAgents, list[str], bool]:
 class AddBox(PickList):
     """The dialog in which the user chooses the agent, wizard or type of configuration object to add.
 
-    Its result identifies the choice in the form that `new_form` expects, or is None if the user cancels.
+    Its result is a string that identifies the choice, or None if the user cancels.
 
-    `here` names the agents on this host, which are listed immediately. The agents of other nodes are added in the
-    background. If `only` is true, that list is taken as complete, and other agents are marked as not installed. `kind`
-    is a prefix, such as "stonith:", that restricts the choices.
+    `here` names this host's agents, which are listed while those of other nodes are being fetched. If `only` is true,
+    agents missing from `here` are marked as not installed. `kind` restricts the choices to a prefix such as "stonith:".
     """
 
     DEFAULT_CSS = """
@@ -67,7 +67,10 @@ class AddBox(PickList):
         self.run_worker(self._fetch_node_agents, thread=True, exit_on_error=False)
 
     def _fetch_node_agents(self) -> None:
-        """Fetch the other nodes' agents in a thread, so that the user can choose without waiting for them."""
+        """Fetch the names of the agents installed on the cluster nodes, and update the Add dialog's choices.
+
+        This runs in a worker thread, so that the dialog is usable in the meantime.
+        """
         things = list_catalogue(self._config, self._agents.names(), only=self._agents.are_all())
         if not get_current_worker().is_cancelled:
             self.app.call_from_thread(self._update_choices, things)

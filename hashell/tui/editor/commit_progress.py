@@ -42,8 +42,8 @@ async def wait_for_commit(source: Source, before: _Element, tell: Callable[[str]
 def new_problems(before: _Element, after: _Element, *, stands: bool = True) -> list[str]:
     """Compare the CIBs before and after a commit, and return a message for each new cluster problem.
 
-    If any problem has a suggested remedy, a final line lists the keys that the user can press. That line includes the
-    undo key if `stands` is true, which means that the commit has not been rolled back.
+    If any problem has a suggested remedy, a line of keyboard shortcuts is appended. Pass `stands=False` if the commit
+    was already rolled back, to omit the undo shortcut.
     """
     known = {problem.what for problem in problems_of(build_board(before))}
     new = [problem for problem in problems_of(build_board(after)) if problem.what not in known]

@@ -131,7 +131,10 @@ class RuleActions(StudioBase):
         )
 
     async def _join(self, name: str, group: str) -> None:
-        """Open a group's form with the resource added as its last member, so that no other member restarts."""
+        """Open the edit form of `group` with the resource `name` appended to its members.
+
+        Adding the resource at the end avoids restarting the existing members.
+        """
         try:
             form = await build_form(self.desk, lambda config, agents: form_of(config, agents, group))
         except HashellError as error:

@@ -1,4 +1,4 @@
-"""The sentence editor, in which a constraint is written by filling the slots of an English sentence."""
+"""An editor that presents a constraint as an English sentence with blanks for the user to fill in."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ class Slots(Static, can_focus=True):
             self.step, self.to = step, to
 
     class Chose(Message):
-        """Posted to move up or down in the list of values offered for a constraint field."""
+        """A UI message that the user pressed Up (`step` -1) or Down (1) in a constraint field's list of values."""
 
         def __init__(self, step: int) -> None:
             super().__init__()
@@ -165,14 +165,17 @@ class RuleView(Editor):
         self._draw()
 
     def _selected_resources(self) -> list[str]:
-        """Return the resource ids in the constraint editor's current field, or [] unless it holds two or more."""
+        """Return the resource ids to preselect when the constraint editor's current field lists several.
+
+        Return [] for a field that holds a single resource or another kind of value.
+        """
         words = self.sentence.values.get(self.slot, "").split()
         several = self._takes_several and len(words) > 1
         return [word for word in words if word not in "{}"] if several else []
 
     @property
     def _is_changed(self) -> bool:
-        """Whether the user has entered a value that is not yet stored in the constraint's current field."""
+        """Whether the focused field has typed text or a resource selection not yet applied to the constraint."""
         return self.typed is not None or self.marked != self._selected_resources()
 
     def _update_choices(self) -> None:

@@ -43,7 +43,10 @@ class DraftSnapshot:
     original: Configuration = field(default_factory=_empty_configuration)
 
     def text(self, name: str, *, reveal: bool = False) -> str:
-        """Return an object in crm syntax, even if the draft deletes it, or '' if it is unknown."""
+        """Return the crm statement for a configuration object in the editor, or '' if there is no such object.
+
+        If the uncommitted changes delete the object, its original definition is returned.
+        """
         for config in (self.config, self.original):
             element = config.find(name)
             if element is not None:
@@ -52,7 +55,10 @@ class DraftSnapshot:
 
 
 class StaticConnection(Connection):
-    """A read-only connection to a fixed CIB, for past states and read-only views."""
+    """A stand-in for a cluster connection that always returns the same CIB.
+
+    It lets the editor display a historical or read-only configuration.
+    """
 
     def __init__(self, cib: etree._Element) -> None:
         super().__init__()

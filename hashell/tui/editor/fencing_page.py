@@ -180,7 +180,7 @@ class FencingPage(Vertical):
             self.run_worker(self._run_tests(self._ask, new))
 
     async def _run_tests(self, ask: DeviceTester, wanted: list[tuple[str, str]]) -> None:
-        """Test the devices one at a time, because many accept only one connection."""
+        """Test each (fence device, node) pair in turn, because many fence devices accept only one connection."""
         for device, node in wanted:
             try:
                 self._tests[device, node] = await ask(device, node)

@@ -16,7 +16,10 @@ from hashell.tui.editor.draft_worker import DraftWorker
 
 
 async def build_form(desk: DraftWorker, make: Callable[[Configuration, ClusterAgents], Form]) -> Form:
-    """Build a form from a snapshot of the draft, unaffected by later changes. Raises HashellError."""
+    """Build an editor form by calling `make` on the user's uncommitted configuration. Raises HashellError.
+
+    The form sees a snapshot, so later edits do not affect it.
+    """
 
     def work(draft: Draft) -> Form:
         return make(Configuration(draft.config.root, draft.agents, CrmParser()), draft.agents)

@@ -25,7 +25,10 @@ _KEYS = "▶ starts after  ● runs with  ✗ apart  ←↑↓→ Walk  Enter Op
 
 
 class GraphCanvas(ScrollView, can_focus=True):
-    """The scrollable constraint graph. The selection is an item in a box, or an edge followed from one."""
+    """A scrollable diagram that draws resources in boxes, and constraints as lines between them.
+
+    The user can select a resource, or move from there onto one of its constraints.
+    """
 
     DEFAULT_CSS = "GraphCanvas { height: 1fr; scrollbar-size: 1 1; }"
     BINDINGS = [
@@ -41,10 +44,10 @@ class GraphCanvas(ScrollView, can_focus=True):
     ]
 
     class Moved(Message):
-        """Posted when the selection changes."""
+        """Posted when the selection in the constraint graph changes."""
 
     class Opened(Message):
-        """Posted when the user opens the selected object."""
+        """A UI message that the user wants to open the resource or constraint selected in the constraint graph."""
 
     def __init__(self, wanted: str = "") -> None:
         super().__init__()
@@ -104,7 +107,10 @@ class GraphCanvas(ScrollView, can_focus=True):
     # -- moving -------------------------------------------------------------------------------------------------
 
     def _edges_on_side(self, side: int) -> list[DrawnEdge]:
-        """Return the edges on the left (-1) or right (1) of the selected item, from top to bottom."""
+        """Return the constraint graph edges attached to one side of the selected box, from top to bottom.
+
+        `side` is -1 for the left and 1 for the right.
+        """
         spot = self.spot
         found = [t for t in self.drawing.tracks if spot is (t.right if side < 0 else t.left)]
         return sorted(found, key=lambda t: (t.left if side < 0 else t.right).y)

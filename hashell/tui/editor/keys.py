@@ -1,6 +1,7 @@
 """The configuration editor's commands, from which key bindings, footer, help and search entries are built.
 
-None of these keys changes the cluster if it is pressed by mistake on the monitor's main screen.
+A user may press an editor shortcut on the main status screen by mistake. The shortcuts are chosen so that this never
+changes the cluster.
 """
 
 from __future__ import annotations

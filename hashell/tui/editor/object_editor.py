@@ -1,4 +1,4 @@
-"""The base class of the widgets that edit one configuration object as a form, a sentence or crm text."""
+"""The base class of the terminal UI widgets that edit one configuration object, such as a resource."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ class Editor(Vertical):
     was_left = False  # reopened with the input of a cancelled editor
 
     class Changed(Message):
-        """Posted when the input changes. `statement` is None while it is incomplete."""
+        """Posted when the user edits a configuration object's definition.
+
+        `statement` is the resulting crm statement, or None while the input is incomplete.
+        """
 
         def __init__(self, statement: str | None, faults: tuple[str, ...] = ()) -> None:
             super().__init__()
@@ -33,7 +36,7 @@ class Editor(Vertical):
         """Posted when the user cancels the edit."""
 
     class Explained(Message):
-        """Posted with the help or error text for the cursor position."""
+        """A Textual message with the help or error text to show for the editor's current cursor position."""
 
         def __init__(self, text: str) -> None:
             super().__init__()

@@ -21,7 +21,10 @@ _LOST = f"lost on {{}}; {_STATE_UNKNOWN}"
 
 
 def object_status_lines(entry: Entry, config: Configuration, board: Board, *, stale: bool = False) -> list[str]:
-    """Return the state and constraint sections for an object of the draft. `stale` means the cluster is unreachable."""
+    """Return the lines that describe an object's current state and constraints in the configuration editor.
+
+    Set `stale` if the cluster is unreachable, to label the state as the last known one.
+    """
     lines: list[str] = []
     is_alone = bool(board.dc) and not (board.have_quorum or board.partial)
     now = "When the cluster last answered" if stale else _NO_QUORUM_TITLE if is_alone else "Now"
@@ -56,7 +59,10 @@ def _describe_node_resources(node: NodeView, views: Sequence[ResourceView], unse
 
 
 def _states(views: Sequence[ResourceView]) -> Iterator[str]:
-    """Yield status lines for the given resources: one per state with its nodes, then one for inactive ones."""
+    """Yield lines for the editor that show where the given resources are running.
+
+    Nodes on which the resources have the same state share a line. A final line reports resources that run nowhere.
+    """
     places: dict[str, dict[str, bool]] = {}
     leaves = [view for view in views if view.kind == "primitive"]
     for view in leaves:
@@ -73,7 +79,7 @@ def _states(views: Sequence[ResourceView]) -> Iterator[str]:
 
 
 def _state_template(view: ResourceView) -> str:
-    """Return a template that describes a resource's state, with {} for its nodes."""
+    """Return a format string for a resource's state, such as "runs on {}", where {} stands for its nodes."""
     if view.lost:
         return _LOST
     if view.failed or view.blocked:

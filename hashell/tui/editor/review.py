@@ -172,7 +172,10 @@ class Review(ConfirmationMixin, Screen[None]):
         self._forecast = known
 
     def _is_shown(self, draft: etree._Element | None) -> bool:
-        """Return whether the given CIB still matches the draft configuration, ignoring the status section."""
+        """Return whether a previewed CIB (`draft`) still has the same configuration section as the editor.
+
+        If not, the preview on the screen is outdated.
+        """
         now = self._desk.picture.config.root
         return now is draft or (
             draft is not None and are_elements_equal(draft.find("configuration"), now.find("configuration"))
@@ -289,7 +292,10 @@ class Review(ConfirmationMixin, Screen[None]):
                 self._back.is_done = True
 
     def _place(self) -> Source | None:
-        """Return the cluster endpoint that the monitor currently uses: the original node or a fallback node."""
+        """Return the source from which the terminal UI currently reads the cluster.
+
+        This differs from the original source if the UI has reconnected through another node.
+        """
         return self._view.watched.source or self._usual
 
     def _is_read_only_fallback(self) -> bool:
@@ -314,13 +320,13 @@ class Review(ConfirmationMixin, Screen[None]):
             await asyncio.sleep(_POLL_SECONDS)
 
     async def _answered(self, work: Callable[[], Awaitable[T]], asked: Source | None, until: float) -> T:
-        """Run the cluster request `work()` and return its result, unless its node becomes unreachable.
+        """Await the cluster request `work()` and return its result, giving up if the node `asked` is lost.
 
-        `asked` is the node that receives the request. Raises HashellError if the monitor switches to another node, or
-        is still disconnected at the deadline `until`.
+        Raises HashellError if the monitor switches to another node, or is disconnected after the monotonic time
+        `until`.
 
-        The first node may still process the abandoned request. Retrying a commit is safe nevertheless, because the same
-        commit is applied only once.
+        The lost node may still process the request. Retrying a commit elsewhere is safe, because the same commit is
+        applied only once.
         """
         task = asyncio.ensure_future(work())
         while not (await asyncio.wait({task}, timeout=_POLL_SECONDS))[0]:
@@ -385,7 +391,11 @@ class Review(ConfirmationMixin, Screen[None]):
             self.dismiss()
 
     async def _wait_until_idle(self, rest: Callable[[], Awaitable[list[str]]]) -> list[str]:
-        """Wait until the cluster is idle and return its new problems. Retry if it is too busy to answer."""
+        """Wait for the cluster to become idle after a commit, and return the problems that have appeared.
+
+        The `rest` callback does the waiting. It is retried if the cluster does not answer, unless an automatic rollback
+        is pending.
+        """
         while True:
             try:
                 return await self._run_with_failover(rest)

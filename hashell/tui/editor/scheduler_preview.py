@@ -84,9 +84,9 @@ class SimulationProcess:
 
 
 class Forecaster:
-    """A background task that computes the latest requested forecast and skips superseded requests.
+    """Predicts in the background which cluster actions the edited configuration would cause.
 
-    `on_forecast` receives each forecast, and whether it answers the latest request.
+    If requests pile up, only the newest is computed. `on_forecast(prediction, is_latest)` receives each result.
     """
 
     def __init__(self, on_forecast: Callable[[Forecast, bool], None]) -> None:

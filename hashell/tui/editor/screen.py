@@ -116,10 +116,10 @@ class Studio(RuleActions):
     # -- editing ------------------------------------------------------------------------------------------------
 
     async def open_editor(self, editor: Editor, about: str, title: str, written: Configuration | None = None) -> None:
-        """Show an editor widget for a configuration object in the right pane.
+        """Show an editor widget in the right pane for the object with the id `about` ('' for a new object).
 
-        `about` is the object's id, or '' for a new object. `written` is the version of the draft configuration from
-        which the widget was filled in. It defaults to the current version.
+        `written` is the draft configuration on which the edit is based, by default the current one. It is kept to
+        detect whether another user changes the object during the edit.
         """
         self.written = written or self.desk.picture.config
         await self.close_editor()
@@ -240,7 +240,7 @@ class Studio(RuleActions):
         return self.editor is not None and (self.editor.is_typed or self.editor.was_left)
 
     async def on_editor_left(self) -> None:
-        """Close a cancelled editor, keeping its input so that the next undo can restore it."""
+        """Close an object's editor when the user cancels it, keeping the typed input so that undo can restore it."""
         editor, left = self.editor, None
         if editor is not None and self._is_typed:
             again = editor.again()

@@ -97,7 +97,10 @@ class _OtherObjects:
 
 
 class TextView(Editor):
-    """An editor for raw crm text, which the draft then parses. `edited` is the object's id, or '' for a new one."""
+    """A widget for editing a configuration object in crm syntax, with highlighting and completion.
+
+    `edited` is the object's id, or '' for a new object.
+    """
 
     DEFAULT_CSS = """
     TextView StatementArea { height: auto; min-height: 3; max-height: 60%; border: none; padding: 0; }

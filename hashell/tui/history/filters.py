@@ -43,7 +43,10 @@ class HistoryFilter:
         return ", ".join([*parts, *([f"with “{self.text}”"] if self.text else [])])
 
     def of(self, moments: Iterable[TimelineEntry], parts: Mapping[str, set[str]]) -> list[TimelineEntry]:
-        """Return the events that match the filter. `parts` maps each group or clone to its members."""
+        """Return the cluster history entries in `moments` that match this filter.
+
+        `parts` maps each group or clone to its members, so that filtering by a group also finds its members' entries.
+        """
         wanted = mention_pattern(parts.get(self.name, {self.name}) | {self.name}) if self.name else None
         text = self.text.lower()
         return [
@@ -72,7 +75,10 @@ def parts_of(board: Board) -> dict[str, set[str]]:
 
 
 def filter_choices(board: Board, text: str) -> list[Item]:
-    """Return the filter choices that match `text`, followed by a free-text search for it."""
+    """Return the menu entries for filtering the cluster history that match the user's typed `text`.
+
+    Unless `text` is blank, the last entry offers to search the events for it.
+    """
     words = text.lower().split()
     found = [item for item in _all_choices(board) if all(word in f"{item[1]} {item[2]}".lower() for word in words)]
     return [*found, *([(f"text {text}", f"“{text}”", "events containing this text")] if text.strip() else [])]

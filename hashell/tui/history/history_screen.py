@@ -127,7 +127,7 @@ class PastView(Screen[None]):
             self.draw()
 
     def draw(self) -> None:
-        """Redraw the timeline, keeping the cursor on its event."""
+        """Redraw the history screen's list of cluster events, keeping the same event selected."""
         if not self.is_attached:
             return
         now, board = time.time(), self._view.live.board
@@ -158,7 +158,10 @@ class PastView(Screen[None]):
         return format_problem_count(len(self._view.problems()), len(self._view.notices()))
 
     def _older(self) -> list[Row]:
-        """Return the row that loads older events, if there may be any."""
+        """Return a list with the history table's "older" row, which the user selects to load earlier events.
+
+        The list is empty while events are still loading, or if the displayed period has no start time.
+        """
         if not self._start or not self._historian.whole:
             return []
         text = f"from before {format_local_time(self._start)}: Enter reads more"

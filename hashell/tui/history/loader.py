@@ -53,7 +53,10 @@ class HistoryLoader:
         return [moment for part in self._parts.values() for moment in part.values()]
 
     async def run(self, kind: str, what: Sequence[str], start: float) -> None:
-        """Run the child process that loads cluster history since `start`, and handle its output until cancelled."""
+        """Load the cluster's history since the time `start` in a child process, and process its JSON messages.
+
+        Cancelling this coroutine ends the child process.
+        """
         self.whole = False
         self._process = process = await asyncio.create_subprocess_exec(
             *python_command("hashell.status.timeline.service"),

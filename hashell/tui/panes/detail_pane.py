@@ -58,11 +58,11 @@ class DetailRequest:
 
     @property
     def whole(self) -> bool:
-        """Whether the detail pane shows the selected row's full text, which the table may have cut off."""
+        """Whether the detail pane repeats the selected row's text in full, as on every tab but the status table."""
         return self.tab != "board"
 
     def is_like(self, other: DetailRequest | None) -> bool:
-        """Return whether another request would show the same text in the detail pane.
+        """Return whether the detail pane would show the same text for `other` as for this selection and state.
 
         New results of successful monitor operations do not count as a difference.
         """
@@ -85,11 +85,11 @@ class DetailRequest:
 
     @property
     def selects_all_nodes(self) -> bool:
-        """Whether the selection is the whole row of node states, so that there is no single node to describe."""
+        """Whether the cursor is on the table row that shows all nodes' states, without selecting any one node."""
         return self.row.kind == "node" and not (self.node or self.row.subject) and not self.whole
 
     def answer(self) -> list[str]:
-        """Return the lines for the pane: the row's full text and its details. This may be slow."""
+        """Return the lines that the monitor's detail pane shows for the selected table row. This may be slow."""
         lines = ["  ".join(text for text, _ in self.row.cells if text)] if self.whole else []
         try:
             story = self._build_details()
@@ -121,9 +121,10 @@ class DetailRequest:
 
 
 def _scheduler_fingerprint(shot: Snapshot) -> tuple[object, ...]:
-    """Return the configuration version and transient node attributes, to detect outdated explanations.
+    """Return a value that changes whenever the configuration or a transient node attribute does.
 
-    Both affect scheduling, but can change without any change in the status table.
+    The detail pane uses it to detect that its explanation of a scheduler decision is outdated, even if the status table
+    looks the same.
     """
     if shot.cib is None:
         return ()
@@ -145,7 +146,7 @@ class Lines(Widget):
             self.refresh()
 
     def age(self) -> None:
-        """Mark the displayed text as possibly outdated."""
+        """Mark the detail pane's text as possibly outdated, and redraw the pane."""
         self._old = bool(self._lines)
         self.refresh()
 

@@ -1,7 +1,7 @@
-"""The monitor's header (cluster name, state, data age and problems) and its footer of keys.
+"""The header (cluster name, state, data age, problems) and the key hint footer of `hashell monitor`.
 
-Each line is fitted to the screen. Urgent items (stale data, a past or simulated state, maintenance, no fencing) are
-never dropped; they wrap onto another line.
+Items that do not fit the screen width are dropped. Urgent items wrap onto another line instead: stale data, a past or
+simulated state, maintenance mode and missing fencing.
 """
 
 from __future__ import annotations
@@ -73,11 +73,10 @@ def draft_label(view: ClusterView) -> str:
 def heading_text(
     view: ClusterView, pieces: Sequence[HeaderItem], width: int, styles: Mapping[str, Style], *, draft: bool = True
 ) -> Text:
-    """Render the header of a screen other than the main one, from the items in `pieces`.
+    """Render a secondary screen's header from `pieces`, adding urgent warnings such as NO QUORUM.
 
-    Urgent cluster warnings are added. If `draft` is true, a label for any uncommitted configuration changes is added
-    too. The additions go before the first item that has rank 0, the rank of items that are never dropped for lack of
-    space.
+    With `draft`, a label for uncommitted configuration changes is added too. Optional items are dropped if the header
+    exceeds `width`. The additions go before the first item that is not optional.
     """
     cib = view.live.cib
     urgent = cluster_warnings(view.live.board) if cib is not None else []
@@ -205,12 +204,13 @@ def problems_text(
     coming: Mapping[str, Sequence[str]] | None = None,
     without: str = "no problems",
 ) -> Text:
-    """Render the cluster's most serious problems and notices in at most `most` lines.
+    """Render the cluster's most serious problems and notices for the terminal UI's header.
 
-    If some do not fit, the last line says how many were omitted. The callback `called` formats each suggested command.
+    `most` is the line limit; if problems are omitted, the last line counts them. The callback `called` formats the
+    commands that the messages suggest.
 
-    If there is nothing to report, the text in `without` is shown, followed by the pending actions in `coming`. That
-    argument maps a label, such as "starting", to resource names.
+    `without` is the text to show if there are no findings. It is followed by the pending actions in `coming`, such as
+    {"starting": ["web"]}.
     """
     if not findings:
         line = Text(without, style=styles.get("ok", Style()), no_wrap=True)

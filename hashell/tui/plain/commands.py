@@ -14,7 +14,10 @@ PROMPT_COMMANDS = {"clear": "clear", "start": "start", "standby": "online", "und
 
 @dataclass(frozen=True)
 class PlainCommand:
-    """A plain-mode command: its help text and argument names. Arguments in brackets are optional."""
+    """A command of the cluster monitor's line-oriented mode for screen readers.
+
+    `about` is the help text. `takes` names the arguments, with optional ones in brackets.
+    """
 
     about: str
     takes: tuple[str, ...] = ()

@@ -103,7 +103,7 @@ def resource_lines(board: Board) -> Iterator[str]:
 
 
 def tab_lines(tab: str, view: ClusterView, now: float) -> Iterator[str]:
-    """Yield a line per row of a tab, labelling each cell with its column heading."""
+    """Render the table on one of the monitor's tabs as plain text, one line of `heading: value` pairs per row."""
     if tab == "constraints":
         configuration = view.shown.cib.find("configuration") if view.shown.cib is not None else None
         said = sentences_in(configuration).values() if configuration is not None else ()

@@ -53,7 +53,10 @@ _POLL_SECONDS = 1.0
 
 
 class PlainMonitor:
-    """A line-oriented monitor. `say` prints one line; `lines` queues the input, with None for end of file."""
+    """The cluster monitor for screen readers, which reads commands and prints plain lines of text.
+
+    The callback `say` prints one line. Input is read from the queue `lines`, where None means end of file.
+    """
 
     def __init__(self, watched: list[MonitorTarget], say: Say, *, read_only: bool = False) -> None:
         self.views = [ClusterView(one) for one in watched]
@@ -74,7 +77,7 @@ class PlainMonitor:
 
     @property
     def operator(self) -> ChangeExecutor | None:
-        """The object that applies the user's changes to the cluster, or None in a read-only view."""
+        """The executor for cluster changes requested in screen reader mode, or None if the session is read-only."""
         return None if self._read_only else self.view.watched.operator
 
     def say(self, lines: Iterable[str]) -> None:
@@ -312,7 +315,7 @@ class PlainMonitor:
         return agreed and not is_early
 
     def _follow(self, command: str, work: Callable[[ProgressCallback], Awaitable[str]], planned: PlannedChange) -> None:
-        """Run a change in the background, printing its progress and result."""
+        """Start a cluster change that the user requested as a background task, which prints progress and result."""
         self._changes.create_task(self._run_change(command, work, planned))
 
     async def _run_change(

@@ -18,7 +18,10 @@ _STYLES = {"with": "ok", "apart": "bad", "after": "mark", "needs": "warn"}
 
 
 def constraint_rows(cib: etree._Element | None) -> list[Row]:
-    """Return the rows of the dependency trees. Each resource is expanded only once."""
+    """Return table rows that show the constraints as trees, with each resource's dependencies below it.
+
+    If a resource appears several times, its dependencies are listed only once.
+    """
     configuration = cib.find("configuration") if cib is not None else None
     if configuration is None:
         return []
@@ -42,7 +45,7 @@ def constraint_rows(cib: etree._Element | None) -> list[Row]:
 class _Tree:
     """Builds the table rows that show each resource's constraints as a dependency tree.
 
-    `below` maps each resource to its dependencies and its own constraints.
+    `below` maps a resource id to the constraints that are drawn as branches under that resource.
     """
 
     def __init__(self, sentences: Mapping[str, str]) -> None:

@@ -43,9 +43,10 @@ def explain_row(
     problems: Sequence[str] = (),
     called: Callable[[str], str] = str,
 ) -> DetailReport:
-    """Return the details for a row and the selected column's `node`. This may read logs and be slow.
+    """Build the details page for the node, resource, constraint or event in a row of the terminal UI.
 
-    `problems` are the texts of all current problems. `called` formats suggested commands.
+    This may read logs and be slow. `node` is the node of the selected column. `problems` holds the messages to list on
+    the "All nodes" page. `called` converts a suggested command to the text to display.
     """
     logs = replay.log_lines if replay is not None else no_logs
     records = replay.records if replay is not None else None

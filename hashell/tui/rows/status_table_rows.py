@@ -64,7 +64,7 @@ class Folds:
 
 
 class RowCache:
-    """A cache that reuses the rows of unchanged resources between snapshots."""
+    """A cache of the status table's rows, so that a refresh rebuilds only those of changed resources."""
 
     def __init__(self) -> None:
         self._rows: dict[str, tuple[tuple[int, ...], bool, tuple[str, ...], Row, object]] = {}
@@ -129,9 +129,10 @@ def _problem_resources(board: Board) -> set[str]:
 
 
 def _matches_filters(view: ResourceView, parts: tuple[ResourceView, ...], told: set[str] | None, text: str) -> bool:
-    """Return whether a resource passes the search text filter and the problems-only filter.
+    """Return whether the status table should show a resource, given the user's search text and filter.
 
-    `told` holds the resources with reported problems, or is None if the problems-only filter is off.
+    To show only resources with problems, pass the ids named in problem reports as `told`; otherwise pass None. A
+    resource can also match through its members, `parts`.
     """
     if told is not None and not any(each.problem or base_name(each.id) in told for each in (view, *parts)):
         return False

@@ -56,7 +56,10 @@ def state_of(view: ClusterView, age: float) -> Cell:
 
 
 def names_of(views: Sequence[ClusterView]) -> list[str]:
-    """Return the cluster names, adding the data source to those that are not unique."""
+    """Return a display name for each monitored cluster.
+
+    If several clusters have the same name, the host or file that each is read from is added in parentheses.
+    """
     names = [view.live.board.cluster_name or view.watched.name for view in views]
     return [
         f"{name} ({view.watched.name})" if names.count(name) > 1 else name

@@ -52,14 +52,18 @@ class PendingRollback:
 
     @classmethod
     async def prepare(cls, source: LiveSource, cut: Lockout) -> PendingRollback:
-        """Arm the automatic rollback of a change. Raises HashellError."""
+        """Schedule a rollback that undoes a change unless the user confirms it in time. Raises HashellError."""
         return cls(await asyncio.to_thread(Guard.arm, source, cut.before, cut.after, KEEP_SECONDS), cut.words)
 
     @classmethod
     async def of(
         cls, planned: PlannedChange, cib: etree._Element | None, source: Source | None
     ) -> PendingRollback | None:
-        """Arm a rollback if the change is reversible and would disconnect the user; otherwise return None."""
+        """Schedule and return an automatic rollback for a change that would cut off the user's session.
+
+        The rollback runs unless the user confirms the change in time. Return None if no lockout is predicted or the
+        change cannot be undone.
+        """
         cut = await predict_lockout(planned.leaves, cib, source) if planned.returns else None
         return await cls.prepare(source, cut) if cut is not None and isinstance(source, LiveSource) else None
 

@@ -29,10 +29,10 @@ _STEPS = 2
 class StoryView(ModalScreen[str]):
     """The page that shows the details of a cluster object, with a list of suggested commands.
 
-    Its result is the command that the user selected, or ''.
+    The page's result is the command that the user selected, or ''.
 
-    When the cluster changes, the page calls `anew()` and then runs the returned function to rebuild the details. Pass
-    None as `anew` if the details never change, as for a past cluster state.
+    The optional callback `anew` keeps the details current. It is called after a cluster change, and returns a function
+    that builds the new details in a worker thread. Omit it for a past cluster state.
     """
 
     DEFAULT_CSS = PAGE_CSS.format(name="StoryView")

@@ -1,4 +1,4 @@
-"""The find box dialog: incremental search of objects and actions, and completion of hashell commands."""
+"""The terminal UI's search dialog, which finds resources, nodes, actions and commands as the user types."""
 
 from __future__ import annotations
 
@@ -31,7 +31,10 @@ class FindBox(PickList):
         self._things, self._words = things, words
 
     def _found(self, text: str) -> list[Item]:
-        """Return the matches for `text`, followed by hashell commands that contain its words anywhere."""
+        """Return the search dialog's results for the typed text.
+
+        Direct matches come first. They are followed by any other hashell commands that contain the typed words.
+        """
         found, command = self._primary_matches(text), " ".join(text.split())
         known = [(f"{_FILL}{name}", name, about) for name, about in self._words.after(ALL) if name != command]
         return [*found, *(item for item in match_items(known, text) if item not in found)] if command else found

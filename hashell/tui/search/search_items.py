@@ -82,9 +82,9 @@ def _is_searchable(command: Command) -> bool:
 
 
 def _board_actions() -> set[str]:
-    """Return the names of the main screen's key actions.
+    """Return the names of the actions that have keyboard shortcuts on the main screen of `hashell monitor`.
 
-    On that screen, they take precedence over configuration editor actions of the same name.
+    A search from that screen omits the configuration editor's actions with the same names.
     """
     return {command.action for command in COMMANDS}
 

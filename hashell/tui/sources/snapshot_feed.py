@@ -28,14 +28,14 @@ REST = 2.0
 
 
 class SnapshotSource(Protocol):
-    """A source of snapshots: one connection to a cluster or a file."""
+    """A connection to a live cluster or a file, from which the terminal UI reads the cluster's current state."""
 
     async def snapshot(self) -> Snapshot: ...
 
     def on_change(self, callback: Callable[[], None]) -> None: ...
 
     async def alive(self) -> None:
-        """Wait until the cluster or file responds, as a liveness check."""
+        """Check that the monitored cluster or CIB file is still available, returning once it has answered."""
 
     async def wait_lost(self) -> str:
         """Wait until the connection is lost, and return the reason."""
@@ -108,7 +108,7 @@ class Feed:
         self._changed.set()
 
     async def catch_up(self) -> None:
-        """Wait until a snapshot taken after this call is shown, for at most CATCH_UP_SECONDS."""
+        """Request a fresh cluster status and wait until it is displayed. Give up silently after CATCH_UP_SECONDS."""
         self._asked += 1
         wanted = self._asked
         self._changed.set()

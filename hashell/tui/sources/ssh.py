@@ -1,7 +1,7 @@
 """Read-only monitoring of a cluster over SSH (`ssh:[USER@]HOST`).
 
-The remote host sends frames from `hashell monitor --stream` or, without hashell, from a shell loop around Pacemaker's
-tools.
+The remote host runs `hashell monitor --stream`, which sends the cluster status as a series of XML documents. If hashell
+is not installed there, a shell loop polls Pacemaker's tools instead.
 """
 
 from __future__ import annotations
@@ -64,7 +64,10 @@ class SshSnapshotSource:
         self._complaint = asyncio.ensure_future(self._read_last_error())
 
     async def first(self) -> None:
-        """Wait for the first CIB. Raises HashellError with ssh's error output if the stream ends first."""
+        """Wait until the remote host has sent its first CIB over ssh.
+
+        Raises HashellError with ssh's error output if the connection ends before that.
+        """
         while self._cib is None:
             if not await self._more():
                 raise HashellError(Refused(what=f"connecting to {self._host}", reason=await self._reason()))

@@ -59,7 +59,7 @@ FENCER_TIMEOUT = 1.0
 
 
 class LiveSnapshotSource:
-    """A snapshot source for a live cluster."""
+    """Supplies the `hashell monitor` UI with a live cluster's status, and notifies it of changes."""
 
     def __init__(self, cluster: Cluster, source: LiveSource) -> None:
         self._cluster, self._source = cluster, source
@@ -113,7 +113,10 @@ class LiveSnapshotSource:
         await self._cluster.close()
 
     def _schedule_refresh(self) -> None:
-        """Schedule another snapshot, because fencing and membership state can change without a CIB update."""
+        """Schedule a refresh of the monitor's cluster status, unless one is already scheduled.
+
+        CIB notifications are not enough, because fencing and membership state can change without a CIB update.
+        """
         if self._later is None:
             self._later = asyncio.get_running_loop().call_later(SIDE_SECONDS + 0.1, self._refresh_now)
 
@@ -137,7 +140,10 @@ class LiveSnapshotSource:
         return shot
 
     async def _query_daemons(self) -> None:
-        """Query the fencing history and membership. If the fencer hangs, keep its last answer and continue."""
+        """Refresh the monitor's copy of the fencing history, the membership and the fencing lease state.
+
+        If the fencer does not reply in time, the previous fencing history is kept.
+        """
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(FENCER_TIMEOUT):
                 events = await self._cluster.fencing_history()
@@ -156,7 +162,10 @@ def _membership_fingerprint(ring: RingView | None, lease: LeaseView | None) -> o
 
 
 def _is_fencing(board: Board) -> bool:
-    """Return whether fencing is pending. It must be polled, because a failed attempt does not change the CIB."""
+    """Return whether a node is unclean or a fencing action is pending.
+
+    The caller must then poll the fencing history, because a failed attempt causes no CIB notification.
+    """
     return any(node.state == "UNCLEAN" for node in board.nodes) or any(e.state == "pending" for e in board.fencing)
 
 
@@ -257,7 +266,11 @@ def target_for_source(source: Source) -> MonitorTarget:
 
 
 def _neighbours(settings: NodeSettings) -> list[MonitorTarget]:
-    """Return fallback targets: the other nodes of an embedded cluster, or this host's peers over SSH."""
+    """Return the other nodes that `hashell monitor` can connect to if this node stops answering.
+
+    They are the nodes in corosync.conf that can run resources, reached over SSH, or the other nodes of an embedded
+    cluster.
+    """
     if settings.embedded:
         nodes = embedded_nodes(settings.state_dir.parent.parent)
         return [target_for_source(LiveSource(node)) for node in nodes if node.name != settings.name]
@@ -269,7 +282,10 @@ def _neighbours(settings: NodeSettings) -> list[MonitorTarget]:
 
 
 def target_for_directory(folder: Path) -> MonitorTarget:
-    """Return the target for a directory of scheduler inputs. Raises HashellError if it has none."""
+    """Return a read-only data source with which the monitor replays the scheduler inputs in a directory.
+
+    Raises HashellError if the directory contains no scheduler inputs.
+    """
     replay = replay_in(folder)
 
     async def connect() -> SnapshotSource:
@@ -279,7 +295,10 @@ def target_for_directory(folder: Path) -> MonitorTarget:
 
 
 def target_for_host(host: str) -> MonitorTarget:
-    """Return the target for an SSH host. Raises HashellError if the host name is invalid."""
+    """Return the connection details with which the terminal UI monitors a cluster over SSH to `[USER@]HOST`.
+
+    Raises HashellError if `host` is empty or starts with a hyphen.
+    """
     if not host or host.startswith("-"):
         raise HashellError(Refused(what=f"{PREFIX}{host}", reason=f"missing host: expected {PREFIX}[USER@]HOST"))
 

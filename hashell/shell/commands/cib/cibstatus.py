@@ -200,7 +200,7 @@ def op(session: Session, words: list[str]) -> None:
 
 
 def _parse_op_arguments(words: list[str], nodes: list[str]) -> tuple[int, int | None, str]:
-    """Parse arguments into (return code, operation status, node). Raises HashellError."""
+    """Parse the arguments of `cibstatus op` into (return code, operation status, node). Raises HashellError."""
     rc = state = None
     target = ""
     for word in words:

@@ -243,8 +243,8 @@ def _refuse_new_cycles(before: Cib, after: Cib, *, force: bool) -> None:
 async def _find_running_deleted(session: Session, path: Path) -> list[str]:
     """Return the running resources that committing a shadow CIB would delete.
 
-    These may have been added to the cluster after the shadow CIB was created. Raises HashellError instead if a shadow
-    CIB with no resources at all would delete running ones.
+    They may have been added to the cluster after the shadow CIB was created. Raises HashellError if there are any and
+    the shadow CIB defines no resources, since that is probably a mistake.
     """
     from hashell.status.dashboard.build import read_board
 

@@ -21,7 +21,10 @@ _SETTLE_SECONDS = 120.0
 
 
 class SessionCluster:
-    """Implements the `hashell.deploy.local_cluster.LocalCluster` protocol with a shell session."""
+    """Lets the cluster setup code query and configure the running cluster through a shell session.
+
+    It implements the `hashell.deploy.local_cluster.LocalCluster` protocol.
+    """
 
     def __init__(self, session: Session) -> None:
         self._session = session

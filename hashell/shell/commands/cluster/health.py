@@ -29,7 +29,10 @@ _UNSUPPORTED = {
 
 
 def health(session: Session, words: Arguments) -> ExitCode:
-    """Print all checks. Succeed only if none found a problem and none is unknown."""
+    """Run the checks of `cluster health` and print their results.
+
+    Return an error exit code if any check found a problem or was inconclusive.
+    """
     if words.has("--query-device") and len(words) == 2:
         session.out(json.dumps(session.run(query_device(session.connection.place(), *words))))
         return ExitCode.OK

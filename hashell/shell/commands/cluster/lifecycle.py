@@ -42,7 +42,10 @@ def _embedded_directory(session: Session) -> Path:
 
 
 def open_embedded(session: Session, nodes: int | None = None, remotes: int | None = None) -> EmbeddedCluster | None:
-    """Return the user's embedded cluster, or None if none exists and no node count is given."""
+    """Open the user's embedded cluster, whose nodes all run as processes on this host.
+
+    `nodes` is the number of nodes to use if the cluster does not exist yet. Without `nodes`, return None in that case.
+    """
     from hashell.stack.embedded.cluster import EmbeddedCluster, NoCluster
 
     try:
@@ -149,7 +152,10 @@ def _report_started(session: Session, cluster: EmbeddedCluster) -> None:
 
 
 def _has_services(session: Session) -> bool:
-    """Return whether the user has configured resources, which loading an example might overwrite."""
+    """Return whether the CIB has any resources other than fence devices and remote node connections.
+
+    Loading an example configuration might overwrite such resources.
+    """
     try:
         query = session.cib().query
     except HashellError:  # the nodes are still starting
@@ -227,9 +233,10 @@ def _warn_of_unstored_changes(session: Session) -> None:
 
 
 def _confirm_stop(session: Session, cluster: EmbeddedCluster | None, names: list[str]) -> bool:
-    """Have the user confirm any outage from stopping the nodes. Return False if this host cannot predict the effect.
+    """Ask the user to confirm any outage that stopping the nodes would cause. Raises HashellError if declined.
 
-    Raises HashellError if the user declines.
+    Return True if the stop was confirmed or needs no confirmation, as when all nodes are stopped. Return False if this
+    host cannot predict the outage.
     """
     _warn_of_unstored_changes(session)
     every = ALL in names or (cluster is not None and not names)

@@ -26,10 +26,10 @@ def _usage_error(usage: str, problem: str) -> HashellError:
 
 
 def _members(session: Session, command: str, embedded: str) -> list[Host]:
-    """Return the hosts of the cluster nodes that can run resources.
+    """Return the hosts of the cluster nodes that can run resources, for adding or removing a remote node.
 
-    On a remote node, this raises HashellError with the advice to run `command` on a cluster member. For an embedded
-    cluster, it raises HashellError with the text in `embedded` as the advice.
+    Raises HashellError if run on a remote node or in an embedded cluster. `command` is the user's command, which the
+    first error quotes. `embedded` is the remedy that the second error suggests.
     """
     refuse_on_remote_node(session, command)
     hosts = all_hosts(session.environ())

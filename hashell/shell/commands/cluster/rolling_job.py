@@ -41,7 +41,7 @@ class Job:
 
 @dataclass(frozen=True)
 class _Preflight:
-    """The results of the preflight checks."""
+    """The results of checking the hosts before a rolling upgrade or migration, including any blocking errors."""
 
     machines: Sequence[Facts]
     waiting: Sequence[Host]  # the nodes still to be processed
@@ -74,7 +74,7 @@ def check_names(names: Sequence[str], hosts: Sequence[Host]) -> None:
 
 
 def check_job(session: Session, hosts: list[Host], job: Job, form: str) -> ExitCode:
-    """Run the preflight checks and print the results, without changing anything."""
+    """Check whether a rolling upgrade or migration can start, and print the results without changing anything."""
     found = _run_preflight(session, WatchedCluster(session), hosts, job)
     _show(session, found, job, form)
     if found.obstacles:

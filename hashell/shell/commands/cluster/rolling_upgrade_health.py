@@ -18,7 +18,7 @@ _POLL_SECONDS = 0.5
 
 
 class WatchedCluster(SessionCluster):
-    """Implements the `hashell.deploy.migration.health_checks.MonitoredCluster` protocol with a shell session."""
+    """Gives a rolling upgrade or migration the cluster's health and resource states, through a shell session."""
 
     def settle(self) -> ExitCode:
         """Wait until the cluster is idle, without progress messages, because a rolling operation waits many times."""

@@ -13,7 +13,7 @@ from hashell.shell.session import Session
 
 
 def install_tools(session: Session, words: Arguments) -> None:
-    """Install or remove the launchers of cibadmin and the other tools on this host."""
+    """Install hashell's replacements for Pacemaker tools such as cibadmin on this host, or `--remove` them."""
     remove = words.has("--remove")
     directory = tool_launchers.SBIN
     before = _read_tools(directory)

@@ -54,7 +54,11 @@ def _refuse_running(session: Session, primitives: list[Element]) -> None:
 
 
 def _test_targets(session: Session, nodes: list[str]) -> list[tuple[str, AgentRegistry]]:
-    """Return (name, agent registry) for this host or the named embedded nodes. Raises HashellError for other hosts."""
+    """Return (node name, agent registry) for each node on which `configure rsctest` should run agents.
+
+    The default is this host. Raises HashellError if a named node is neither this host nor part of an embedded cluster
+    on it.
+    """
     source = session.cluster().source
     here = source.settings if isinstance(source, LiveSource) else NodeSettings()
     known = {s.name: s for s in embedded_nodes(embedded_dir(session.environ()))}

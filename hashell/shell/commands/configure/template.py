@@ -93,7 +93,10 @@ def _free_name(name: str) -> str:
 
 
 def _section(wizard: Wizard, given: dict[str, str]) -> list[str]:
-    """Return the lines of a template file's section for one wizard."""
+    """Return the lines in which a user fills in one wizard's parameters in a `configure template` file.
+
+    Each `name = value` line is prefilled from `given` or with the parameter's default.
+    """
     lines = [f"# {wizard.summary}", f"[{wizard.name}]"]
     for parameter in wizard.parameters:
         value = next((given[key] for key in (parameter.name, *parameter.names) if key in given), parameter.default)
@@ -142,7 +145,10 @@ def show(session: Session, words: list[str]) -> None:
 
 
 def load(session: Session, words: list[str]) -> None:
-    """Print a template's values and make it the current template. Without a name, deselect the current one."""
+    """Print a template (a file of wizard parameters), and select it for later `configure template` commands.
+
+    Without a name, clear the selection.
+    """
     if not words:
         session.template = ""
         return

@@ -148,8 +148,8 @@ def upgrade(session: Session, words: list[str]) -> None:
 def _edit(session: Session, edit: Callable[[Cib], object], *, forced: str = "") -> None:
     """Apply an edit function to the uncommitted configuration.
 
-    If `forced` is not empty, an edit that deletes a running resource raises HashellError. `forced` is the command that
-    the error suggests for deleting the resource anyway.
+    To protect running resources from deletion, pass the command line that overrides the protection as `forced`.
+    Deleting a running resource then raises a HashellError that suggests that command.
     """
     space = session.workspace
     with space.change() as before:

@@ -23,7 +23,7 @@ _UNMANAGED_WHEN = {"maintenance-mode": True, "maintenance": True, "is-managed": 
 
 
 class _NeedsConfirmation(Exception):
-    """Aborts a change that may need confirmation first."""
+    """Raised to interrupt a CIB edit that might end maintenance, so that the user can be asked first."""
 
 
 def change_with_confirmation(session: Session, edit: Callable[[Cib], object]) -> tuple[etree._Element, Cib]:

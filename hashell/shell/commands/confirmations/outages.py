@@ -101,7 +101,7 @@ def confirm_outage(session: Session, edit: Callable[[Cib], object], *, agreed: b
 
 
 def confirm_voter_start(session: Session, names: Sequence[str]) -> None:
-    """Ask before starting voters whose votes would let this partition fence absent nodes.
+    """Ask for confirmation if starting quorum-only nodes could restore quorum and get absent nodes fenced.
 
     Raises HashellError unless the user confirms.
     """

@@ -38,19 +38,19 @@ def failover(session: Session, words: list[str]) -> None:
 
 
 def _names_at(loss: Loss, found: Records, names: Names) -> Names:
-    """Return the node and resource names for parsing logs, extended by those that existed when a node was lost.
+    """Return `names` plus the names of the nodes and resources that existed at the time of a node loss.
 
-    The logs of a failover may mention nodes and resources that have since been deleted.
+    They are needed to parse the failover's logs, which may mention nodes and resources that have since been deleted.
     """
     then = next((one for one in found.inputs() if one.when >= loss.when), None)
     return names.merge_earlier(Names.of(read_input(then.path))) if then else names
 
 
 def _find_earlier_failover(loss: Loss, found: Records, names: Names) -> str:
-    """Return a resource that failed over in a slightly earlier failure of the same node, or "".
+    """Return a resource that failed over when the same node was lost shortly before `loss`, or "".
 
-    A slow fence device can power off a node that has already rejoined. The logs then show two failures, but the outage
-    belongs to the first.
+    A slow fence device can power off a node that has already rejoined. The logs then show two node losses, but the
+    resources moved during the first one.
     """
     for other in find_losses(found.lines(), names):
         if other.when < loss.when - _RELATED_LOSS_SECONDS:

@@ -93,7 +93,7 @@ def demote(session: Session, words: list[str]) -> None:
 
 
 def manage(session: Session, words: list[str]) -> None:
-    """Let the cluster manage resources, which ends their maintenance as well."""
+    """Run `resource manage`: set `is-managed=true` on a resource, and take the resource out of maintenance."""
     name, meta = words[0], {"is-managed": "true"}
     if roles.find_overriding_members(session.cib(), name, "maintenance", "false", itself=True):
         meta["maintenance"] = "false"

@@ -100,7 +100,10 @@ def ban(session: Session, words: Arguments) -> None:
 
 
 def _change_quietly(session: Session, work: Callable[[Cib], object]) -> Cib:
-    """Apply a temporary CIB edit, suppressing the messages that would describe it as permanent."""
+    """Apply a temporary CIB edit for a resource move, without printing the edit's usual messages.
+
+    Those messages would wrongly describe the change as permanent.
+    """
     return apply_edit(session, work, quietly=True)
 
 
@@ -177,8 +180,8 @@ def _stop_and_wait(session: Session, before: dict[str, dict[str, str]], places: 
 def _still_active_on(session: Session, name: str, before: list[str]) -> list[str]:
     """Return the nodes where a resource is still active after a stop request.
 
-    `before` lists the nodes where it was active before the request. If any of them is still reachable, lost nodes are
-    left out of the result.
+    Unreachable nodes are included only if the resource was running on no reachable node. `before` lists the nodes where
+    it ran before the request.
     """
     board = session.board()
     others = board.lost() if set(before) - board.lost() else set()

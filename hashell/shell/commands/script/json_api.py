@@ -26,7 +26,10 @@ def json_(session: Session, words: list[str]) -> ExitCode | None:
 
 
 def _answer(session: Session, request: str) -> ExitCode:
-    """Execute one request and print its results, followed by the line "end". Raises HashellError."""
+    """Execute a JSON request to list, show, verify or run configuration wizards, and print the results.
+
+    The output finishes with the line "end". Raises HashellError.
+    """
     try:
         verb, *rest = json.loads(request)
     except ValueError as error:

@@ -94,7 +94,10 @@ def _run(session: Session, words: list[str], *, commit: bool) -> ExitCode:
 
 
 def _ask_missing(wizard: Wizard, given: dict[str, str]) -> None:
-    """Prompt for each missing required value until it is valid."""
+    """Prompt for each required wizard parameter that `given` lacks, and add the answers to `given`.
+
+    An empty or invalid answer repeats the prompt.
+    """
     for parameter in wizard.parameters:
         while parameter.required and not given.get(parameter.name):
             answer = input(f"{parameter.name} ({parameter.about}): ").strip()

@@ -19,14 +19,13 @@ _SENIOR = 1_000_000_000
 
 
 def compute_election_age(cpu: Age, kept: str, others: Iterable[Peer], last: str, preference: str) -> Age:
-    """Return the CPU time to report as a DC election tiebreaker, adjusted to favour hashell or Pacemaker.
+    """Return the CPU time to report in a DC election, adjusted so that hashell or Pacemaker wins.
 
-    `preference` is the `dc-preference` option. If it names neither implementation, the one with more active nodes is
-    favoured. If both have equally many, `last` decides: it is the previous DC's implementation, or "" if there was no
-    DC.
+    Elections use CPU time as a tiebreaker, and `cpu` is the real value. The `dc-preference` option (`preference`)
+    selects the implementation to favour. If it names neither, the one with more active nodes is favoured. A tie goes to
+    `last`, the previous DC's implementation, if there was one.
 
-    `cpu` is the real CPU time, and `others` are the other active nodes. A Pacemaker node counts only if its feature set
-    equals `kept`, the feature set that the cluster uses.
+    `others` are the other active nodes. Pacemaker nodes count only if they have the cluster's CRM feature set, `kept`.
     """
     ours, theirs = 1, 0
     for peer in others:

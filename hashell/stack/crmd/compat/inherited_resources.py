@@ -1,14 +1,14 @@
 """Delays shutdown until a Pacemaker DC knows about the resources that a crashed controller left running.
 
-A Pacemaker DC orders a node's shutdown in the same transition as the node's probes, without waiting for their results.
-If the node obeyed, or were lost after that order, the DC would consider its running resources stopped.
+A Pacemaker DC tells a node to shut down without waiting for the node's probe results. If the node then left, the DC
+would consider its running resources stopped. This can happen right after a restarted controller joins, because the DC
+may still hold a shutdown request from before the crash.
 
-The order can come right after the join, because the DC may still hold the crashed controller's shutdown request. When
-it joins, the new controller therefore reports the resources that the CIB last showed as active, so that the DC stops
-them first. It ignores shutdown orders until probes have checked the remaining resources.
+When it joins, the restarted controller therefore reports the resources that the CIB last showed as active, so that the
+DC stops them first. It ignores the DC's shutdown command until the other resources have been probed.
 
-The new controller delays its own shutdown request only if the CIB has no history for some resource. Otherwise it sends
-the request at once, so that the DC does not begin moving resources back to this node.
+If the node is stopping, the controller normally requests shutdown at once, so that the DC moves no resources back to
+it. The request is delayed only if the CIB has no history for some resource.
 """
 
 from __future__ import annotations
@@ -41,7 +41,8 @@ _PENDING = str(int(ExecStatus.PENDING))
 class InheritedResources:
     """Delays this node's shutdown until the resources left by a crashed controller have been probed.
 
-    It ignores a Pacemaker DC's premature shutdown order, and requests another afterwards.
+    A DC that runs Pacemaker may order the shutdown before those probes. This node then ignores the order, and requests
+    shutdown again after the probes.
     """
 
     def __init__(self, context: Context, executor: ExecutorState) -> None:
@@ -54,15 +55,18 @@ class InheritedResources:
         self._stopped: set[str] = set()  # resources that the CIB showed as stopped
 
     def offered(self) -> None:
-        """Note a new join offer, which invalidates the DC's reply to any earlier join request."""
+        """Record a new join offer from the DC, so that this node does not go on to confirm an older join."""
         self._offers += 1
 
     def take_over(self, wish: Callable[[], None], confirm: Callable[[], None]) -> None:
-        """Load a crashed controller's resource history from the CIB, then request shutdown and finish joining.
+        """Load the resource history that a crashed controller left in the CIB, then finish joining the DC.
 
-        This must happen just before the join is confirmed. Any earlier, the CIB is not synchronized yet; any later, the
-        DC has replaced the history. The callback `wish` sends the shutdown request, and `confirm` sends the join
-        confirmation. If the DC does not run Pacemaker or no resource is in an unknown state, only `confirm` is called.
+        The history is loaded only if the DC runs Pacemaker and some resource is in an unknown state. After loading, the
+        callback `wish` sends any pending shutdown request. The callback `confirm` sends the join confirmation, also
+        when no history is needed.
+
+        This must be the last step of the join. Any earlier, the CIB is not synchronized yet; any later, the DC has
+        replaced the history.
         """
         if self.ctx.led_by != THEIRS or not self._executor.has_unprobed():
             confirm()
@@ -106,7 +110,11 @@ class InheritedResources:
         return self._vain <= _MAX_POLLS
 
     def delays_shutdown(self) -> bool:
-        """Return whether to ignore the DC's shutdown order because resources of a crashed controller may still run."""
+        """Return whether this node must postpone its shutdown because resources may still be running on it.
+
+        After the local controller crashes and restarts, the DC may order the shutdown before probing the resources that
+        were left running.
+        """
         if self._looks is None and not self._known:
             left = self._executor.registered.keys() & {
                 *self._executor.active(),
@@ -125,10 +133,10 @@ class InheritedResources:
         return not self._known
 
     def look(self) -> bool:
-        """Check the resource probes that delay this node's shutdown, and return whether the wait is over.
+        """Return whether a controller that restarted after a crash may stop waiting for probes and shut down.
 
-        The wait ends one polling interval after the probes have finished, or when the polling limit is reached. Until
-        then, each call schedules the next check.
+        The probes show the DC which resources were left running. The wait ends one polling interval after they finish,
+        or after a limited number of polls if they never start. Until then, each call schedules the next poll.
         """
         if not self._looks:
             self._known = True
@@ -162,7 +170,10 @@ def _build_active_history(resource: etree._Element) -> etree._Element:
 
 
 def _build_probe_entry(op: etree._Element, id: str) -> etree._Element:
-    """Build the history entry of a probe that unexpectedly found the resource active."""
+    """Build a synthetic `lrm_rsc_op` entry for a probe that found the resource running.
+
+    The entry makes the scheduler treat the resource as active even after a pending stop overwrites its last operation.
+    """
     action, transition, _, uuid = (*op.get("transition-key", "").split(":"), "", "", "", "")[:4]
     key = f"{action}:{transition}:7:{uuid}"
     probe = shallow_copy(op)

@@ -1,6 +1,7 @@
-"""Deriving the in-flight operations of a joining Pacemaker node from its previous state in the CIB. Pure.
+"""Preserves the pending operations of a node that runs Pacemaker when it joins a hashell DC. No I/O.
 
-hashell nodes mark these operations themselves (`model/operation/in_flight_operations.py`).
+Pacemaker reports only completed operations when it joins, so the pending ones are copied from its previous state in the
+CIB. hashell nodes report theirs directly.
 """
 
 from __future__ import annotations
@@ -52,11 +53,10 @@ def _carry_over(before: _Element, history: _Element) -> None:
 
 
 def _as_start(pending: _Element, history: _Element) -> _Element:
-    """Copy the history entry of a pending start or stop, and return it as a pending start.
+    """Build the history entry of a resource's unfinished start from the CIB's pending entry.
 
-    A pending stop is passed in only for a resource that the node reports as not running. Such a stop is queued behind
-    an unfinished start, and has overwritten that start's entry. The copy restores the start, and marks the stop as in
-    progress.
+    A pending start is simply copied. A pending stop is assumed to be queued behind the start, and to have overwritten
+    the start's entry. Its copy is turned back into a start, with a marker that a stop is in progress.
     """
     start = shallow_copy(pending)
     if start.get("operation") == "stop":

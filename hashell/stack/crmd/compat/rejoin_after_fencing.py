@@ -1,7 +1,8 @@
-"""Rejoining when a Pacemaker DC processes a fencing result after the fenced node has already returned.
+"""Makes a fenced node join again if a Pacemaker DC learns of the fencing only after the node has returned.
 
-That DC discards the node's join state and history, treats it as pending, and starts nothing that needs a probe there.
-It sends no new join offer. It may get the result later than this node, so the CIB is checked repeatedly.
+Such a DC discards the node's join state and history, but sends no new join offer. The node stays pending, and resources
+that need a probe there cannot start. The node cannot know when the DC will get the fencing result, so it polls its own
+join state in the CIB.
 """
 
 from __future__ import annotations
@@ -22,7 +23,10 @@ _FIRST, _LAST = 0.5, 64.0
 
 
 class RejoinAfterFencing:
-    """Polls the CIB and rejoins if it shows this node as not joined."""
+    """Makes this node join again if a Pacemaker DC learns of its fencing only after it has come back.
+
+    Such a DC discards the node's join state and sends no new join offer. This class polls the CIB to detect that.
+    """
 
     def __init__(self, context: Context, announce: Callable[[], None]) -> None:
         self._ctx = context
@@ -30,9 +34,10 @@ class RejoinAfterFencing:
         self._pause = _FIRST
 
     def outlived_fencing(self) -> None:
-        """Rejoin the DC after a late report that this node was fenced, if any peer runs Pacemaker.
+        """Ask to join the DC again after a report of this node's fencing arrives when the node is already back.
 
-        Also start polling the CIB, in case the DC discards this node's join state later.
+        A Pacemaker DC reacts to that report by discarding the node's join state, and sends no new join offer. The DC
+        may get the report later than this node, so the CIB is polled too. Nothing is done if all peers run hashell.
         """
         if any(peer.make != OURS for peer in self._ctx.peers.active() if peer.name != self._ctx.name):
             self._pause = _FIRST
@@ -41,7 +46,11 @@ class RejoinAfterFencing:
             self._ctx.emit(SetTimer(REJOIN_TIMER, self._pause))
 
     def look(self) -> None:
-        """Query this node's join state in the CIB and schedule the next check."""
+        """Check whether the CIB marks this node as down although it has returned after fencing, so it can rejoin.
+
+        A Pacemaker DC does that if it processes the fencing result late. The check repeats for a limited time, at
+        doubling intervals.
+        """
         path = f"/cib/status/node_state[@id='{self._ctx.node_id}'][@join='down']"
         self._ctx.cib("cib_query", path, None, CallOption.XPATH, self._handle_join_state)
         self._pause *= 2

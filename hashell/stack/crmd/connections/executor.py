@@ -23,7 +23,7 @@ log = logging.getLogger(__name__)
 
 
 def add_start_timestamp(effect: fx.ExecutorEffect, when: int) -> fx.ExecutorEffect:
-    """Add the request time (CLOCK_BOOTTIME nanoseconds) to a start operation; leave other effects unchanged.
+    """Return an executor request with the time `when` (CLOCK_BOOTTIME nanoseconds) added if it is a start.
 
     The timestamp lets the executor recognize an outdated start. While a start is queued, this node may leave the
     membership and another node may take over the resource.
@@ -82,7 +82,10 @@ class ExecutorConnection:
         await self._client.connect(wait)
 
     async def registered(self) -> dict[str, AgentId]:
-        """Map each resource that an earlier controller process left registered with the executor to its agent."""
+        """Return the resources that are registered with the executor, as a mapping from resource id to agent.
+
+        A restarted controller uses this to find the resources that it registered before the restart.
+        """
         return await self._client.registered()
 
     def do(self, effect: fx.ExecutorEffect) -> None:

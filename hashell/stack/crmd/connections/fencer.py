@@ -23,10 +23,11 @@ log = logging.getLogger(__name__)
 
 
 class FencerConnection:
-    """The controller's client for the fencing daemon, which reconnects in the background.
+    """The controller's client for the fencing daemon. The client reconnects in the background.
 
-    Results go to `on_result(token, ok, has_device)` and notifications to `on_notice`. `is_wanted(token)` returns
-    whether a request that had to wait for the connection should still be sent.
+    Each fencing request is identified by an integer `token`, and its result goes to `on_result(token, ok, has_device)`.
+    A request may have to wait for the connection, so it is sent only if `is_wanted(token)` is still true. The fencer's
+    notifications go to `on_notice`.
     """
 
     def __init__(

@@ -32,7 +32,7 @@ Send = Callable[[etree._Element], object]
 
 
 class _Session:
-    """The proxied IPC connection of one client on the remote node."""
+    """Relays IPC messages between one client on a Pacemaker Remote node and a daemon on this cluster node."""
 
     def __init__(self, settings: NodeSettings, service: str, ident: str, send: Send) -> None:
         self.service = service
@@ -105,7 +105,7 @@ class RemoteRelay:
             self._forget(session)
 
     async def close(self) -> None:
-        """Close all sessions after the connection to the remote node has ended."""
+        """Close all IPC sessions proxied for a remote node's programs, after the connection to that node has ended."""
         for session in self._sessions.values():
             session.ended = True
         self._sessions.clear()
@@ -136,9 +136,10 @@ class RemoteRelay:
 
 
 def add_node_identity(node: str, service: str, message: etree._Element) -> None:
-    """Add the remote node's name to a proxied request, because clients on that node do not know it.
+    """Add a Pacemaker Remote node's name to an IPC request that is relayed from one of its clients.
 
-    CIB requests use the ACLs of the user with the node's name, regardless of who runs the client.
+    Controller and attribute requests need this because the client does not know its node name. In a CIB request, the
+    node name becomes the ACL user, regardless of which user runs the client.
     """
     if service in ("cib_ro", "cib_rw"):
         message.set("cib_user", node)

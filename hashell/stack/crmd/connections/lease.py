@@ -27,9 +27,10 @@ _RETRY_DELAY = 1.0  # seconds before retrying a failed read
 
 
 class LeaseConnection:
-    """Reads the fencing lease state from the membership daemon for the controller.
+    """The controller's connection to the membership daemon, for reading and enabling fencing leases.
 
-    It calls `on_read(state, expired nodes)`. The state is '' if leases are unsupported, as with Corosync.
+    After a read, `on_read` receives this node's lease state and the ids of the lost nodes whose leases have expired.
+    The state is '' if leases are unsupported, as with Corosync.
     """
 
     def __init__(self, settings: NodeSettings, on_read: Callable[[str, frozenset[int]], None]) -> None:
@@ -96,7 +97,11 @@ class LeaseConnection:
             self._tasks.start(self._read())
 
     async def _read(self) -> None:
-        """Read and report the lease state, starting over if it changes during the read."""
+        """Read this node's fencing lease state and the lost nodes with expired leases, and notify the controller.
+
+        The data comes from cmap, and is read again if it changes meanwhile. A pending request to enable or disable
+        leases is written too.
+        """
         state, silent = "", frozenset[int]()
         while self._stale:
             self._stale = False
@@ -122,7 +127,10 @@ class LeaseConnection:
         self._on_read(state, silent)
 
     def _read_later(self) -> None:
-        """Schedule a retry after a failed read, because no change notifications arrive while disconnected."""
+        """Schedule another attempt to read the fencing lease state from the membership daemon.
+
+        Change notifications normally trigger the read, but none arrive while the connection is down.
+        """
         if self._next:
             self._next.cancel()
         self._next = asyncio.get_running_loop().call_later(_RETRY_DELAY, self._request_read)

@@ -39,7 +39,11 @@ _REPLY_TIMEOUT = 10.0
 
 @dataclass(frozen=True)
 class RemoteCallbacks:
-    """Callbacks for events on remote connections. The first argument is the node name or the request's token."""
+    """The callbacks that notify the controller of events on its connections to Pacemaker Remote nodes.
+
+    The first argument is the remote node's name. For `order_refused` and `order_cancelled`, it is the number that
+    identifies the executor request.
+    """
 
     connected: Callable[[str, int, float, str], None]
     refused: Callable[[str, int, str, bool], None]
@@ -55,7 +59,7 @@ class RemoteCallbacks:
 
 @dataclass(frozen=True)
 class _Shared:
-    """State shared by all remote connections; `numbers` generates their request ids."""
+    """The settings, callbacks and request id counter shared by the controller's Pacemaker Remote connections."""
 
     settings: NodeSettings
     news: RemoteCallbacks
@@ -67,12 +71,15 @@ class _Shared:
         return {**os.environ, **self.settings.env}
 
     def port(self, given: int) -> int:
-        """Return the given port or, if it is 0, the configured default."""
+        """Return the TCP port for a Pacemaker Remote connection: `given`, else PCMK_remote_port, else the default."""
         return given or integer(self.environment.get("PCMK_remote_port")) or PORT
 
 
 class _Link(ExecutorCalls):
-    """One connection to a remote node; `number` identifies the connection attempt."""
+    """The controller's TLS connection to the executor of one Pacemaker Remote node.
+
+    `number` is passed to the callbacks, to distinguish this connection from earlier attempts to reach the same node.
+    """
 
     def __init__(self, shared: _Shared, node: str, number: int) -> None:
         self.node, self.number = node, number
@@ -121,7 +128,10 @@ class _Link(ExecutorCalls):
             self._news.refused(self.node, self.number, reason, hopeless)
 
     def close(self) -> None:
-        """Close the connection, cancel pending requests and disconnect the proxied clients."""
+        """Close the connection to the remote node, and cancel the requests that await its reply.
+
+        Programs on that node that reach the cluster's daemons through this connection are disconnected.
+        """
         if not self._ended:
             self._shared.tasks.start(self.relay.close())
         self._ended = True
@@ -162,7 +172,7 @@ class _Link(ExecutorCalls):
             self._answers.pop(number, None)
 
     def poke(self) -> None:
-        """Send a keepalive, bypassing the request queue."""
+        """Send a keepalive to the remote node immediately, without waiting for queued requests."""
         self.send(command("lrmd_rsc_poke", 0, "lrmd_rsc")[0])
 
     # -- incoming messages -------------------------------------------------------------------------------------

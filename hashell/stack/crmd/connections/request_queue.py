@@ -21,7 +21,10 @@ FAILURES = (IpcError, LrmdError, TimeoutError, OSError)
 
 
 class Worker:
-    """Runs queued jobs sequentially. A failed request is logged and does not affect later jobs."""
+    """Runs the controller's requests to another local daemon one at a time, in the order they were queued.
+
+    A failed request is logged and does not affect later ones.
+    """
 
     def __init__(self) -> None:
         self._queue: asyncio.Queue[Callable[[], Awaitable[None]]] = asyncio.Queue()
@@ -50,5 +53,5 @@ class Worker:
         self.stop()
 
     def stop(self) -> None:
-        """Stop the worker, cancelling the running job."""
+        """Stop processing the queue of requests to another daemon, and cancel the request in progress."""
         self._task.cancel()

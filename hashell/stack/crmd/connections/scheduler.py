@@ -17,10 +17,11 @@ log = logging.getLogger(__name__)
 
 
 class SchedulerConnection:
-    """Scheduler client that reports results through `on_reply(reference, graph, input file)`.
+    """The controller's IPC connection to the scheduler, through which it requests transition graphs.
 
-    The graph is None if the scheduler disconnects or is unreachable for `patience` seconds. With `unhurried`, requests
-    run at low priority.
+    Each result is passed to `on_reply(request reference, graph, name of the saved input file)`. The graph is None if
+    the scheduler disconnects, or cannot be reached within the timeout of `patience` seconds. If `unhurried` is true,
+    requests run at low priority.
     """
 
     def __init__(

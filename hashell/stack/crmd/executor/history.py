@@ -27,15 +27,15 @@ CONTAINER = "CRM_meta_container"
 
 
 def agent_of(resource: etree._Element) -> AgentId:
-    """Return the agent of a `<primitive>`."""
+    """Return the class, provider and type of a resource element's agent."""
     return AgentId(*read_agent(resource))
 
 
 def _as_stop(last: Operation) -> Operation:
-    """Return a copy of an operation, rewritten as a successful stop.
+    """Build the history entry of a successful stop from a resource's last operation.
 
-    The expected exit code in its transition key is set to 0. The original may be a probe that expected "not running",
-    which would make the stop look failed.
+    The expected exit code in the transition key becomes 0 too. Otherwise a stop built from a probe that expected "not
+    running" would look like a failure.
     """
     key = TransitionKey.parse(last.transition_key)
     expecting = str(key._replace(target_rc=0)) if key else last.transition_key
@@ -188,7 +188,7 @@ class ExecutorState:
         return any(not (self._has_result(id) or id in self.inherited or id in but) for id in self.registered)
 
     def list_unhandled_inherited(self) -> list[str]:
-        """Return the resources left running by a previous controller process that have no new operation result."""
+        """Return the resources left by the previous controller process that still await a probe or other result."""
         return [id for id in self.inherited if not self._has_result(id)]
 
     def active(self) -> list[str]:

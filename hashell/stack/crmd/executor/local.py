@@ -68,7 +68,10 @@ class LocalExecutor(NodeExecutor):
             super().order(effect, agent)
 
     def start_from_failover_plan(self, request: etree._Element) -> bool:
-        """Start a resource from a failover plan; return False if it is already active or busy."""
+        """Start a resource as the precomputed failover plan specifies, without waiting for a request from the DC.
+
+        Return False if the resource is already active here or has an operation in progress.
+        """
         target = next(request.iterchildren("primitive"))
         op = parse_operation_request(request, target)
         known = self.state.resources.get(op.resource)
@@ -78,13 +81,12 @@ class LocalExecutor(NodeExecutor):
         return True
 
     def _execute(self, target: etree._Element, op: Operation, asker: Requester) -> None:
-        """Execute a resource operation, unless the DC ordered it on the basis of outdated information.
+        """Execute a resource operation for the DC, unless it conflicts with a stop on this node.
 
-        A start is refused if it conflicts with the stops that follow a fencing lease expiry.
+        A start is refused if it conflicts with the stops that follow the expiry of this node's fencing lease.
 
-        A recurring monitor is refused if its resource is stopping, because it would fail. The DC orders such a monitor
-        if this node joined during the stop. That refusal is sent only after the stop finishes, because until then the
-        DC would just repeat the order.
+        A recurring monitor is refused if its resource is stopping, which the DC may not know just after a join. The
+        refusal is sent after the stop, because until then the DC would repeat the request.
         """
         if op.interval_ms and any(other.action == "stop" for _, other in self.state.operations_of(op.resource)):
             self._behind_stop.setdefault(op.resource, []).append((op, asker))
@@ -158,7 +160,10 @@ class LocalExecutor(NodeExecutor):
             resource.failed = None
 
     def is_stopping_locally(self, id: str) -> bool:
-        """Return whether a locally initiated stop of the resource is running or not yet recorded."""
+        """Return whether this node is stopping a resource on its own initiative, without a request from the DC.
+
+        A finished stop still counts until its result is recorded.
+        """
         unrecorded = (done for results in self._awaited.values() for done, _ in results)
         operations = (*self.state.running.values(), *unrecorded)
         return any((op.resource, op.action, op.transition_key) == (id, "stop", _OWN_KEY) for op in operations)
@@ -180,9 +185,10 @@ class LocalExecutor(NodeExecutor):
         self.ctx.cib("cib_delete", self._resource_path(id), None, CallOption.XPATH)
 
     def write_again(self) -> None:
-        """Rewrite the results that the DC may have overwritten when it replaced this node's history.
+        """Write the operation results obtained since this node joined the DC to the CIB again.
 
-        A monitor reports only changes, so an overwritten failure would never be recovered.
+        The DC replaces a joining node's resource history, and may overwrite newer results in doing so. A recurring
+        monitor reports only changes, so the cluster would never recover from a failure whose record was lost.
         """
         for resource, op, origin in list((self._since_join or {}).values()):
             if self.state.resources.get(resource.id) is resource and not op.removed:

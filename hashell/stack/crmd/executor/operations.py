@@ -135,14 +135,14 @@ class NodeExecutor:
         self.ctx.emit(FetchMetadata(agent))
 
     def _take_over(self, op: Operation) -> bool:
-        """Return whether a requested resource start can be skipped because an earlier start covers it.
-
-        Always False here; subclasses may override it.
-        """
+        """Return False. Subclasses return True to skip a requested resource start that they have already begun."""
         return False
 
     def order(self, effect: ExecutorEffect, agent: AgentId) -> None:
-        """Send a resource request to the executor. Subclasses may choose the destination by resource agent."""
+        """Send a request about a resource, such as running an operation, to the executor daemon.
+
+        `agent` is unused here. Subclasses can use it to route the requests for some resource agents elsewhere.
+        """
         self.ctx.emit(effect)
 
     def _begin(self, target: etree._Element, op: Operation, asker: Requester | None) -> None:
@@ -198,11 +198,11 @@ class NodeExecutor:
         return asker.system == "tengine" and known
 
     def _is_barred_by_shutdown(self, op: Operation) -> bool:
-        """Return whether an operation must be refused because this node is shutting down.
+        """Return whether a resource operation must be refused because this node is shutting down.
 
-        All starts are refused. More is refused if a previous controller process was stopping a resource that is still
-        reported as running: that resource's recurring monitors, and all promotions. Other monitors are allowed, because
-        the DC would order them again endlessly.
+        Starts are always refused. If a previous controller process left a resource's stop unfinished, that resource's
+        recurring monitors and all promotions are refused too. Other monitors are allowed, because the DC would request
+        them again endlessly.
         """
         going = self.state.going.intersection(self.state.list_unhandled_inherited())
         builds = op.resource in going if op.interval_ms else bool(going) and op.action == "promote"
@@ -289,9 +289,10 @@ class NodeExecutor:
         self._finish(token, done)
 
     def _reprobe_with_new_agent(self, token: int, target: etree._Element) -> None:
-        """Probe a resource again with its newly configured agent.
+        """Repeat the probe of a resource whose agent was changed in the configuration, using the new agent.
 
-        The first probe used the previous agent, which may not detect the service that the new agent manages.
+        The old agent reported the resource as stopped, but may be unable to detect the service that the new agent
+        manages. `token` identifies that first probe.
         """
         op, asker = self.state.running.pop(token), self._askers.pop(token, None)
         self.state.forget(op.resource)
@@ -530,5 +531,5 @@ def _merge_running_parameters(running: Mapping[str, str], asked: Mapping[str, st
 
 
 def _history_id(target: etree._Element) -> str:
-    """Return the id under which a resource's history is stored."""
+    """Return the resource id from an action's `<primitive>` element, which is also its `lrm_resource` id."""
     return target.get("id", "")

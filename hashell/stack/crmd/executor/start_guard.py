@@ -39,9 +39,10 @@ class _StoppedChain:
 
 
 class StartGuard:
-    """Refuses starts that the DC ordered before it knew of the stops caused by a fencing lease expiry.
+    """Rejects outdated start requests from the DC after this node's fencing lease has expired.
 
-    The callback `refuse(op, asker)` makes the DC retry.
+    The node then stops the affected resources on its own. A start that the DC scheduled without knowing of those stops
+    may conflict with them. The callback `refuse(operation, requester)` rejects such a start, which makes the DC retry.
     """
 
     def __init__(
@@ -57,7 +58,11 @@ class StartGuard:
         self._held: list[tuple[Operation, Requester]] = []
 
     def follow(self, waiting: Iterable[str]) -> None:
-        """Track, per virtual IP, which resources are being stopped after the fencing lease expired."""
+        """Record which resources this node still has to stop because its fencing lease expired.
+
+        `waiting` holds their ids. They are grouped by the virtual IP that they are tied to, so that starts of related
+        resources can be refused until the stops are over.
+        """
         going: dict[str, set[str]] = {}
         for id in waiting:
             if address := self.chains.get(id):
@@ -69,13 +74,17 @@ class StartGuard:
         self._going = going
 
     def joined(self) -> None:
-        """Forget the resource stops caused by a fencing lease expiry, now that the DC has this node's history."""
+        """Stop treating the DC's start requests as possibly outdated, now that this node has joined the DC.
+
+        The join sent the DC this node's history, including any stops that an expired fencing lease caused.
+        """
         self._ended.clear()
 
     def take(self, start: Operation, asker: Requester) -> bool:
-        """Refuse a start that conflicts with stops after a fencing lease expiry; return whether it is refused.
+        """Refuse to start a resource whose dependencies this node is stopping. Return True if refused.
 
-        The refusal is delayed if the DC runs Pacemaker.
+        After its fencing lease expires, a node stops resources on its own, and the DC may order a start before it
+        learns of those stops. A refusal to a Pacemaker DC is delayed, because that DC retries at once.
         """
         address = self.chains.get(start.resource, "")
         if address not in self._going and not self._may_be_old(address, start):
@@ -88,17 +97,17 @@ class StartGuard:
         return True
 
     def answer(self) -> None:
-        """Send the DC the queued refusals of its start requests."""
+        """Reject the start requests that were held back after a fencing lease expiry, so that the DC retries."""
         held, self._held = self._held, []
         for start, asker in held:
             self._refuse(start, asker)
 
     def _may_be_old(self, address: str, start: Operation) -> bool:
-        """Return whether the DC may have ordered a resource start without knowing that its dependency has stopped.
+        """Return whether the DC may have requested a resource start without knowing that a dependency has stopped.
 
-        Once the stop is recorded in the CIB, only the first transition that orders such a start is suspected. Later
-        transitions were computed with knowledge of the stop. If they still order the start, the constraints may have
-        changed, so it is allowed.
+        That is possible until the stop is recorded in the CIB. For a short time afterwards, it is also assumed of the
+        first transition that requests such a start. Later transitions take the stop into account, so their starts are
+        trusted: the constraints may have changed.
         """
         end, key = self._ended.get(address), TransitionKey.parse(start.transition_key)
         if end is None or key is None:

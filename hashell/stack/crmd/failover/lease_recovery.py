@@ -47,7 +47,10 @@ _BLOCKED_REASON = "traffic blocked since the node was excluded from the membersh
 
 
 class LeaseRecovery:
-    """Stops the resources protected by an expired fencing lease, one at a time, before the node rejoins."""
+    """Stops this node's virtual IPs and their services after its fencing lease expired, before it rejoins.
+
+    Other nodes may have taken over these resources in the meantime. They are stopped one at a time.
+    """
 
     def __init__(
         self, context: Context, lrm: LocalExecutor, joiner: Joiner, confirm: Callable[[etree._Element], None]
@@ -72,7 +75,8 @@ class LeaseRecovery:
     def await_lease_state(self) -> None:
         """Delay joining the DC until this node knows whether its fencing lease expired while it was cut off.
 
-        Called when the node reconnects to controllers that may have had quorum without it.
+        Call this when a network split heals. The other partition may have had quorum and taken over this node's virtual
+        IPs.
         """
         self._mute = False
         if self.ctx.leases and self.lrm.state.begun():
@@ -80,14 +84,19 @@ class LeaseRecovery:
             self.ctx.emit(SetTimer(TIMER, _LEASE_STATE_WAIT))
 
     def end_lease_wait(self) -> None:
-        """Continue joining the DC, because the wait for a report of an expired fencing lease has timed out."""
+        """Stop waiting to learn whether this node's fencing lease expired, and continue joining the DC.
+
+        A node that reconnects after being cut off delays its join for that information. This is called when the wait
+        times out.
+        """
         self._doubt = False
         self._continue_join()
 
     def told(self, mute: bool) -> None:
-        """Record whether this node's fencing lease has expired and, on expiry, start stopping affected resources.
+        """Handle a report on this node's fencing lease, and begin stopping the resources it covers on expiry.
 
-        Resources started after the first report of the expiry keep running.
+        `mute` is true if the lease has expired. Repeated reports of one expiry are ignored, so resources started since
+        the first report keep running.
         """
         before, self._mute = self._mute, mute
         if not mute:
@@ -110,21 +119,23 @@ class LeaseRecovery:
         self._continue_join()
 
     def advance(self) -> None:
-        """Stop the next resource affected by the fencing lease expiry, once the current stop has finished.
+        """Continue stopping resources one at a time after this node's fencing lease expired.
 
-        Only the stop that this node initiated is awaited. The DC may have requested other operations on the resource
-        since then, and waiting for those could delay the join forever.
+        The next stop begins when the previous one has finished. Operations that the DC has requested in the meantime
+        are not awaited, because they could keep this node from ever rejoining.
         """
         if self._waiting and not self.lrm.is_stopping_locally(self._waiting[0]):
             self._waiting.pop(0)
             self._stop_next()
 
     def result(self, done: Operation) -> None:
-        """Process an operation result, handling probes that find a resource affected by a fencing lease expiry.
+        """Report an operation result, first recovering a resource that a probe finds active after lease expiry.
 
-        If the resource may have failed over, it is stopped before the probe's result is reported. This applies even if
-        the node's traffic is no longer blocked, because its virtual IP may have been probed and stopped first. A
-        blocked virtual IP that cannot have failed over is reported as failed, so that the cluster restarts it.
+        Once this node's fencing lease has expired, another node may have taken the resource over. Such a resource is
+        stopped before the probe is reported, even if no traffic is blocked any more.
+
+        A blocked virtual IP that cannot have failed over is reported as failed instead, so that the cluster restarts
+        it.
         """
         if (self._clearing or done.resource in self._taken) and done.resource not in self._met:
             self._met.add(done.resource)
@@ -173,9 +184,10 @@ class LeaseRecovery:
         self._stop_next()
 
     def _plan_more_stops(self, _rc: int, cib: etree._Element | None) -> None:
-        """After a CIB sync, queue stops for any additional local resources that other nodes may have taken over.
+        """Queue stops for local resources that, according to the newly synced CIB, may have failed over.
 
-        The fencing lease may have been extended to cover them while this node was absent.
+        This node chose what to stop from its own CIB when its fencing lease expired. While it was isolated, a
+        configuration change may have allowed more resources to fail over before fencing.
         """
         self._reading = False
         if self._clearing:
@@ -191,11 +203,11 @@ class LeaseRecovery:
         self._stop_next()
 
     def _read(self, cib: etree._Element | None) -> list[str]:
-        """Return the resources that may have failed over from this node, in start order.
+        """Return the ids of the resources that other nodes may have taken over from this one, in start order.
 
-        Their dependencies and stop timeouts are recorded as well. The list has the resources that the configuration
-        allows to fail over before fencing. It also has those that appear to have done so already, because fencing
-        leases may have been disabled since.
+        These are the resources that may fail over on a fencing lease expiry alone. Resources that the CIB shows as
+        already failed over are included too, because leases may have been disabled since. Dependencies and stop
+        timeouts are saved for stopping the local instances.
         """
         if cib is None:
             return []
@@ -215,7 +227,11 @@ class LeaseRecovery:
         self._continue_join()
 
     def _stop_resource(self, resource: Resource, known: Operation | None) -> None:
-        """Stop a resource with its configured timeout, because a stop that times out causes fencing."""
+        """Stop a local resource after this node's fencing lease has expired.
+
+        The resource's configured stop timeout is used if known. A shorter timeout could make the stop fail, which would
+        get the node fenced.
+        """
         self.lrm.put_down(resource, known, self._timeouts.get(resource.id, DEFAULT_TIMEOUT_MS))
 
     def _is_down(self, id: str) -> bool:

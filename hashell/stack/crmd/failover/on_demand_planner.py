@@ -1,8 +1,8 @@
-"""Computes a failover plan on demand when a node is lost during a slow transition and no plan exists.
+"""Fails over a lost node's resources without waiting for a slow transition to finish.
 
-A new transition must wait for the old one, and a database may take minutes to start. Resources that ran only on the
-lost node need not wait for that, so the DC computes a plan now and nodes run it on receipt. Like transition actions,
-such a plan comes from the current DC and needs no CIB version check.
+A new transition must wait for the running one, in which a database may take minutes to start. If no failover plan was
+precomputed, the DC computes one now for the resources that ran only on the lost node. Nodes run the plan on receipt.
+They need not check its CIB version, because it comes from the current DC, as transition actions do.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ class _PlanRequest:
 
 
 class LatePlanner:
-    """Computes a failover plan on the DC when a node is lost during a transition."""
+    """Plans a lost node's failover on the DC, so that recovery need not wait for the running transition."""
 
     def __init__(self, context: Context, te: TransitionEngine, standing: FailoverRunner) -> None:
         self.ctx = context
@@ -58,22 +58,28 @@ class LatePlanner:
         self._asked: _PlanRequest | None = None
 
     def look(self) -> None:
-        """Restart on-demand failover planning after a membership or configuration change, if a node is lost."""
+        """Schedule failover planning for a lost node whose recovery is delayed by the current transition.
+
+        Called after a membership or configuration change. Any plan still being computed is abandoned.
+        """
         self._asked = None
         if self._find_lost_node() is not None:
             self.ctx.emit(SetTimer(BELATED_TIMER, _PLANNING_DELAY))
 
     def _find_lost_node(self) -> int | None:
-        """Return the id of a lost node whose recovery waits only for the current transition, or None."""
+        """Return the id of a lost node whose resources could fail over if no transition were running, or None.
+
+        The partition must have quorum, and the node's fencing lease must have expired.
+        """
         waits = self.ctx.state is State.TE and not self.te.graph.complete
         lost = self.standing.unserved
         may = self.ctx.have_quorum and not self.ctx.held and lost in self.ctx.expired_lease_node_ids
         return lost if waits and may else None
 
     def start_planning(self) -> None:
-        """Start computing a failover plan if a running transition still delays recovery from a node failure.
+        """Start planning the failover of a lost node's resources without waiting for the current transition.
 
-        Called when the planning timer expires.
+        Called when the planning timer expires. Does nothing if the transition no longer delays that failover.
         """
         if self._find_lost_node() is not None:
             self.ctx.cib("cib_query", None, None, 0, self._read)

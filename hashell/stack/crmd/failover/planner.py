@@ -1,11 +1,13 @@
-"""Computing and broadcasting a failover plan for the loss of each node while the DC is idle.
+"""Precomputes on the DC which resources to start if a node is lost, and broadcasts these failover plans.
 
-Nodes with lease-covered resources come first, and each plan is sent at once, because a loss may closely follow a
-change. Planning also runs while a transition waits for a slow action, which would otherwise delay failover. It is
-skipped if leases are off or all resources require fencing.
+Planning runs while the DC is idle or a transition waits for a slow action. It is skipped if fencing leases are off or
+all resources require fencing.
 
-Planning is limited to a share of the scheduler's time, so that a constantly changing CIB cannot keep it busy. Unused
-time accumulates to cover bursts of changes.
+A node may be lost soon after a CIB change, so each plan is sent as soon as it is ready. Nodes whose resources can fail
+over on lease expiry are planned first.
+
+Planning gets a limited share of the scheduler's time, in case the CIB changes constantly. Unused time accumulates to
+cover bursts of changes.
 """
 
 from __future__ import annotations
@@ -54,7 +56,7 @@ _ASKER = "standing"
 
 @dataclass(slots=True)
 class _Round:
-    """Progress of failover planning for one CIB version."""
+    """The DC's progress in precomputing, for one CIB version, a failover plan for the loss of each node."""
 
     cib: etree._Element
     basis: Basis

@@ -1,4 +1,7 @@
-"""Failover plan data: extraction from a transition graph, and XML encoding. Pure."""
+"""Failover plans: the resource starts that the DC precomputes for the loss of a node. No I/O.
+
+This module extracts the plans from transition graphs and encodes them as XML.
+"""
 
 from __future__ import annotations
 
@@ -68,7 +71,7 @@ class Basis:
 
     @classmethod
     def of(cls, peers: PeerTable, version: str) -> Basis:
-        """Return the CIB version and current membership for which a failover plan will be valid."""
+        """Capture the CIB version and the current membership, for detecting later that a failover plan is stale."""
         ring = frozenset(peer.node_id for peer in peers.all() if peer.member)
         return cls(version, ring, frozenset(peer.node_id for peer in peers.active()))
 
@@ -83,16 +86,17 @@ class FailoverPlans:
     ring_id: str = ""  # for late plans: a frozen DC's message may arrive in a later ring with the same members
 
     def added_to(self, former: FailoverPlans | None) -> FailoverPlans:
-        """Return these failover plans merged with earlier ones for the same CIB version and membership.
+        """Return these failover plans combined with the ones received earlier (`former`).
 
-        Each plan arrives in its own message.
+        The DC sends each plan in a separate message. The earlier plans are discarded if they were computed for another
+        CIB version or membership.
         """
         if former is None or former.basis != self.basis:
             return self
         return FailoverPlans(self.basis, {**former.losses, **self.losses})
 
     def element(self) -> etree._Element:
-        """Encode the plans as a `<standing_orders>` element."""
+        """Serialize the DC's precomputed failover plans as a `<standing_orders>` element to send to other nodes."""
         root = etree.Element("standing_orders", version=self.basis.version)
         if self.belated:
             root.set("belated", "1")
@@ -110,7 +114,7 @@ class FailoverPlans:
 
     @classmethod
     def read(cls, root: etree._Element) -> FailoverPlans:
-        """Decode a `<standing_orders>` element."""
+        """Parse precomputed failover plans from their wire format, a `<standing_orders>` element."""
         basis = Basis(root.get("version", ""), _parse_ids(root, "ring"), _parse_ids(root, "controllers"))
         losses = {integer_of(loss, "node"): _parse_plan(loss, basis.version) for loss in root.iterchildren("loss")}
         return cls(basis, losses, root.get("belated") == "1", root.get("ring-id", ""))
@@ -140,9 +144,9 @@ def _parse_ids(element: etree._Element, name: str) -> frozenset[int]:
 
 @dataclass(frozen=True, slots=True)
 class _Prerequisites:
-    """The resource starts that must finish before an action in a failover plan, and the node that runs them.
+    """The resource starts that an action in a precomputed failover plan must wait for.
 
-    The node is '' if there are no such starts.
+    All of these starts run on `node`, which is '' if the action waits for none.
     """
 
     node: str = ""
@@ -188,7 +192,10 @@ def extract_planned_starts(
 
 
 def _merge_prerequisites(inputs: list[_Prerequisites]) -> _Prerequisites | None:
-    """Combine the sets of planned starts that an action waits for; return None if they span several nodes."""
+    """Merge the sets of resource starts that must precede an action in a precomputed failover plan.
+
+    Return None if the starts are on different nodes, because each node runs its part of a plan independently.
+    """
     nodes = {reach.node for reach in inputs if reach.node}
     if len(nodes) > 1:
         return None

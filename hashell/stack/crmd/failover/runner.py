@@ -27,7 +27,7 @@ _BARRED = frozenset({State.STA, State.REC, State.REL, State.STO, State.TER, Stat
 
 @dataclass(slots=True)
 class _Loss:
-    """The loss of a node, with the CIB version at which it left the membership."""
+    """A record of a lost node, including the CIB version that was current when the node left the membership."""
 
     node_id: int
     version: str
@@ -72,9 +72,10 @@ class FailoverRunner:
                 self._carry_out(node_id, plan)
 
     def presume_started(self, belated: FailoverPlans) -> None:
-        """Assume that nodes are starting the resources in an on-demand failover plan, and discard older plans.
+        """Record the resource starts in a failover plan as under way, although the CIB does not show them yet.
 
-        Every node that may become DC must track these starts.
+        `belated` holds the plan that the DC computed after a node was lost. Plans computed earlier are discarded. Every
+        node that may become DC must track these starts.
         """
         self._known = self._loss = self.unserved = None
         for node_id, plan in belated.losses.items():
@@ -83,9 +84,10 @@ class FailoverRunner:
     # -- the loss --------------------------------------------------------------------------------------------
 
     def record_loss(self, node_ids: list[int], version: str) -> None:
-        """Record the CIB version at which a node left the cluster, to select the matching failover plan.
+        """Record that nodes have left the cluster, and run the precomputed failover plan if one applies.
 
-        No plan applies if several nodes left at once. The call may come late if the CIB manager hung.
+        `version` is the CIB version at the time of the loss, which the plan must match. No plan applies if several
+        nodes left at once. A hung CIB manager can delay this call, so the loss is dated from the membership change.
         """
         self._waiting, self._loss, self.unserved = [], None, None
         if len(node_ids) == 1:
@@ -101,12 +103,18 @@ class FailoverRunner:
         self.look()
 
     def ring_changed(self) -> None:
-        """Note that the membership has changed and that its fencing lease state has not arrived yet."""
+        """Record a membership change, and recheck whether a precomputed failover plan can run.
+
+        The fencing lease states of the new membership count as unknown until the membership daemon reports them.
+        """
         self._ring_changed, self._leases_told = self.ctx.now, False
         self.look()
 
     def note_lease_state(self) -> None:
-        """Note that the fencing lease state is known after a membership change, and run a failover plan if due."""
+        """Record that the fencing lease state has arrived after a membership change.
+
+        A precomputed failover plan that was waiting only for this state now runs.
+        """
         self._leases_told = True
         self.look()
 
@@ -124,20 +132,28 @@ class FailoverRunner:
             self._carry_out(loss.node_id, plan)
 
     def _plan(self) -> Plan | None:
-        """Return the failover plan for the most recently lost node, or None if there is none for that CIB version."""
+        """Return the precomputed failover plan for the most recently lost node, or None.
+
+        A plan is valid only if it was computed from the CIB version that was current when the node was lost.
+        """
         loss, known = self._loss, self._known
         if loss is None or known is None or known.basis.version != loss.version:
             return None
         return known.losses.get(loss.node_id)
 
     def _is_open(self, loss: _Loss) -> bool:
-        """Return whether this node may still run the failover plan for a node loss without waiting for the DC."""
+        """Return whether this node may still take over a lost node's resources using the precomputed plan.
+
+        The plan runs at most once, within `LOSS_WINDOW` seconds of the loss. It no longer applies if the DC has
+        requested an action on this node since sending the plan.
+        """
         return not (loss.acted or self._passed_on) and self.ctx.now - loss.at <= LOSS_WINDOW
 
     def _fits(self, loss: _Loss, plan: Plan) -> bool:
-        """Return whether a failover plan may run: it is unexpired, there is quorum, and the membership matches.
+        """Return whether a precomputed failover plan is still valid for the loss of a node.
 
-        Both the cluster members and the active controllers are compared.
+        The plan must not have expired, and the partition must have quorum. Apart from the lost node, the cluster
+        members and active controllers must be the same as when the plan was computed.
         """
         if self._known is None or has_expired(plan.until, self.ctx.epoch) or not self.ctx.have_quorum:
             return False
@@ -193,26 +209,30 @@ class FailoverRunner:
             self._begin_next()
 
     def reconfigured(self) -> None:
-        """Cancel the failover plan's queued resource starts, because the cluster configuration changed."""
+        """Cancel queued starts from the precomputed failover plan, which a configuration change has made outdated."""
         self._waiting = []
 
     def end(self) -> None:
-        """Stop starting resources from failover plans, and leave recovery to the DC.
+        """Stop starting resources from precomputed failover plans, and leave recovery to the DC.
 
-        If the report of a node loss is still on its way, the plan for that loss is not run either.
+        This also applies to a node that is already lost, but whose loss has not been reported to this controller yet.
         """
         self._waiting, self._passed_on = [], True
 
     def joined(self) -> None:
-        """Stop running the failover plan, because this node is about to send its operation history to the DC."""
+        """Stop starting resources from precomputed failover plans, because this node is joining a DC.
+
+        The node is about to report its operation history, and the DC takes over recovery from there.
+        """
         self.end()
         self.expected.joined()
 
     def reconcile_with_transition(self, transition: Transition) -> set[str]:
-        """Return the nodes that must rejoin the DC to report whether they started resources from a failover plan.
+        """Return the nodes that must rejoin the DC so that it learns which resources they started in a failover.
 
-        A node must rejoin if the scheduler assumed that it started a resource, but the new transition has no action for
-        that resource there. Nothing else would reveal whether the assumption is true.
+        The scheduler assumes that nodes have started the resources in a precomputed failover plan. An action on such a
+        resource and node would reveal whether that is true. If the new transition has no such action, the node must
+        rejoin to report its operation history.
         """
         if self.unserved in self.ctx.expired_lease_node_ids:
             self.unserved = None

@@ -1,4 +1,7 @@
-"""Scheduler inputs that simulate a node loss, and the resources eligible for a failover plan. Pure."""
+"""Scheduler inputs for computing a failover in advance, before a node is actually lost. No I/O.
+
+This module also determines which resources such a precomputed failover plan may start.
+"""
 
 from __future__ import annotations
 
@@ -72,9 +75,10 @@ def depends_on_dc(cib: etree._Element) -> bool:
 
 
 def find_active_nodes(cib: etree._Element, names: Iterable[str]) -> dict[str, set[int]]:
-    """Map each named resource to the ids of the nodes on which it may be active.
+    """Map each named resource to the ids of the nodes on which its operation history shows it may be active.
 
-    The set is empty for fence devices and Pacemaker Remote connections, which are left to the DC.
+    Fence devices and Pacemaker Remote connections get an empty set. They are recovered by a normal transition, not by a
+    precomputed failover plan.
     """
     where: dict[str, set[int]] = {name: set() for name in names}
     for state in cib.iterfind("status/node_state"):
@@ -89,7 +93,7 @@ def find_active_nodes(cib: etree._Element, names: Iterable[str]) -> dict[str, se
 def find_exclusive_resources(cib: etree._Element) -> dict[int, frozenset[str]]:
     """Map each node id to the uncloned primitives that are active on that node and nowhere else.
 
-    No other node can be in the middle of starting or stopping these resources.
+    If that node is lost, failing these resources over cannot collide with a start or stop on another node.
     """
     found: dict[int, set[str]] = {}
     for name, nodes in find_active_nodes(cib, _iter_plain_primitives(cib)).items():
@@ -101,9 +105,11 @@ def find_exclusive_resources(cib: etree._Element) -> dict[int, frozenset[str]]:
 def find_unsafe_starts(cib: etree._Element, in_flight: InFlightTable) -> set[tuple[str, str]]:
     """Return the (node, resource) pairs that must not start because a related resource is stopping there.
 
-    The scheduler would allow these starts, because it considers a resource running until its stop completes. Stops that
-    this DC ordered are taken from `in_flight`. Operations that were already running when their node joined are read
-    from `cib`, which has more recent information about them.
+    Resources are related if they are in one dependency chain, such as a group, or if the chain depends on the stopping
+    clone. The scheduler would allow these starts, because it considers a resource running until its stop completes.
+
+    `in_flight` supplies the stops that this DC ordered. `cib` supplies the operations that were already running when
+    their node joined.
     """
     going = {(sent.node, base_name(sent.resource)) for sent in in_flight[SentAction].values() if sent.task in _GOING}
     going |= {(one.node, base_name(one.resource)) for one in find_unfinished_operations(cib)}

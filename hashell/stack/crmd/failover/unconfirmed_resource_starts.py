@@ -26,10 +26,10 @@ _JOINING = 5.0
 
 @dataclass(slots=True)
 class PresumedStart(InFlight):
-    """A resource start that a node may have begun from a failover plan, but that the CIB does not show yet.
+    """A resource start that a node may have begun on its own after a node loss, but that is not yet in the CIB.
 
-    `lost` is the id of the node whose loss the plan handles. There is at most one such record per resource. The records
-    expire on other nodes, but not on the DC.
+    Such starts come from a failover plan that the DC distributed. `lost` is the id of the lost node. There is at most
+    one record per resource. Only nodes other than the DC discard records that have timed out.
     """
 
     order: PlannedStart
@@ -49,10 +49,10 @@ class PresumedStart(InFlight):
         return not settled and now <= self.period.deadline
 
     def is_answered_by(self, action: Action) -> bool:
-        """Return whether an action scheduled by the DC supersedes this resource start from a failover plan.
+        """Return whether the DC's `action` settles a resource start that a node may have run from a failover plan.
 
-        If this start was included in the scheduler's input, it is superseded by any action that changes the resource's
-        state on the same node. If it was not included, it is superseded by a start of the resource on any node.
+        If the scheduler knew of the possible start, any change to the resource's state on that node settles it.
+        Otherwise it takes a scheduled start, on any node.
         """
         return action.is_change and (action.node == self.node if self.marked else action.task == "start")
 
@@ -69,19 +69,20 @@ class PresumedStarts:
         self._starts = in_flight[PresumedStart]
 
     def add(self, lost: int, orders: Iterable[PlannedStart], *, due: bool = False) -> None:
-        """Record that the resource starts in a lost node's failover plan may have begun.
+        """Record that surviving nodes may already be starting the resources of the node with the id `lost`.
 
-        `due` means that the node's fencing lease has expired.
+        `orders` are the start operations in the precomputed failover plan. Set `due` if the lost node's fencing lease
+        has expired.
         """
         period = Period(self.ctx.now, inf if self.ctx.is_dc else self.ctx.now + _JOINING)
         for order in orders:
             self._starts[order.resource] = PresumedStart(order.node, order.resource, "start", period, order, lost, due)
 
     def look(self) -> None:
-        """Update the tracked resource starts from failover plans after a membership or fencing lease change.
+        """Update which resource starts from failover plans to expect, after a membership or fencing lease change.
 
-        A start becomes due when the lost node's fencing lease expires. It is forgotten if that node returned before its
-        lease expired, because the plan then never ran.
+        A plan's starts are expected once the lost node's lease has expired. If the node returns before then, the plan
+        never ran, so its starts are no longer tracked.
         """
         members = {peer.node_id for peer in self.ctx.peers.all() if peer.member}
         for resource, start in list(self._starts.items()):
@@ -90,9 +91,10 @@ class PresumedStarts:
                 del self._starts[resource]
 
     def joined(self) -> None:
-        """Set an expiry time on the tracked resource starts from failover plans, after this node has joined the DC.
+        """Let this node's records of unconfirmed failover starts expire, now that it has joined the DC.
 
-        From then on, the DC is responsible for tracking them. On the DC itself, this does nothing.
+        The records list resources that nodes may have started from a precomputed failover plan. The DC tracks those
+        from now on, so its own records are left unchanged.
         """
         for start in () if self.ctx.is_dc else self._starts.values():
             start.period = Period(start.period.since, start.period.since + _JOINING)
@@ -111,10 +113,11 @@ class PresumedStarts:
         return [start for start in self._starts.values() if start.node.lower() in here]
 
     def mark(self, cib: etree._Element) -> None:
-        """Add the starts that failover plans may have triggered to the scheduler input, as pending operations.
+        """Add pending starts to the scheduler input for resources that nodes may be taking over on their own.
 
-        A start is left out while the lost node's fencing lease may still be valid. The scheduler would order a pending
-        start without delay, although the resource may still be serving clients on the lost node.
+        After a node loss, the survivors start resources from a precomputed failover plan without waiting for the DC.
+        Such a start is not added while the lost node's fencing lease may still be valid. The scheduler would otherwise
+        request the start at once, although the lost node may still be serving clients.
         """
         starts = self._open()
         for start in self._starts.values():
@@ -130,12 +133,14 @@ class PresumedStarts:
                 start.marked = True
 
     def compute_transition_delay(self, transition: Transition) -> float:
-        """Return the seconds to delay a transition that disagrees with a failover plan on where a resource starts.
+        """Return the seconds for which the DC must delay a transition to avoid starting a resource twice, or 0.
 
-        The result is 0 if there is no such conflict. The plan runs only if the lost node's fencing lease expires soon
-        after the loss, so the DC waits to see whether that happens. If the DC has seen no expiry by the end of the
-        delay, no other node has run the plan. This holds because the nodes see an expiry at most one Totem token hold
-        time apart.
+        After a node loss, a peer may start the resource from a precomputed failover plan, while the transition would
+        start it elsewhere. Peers run the plan only if the lost node's fencing lease expires soon after the loss, so the
+        DC waits out that period.
+
+        All nodes see an expiry at most one Totem token hold time apart. If the DC has seen none by the end of the
+        delay, no peer has run the plan.
         """
         unmarked = {start.resource: start for start in self._open() if not start.marked}
         against = (
@@ -147,13 +152,14 @@ class PresumedStarts:
         return max((0.0, *(start.period.since + LOSS_WINDOW - self.ctx.now for start in against)))
 
     def reconcile_with_transition(self, transition: Transition) -> set[str]:
-        """Record which actions of a new transition supersede resource starts from failover plans.
+        """Match a new transition against unconfirmed failover starts, and return the nodes that must rejoin the DC.
 
-        The starts stay tracked until those actions are executed, because the transition may be aborted first.
+        An unconfirmed start is one that a precomputed failover plan may have run, but that the CIB does not show yet.
+        If the transition has actions that supersede such a start, it stays tracked until they run, because the
+        transition may be aborted.
 
-        Returns the nodes on which the scheduler assumed a start but scheduled no action for the resource, as happens in
-        maintenance mode. These nodes must rejoin to report their real state. Otherwise the resource might run nowhere,
-        or twice.
+        A node must rejoin if the scheduler assumed a start there but scheduled no action for the resource, as in
+        maintenance mode. Rejoining reports the real state. Without it, the resource might run nowhere, or twice.
         """
         follow: dict[str, list[Action]] = {start.resource: [] for start in self._starts.values()}
         for action in transition.actions.values() if follow else ():

@@ -1,7 +1,7 @@
 """Recognizes fencing results that arrive after the target node has rejoined. No I/O.
 
-The fencer reports whether the node returned after fencing was requested. That matters only if the node may have been
-given resources since. The controller must decide this, because a node gets resources only after it joins the DC. See
+Such a result is stale if the node may be running resources again. The fencer knows only whether the node is back in the
+membership. A node gets resources only after it also joins the DC, so the check belongs in the controller. See
 docs/reference/daemons.md 5.4.
 """
 
@@ -23,7 +23,10 @@ _ROUNDED = 1.0
 
 
 class FencingTiming(NamedTuple):
-    """Optional details in a fencing notification about whether the target joined before or after the request."""
+    """Whether a fenced node joined the cluster before or after its fencing was requested, as far as known.
+
+    The controller uses this to recognize a late fencing result for a node that has already rejoined.
+    """
 
     came_since: bool = False  # this node is the target and joined after the request
     back_since: float | None = None  # another node is the target and may have been back since this time
@@ -31,11 +34,10 @@ class FencingTiming(NamedTuple):
 
     @classmethod
     def of(cls, told: etree._Element, fencers: int) -> FencingTiming:
-        """Read from a fencing notification whether the target joined before or after fencing was requested.
+        """Read from the fencing notification `told` whether the target joined before or after the request.
 
-        `fencers` is the number of times that this controller has connected to the fencer. More than one suggests that
-        the fencer has restarted, and no longer knows when this node joined. Its claim that this node joined after the
-        request is then ignored.
+        `fencers` counts this controller's connections to the fencer so far. More than one suggests that the fencer
+        restarted and forgot when this node joined. The notification's "joined after the request" flag is then ignored.
         """
         since = integer_of(told, BACK_SINCE) if BACK_SINCE in told.attrib else None
         return cls(CAME_SINCE in told.attrib and fencers <= 1, since, ASKED_SINCE in told.attrib)
@@ -43,11 +45,11 @@ class FencingTiming(NamedTuple):
     def is_outdated(self, node: Peer | RemoteNode | None, began: float) -> bool:
         """Return whether a fencing result is stale because its target may have rejoined since the request.
 
-        A node that has rejoined may be running resources again. `began` is this controller's start time; it cannot rule
-        out joins before then.
+        A node that has rejoined may be running resources again. This controller's start time, `began`, counts as a
+        possible rejoin, because earlier joins were not observed.
 
-        For a remote node, the fencer always reports that it may be back. Such a node must therefore have connected
-        clearly after the request, so that one which failed right after connecting is not mistaken for having returned.
+        A remote node counts as rejoined only if it connected a safe margin after the request. Otherwise a node fenced
+        for failing right after it connected would seem to have returned.
         """
         if self.back_since is None:
             return False

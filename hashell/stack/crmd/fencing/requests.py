@@ -189,7 +189,10 @@ class Fencing:
             self.ctx.emit(AttrdUpdate(action.node, values))
 
     def _confirm(self, action: Action) -> None:
-        """Confirm a fencing action whose result was recorded, and advance the transition."""
+        """Mark a fencing action of the transition graph as complete, and start the actions that waited for it.
+
+        If the fenced node was in maintenance mode, the transition is aborted and recomputed.
+        """
         if not action.confirmed:
             if action.removes_node and action.node in self.resting:
                 self.te.graph.abort(0, Completion.RESTART, "Node in maintenance was fenced")
@@ -231,7 +234,10 @@ class Fencing:
         self._unrecorded.clear()
 
     def write_again(self) -> None:
-        """Retry writing the states of fenced nodes, except those that have rejoined."""
+        """Retry the CIB updates that record fenced nodes as down.
+
+        The update is dropped for a node that has rejoined in the meantime.
+        """
         for name, write in list(self.unwritten.items()):
             peer = self.ctx.peers.get(name)
             if peer is not None and peer.active:
@@ -242,15 +248,17 @@ class Fencing:
     def _handle_own_fencing(self, action: str, origin: str, *, younger: bool, came_since: bool = False) -> None:
         """Handle a report that this node was fenced: block its virtual IPs and exit, unless the report is outdated.
 
-        `younger` means that this controller may have started after fencing was requested. The report is then ignored if
+        `younger` means that this controller may have started after the fencing request. The report is then ignored if
         no resources are active here.
 
-        `came_since` means that this node is known to have joined after the request. The report is then ignored if all
-        peers run hashell, because they know that the node is back and exiting would cause a fencing loop. Pacemaker
-        peers do not know this. With such peers, the report is ignored if this node has already joined the DC, is not
-        the DC itself, and `fence-reaction` is not `panic`. The node then joins again
-        (`compat/rejoin_after_fencing.py`), and a Pacemaker DC delays starts until it has. Exiting instead would leave
-        its resources running while they start elsewhere.
+        `came_since` means that this node certainly joined after the request. The report is then ignored in two cases.
+
+        In the first case, all peers run hashell. They know that the node is back, and exiting would cause a fencing
+        loop.
+
+        In the second case, this node has joined another node's DC and `fence-reaction` is not `panic`. The node joins
+        again (`compat/rejoin_after_fencing.py`), and a Pacemaker DC delays starts until then. Exiting would leave
+        resources running here while they start elsewhere.
         """
         others = (peer for peer in self.ctx.peers.active() if peer.name != self.ctx.name)
         panics = self.ctx.options.fence_reaction == "panic"
@@ -275,7 +283,10 @@ class Fencing:
         return peer is not None and peer.active and peer.came >= since
 
     def _lost_again(self, target: str, since: float) -> bool:
-        """Return whether the node rejoined after the fencing request and left again, so it may be running resources."""
+        """Return whether a node has rejoined and left again since its fencing was requested at time `since`.
+
+        Such a node may have started resources after it was fenced.
+        """
         peer = self.ctx.peers.get(target)
         return peer is not None and not peer.active and peer.came >= since > 0
 
@@ -285,10 +296,10 @@ class Fencing:
             peer.expected = "down"
 
     def _record(self, target: str, since: float, node_id: str = "") -> None:
-        """Record a fenced node as down in the CIB, and erase its history and transient attributes.
+        """Record a fenced node as down in the CIB and erase its state, unless the node has already rejoined.
 
-        A `<node_state>` is written even for a node that this controller has never seen, because the scheduler would
-        otherwise fence it repeatedly. Such a node's id is taken from `node_id`, or else looked up in the CIB.
+        A node that this controller has never seen is recorded too, or the scheduler would fence it repeatedly. Its id
+        is looked up in the CIB if `node_id` is empty.
         """
         peer = self.ctx.peers.get(target)
         if self._is_back(target, since):
@@ -308,9 +319,10 @@ class Fencing:
             )
 
     def _handle_node_lookup(self, target: str, rc: int, node: etree._Element | None) -> None:
-        """Record the fencing of a node unknown to this controller, using the id that a CIB query returned.
+        """Record that a node unknown to this controller was fenced, once a CIB query has looked up its id.
 
-        The id is that of its `<node>` or connection resource.
+        `node` is the query's result: the target's `<node>` element or, for a remote node, its connection resource. If
+        the query found nothing, only a warning is logged.
         """
         if rc or node is None:
             self.ctx.log("warning", f"node {target} was fenced, but is not in this cluster's configuration")

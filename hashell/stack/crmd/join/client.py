@@ -85,8 +85,8 @@ class Joiner:
     def postpone_join(self, answer: etree._Element, stopping: Collection[str]) -> bool:
         """Ask the DC to proceed without this node, which will announce itself and join later.
 
-        Returns False if the DC does not support postponed joins, or if `answer` is not from the current DC. The
-        resources in `stopping` are reported to the DC as already stopped.
+        `answer` is the DC's reply to this node's join request. The resources in `stopping` are reported as already
+        stopped. Return False if the reply's sender is not the current DC or does not support postponed joins.
         """
         ourselves = self.ctx.peers.get(self.ctx.name)
         if answer.get(PUTS_OFF) != "1" or self.ctx.dc != answer.get("src") or ourselves is None:

@@ -40,7 +40,10 @@ _RETRY_DELAY = 1.0
 
 
 class DcJoin:
-    """The DC's view of a join round. `busy()` tells whether a transition is still running."""
+    """The DC's side of the join protocol, which collects the newest CIB and each node's resource history.
+
+    The callback `busy()` returns whether a transition is still running.
+    """
 
     def __init__(self, context: Context, busy: Callable[[], bool]) -> None:
         self.ctx = context
@@ -74,9 +77,10 @@ class DcJoin:
         )
 
     def offer_one(self, message: etree._Element | None) -> None:
-        """Send a join offer to a node that asked to join, and to the DC itself.
+        """Send a join offer to the node that requested one in `message`.
 
-        If no node asked, send offers to all active nodes that have not begun joining.
+        If `message` is None, send offers to all active nodes that have not begun joining. In both cases the DC also
+        sends itself an offer, unless one is outstanding.
         """
         self.syncing = self.finalize_due = False
         if message is None:
@@ -99,7 +103,10 @@ class DcJoin:
         self._former = []
 
     def _forget_best(self) -> None:
-        """Forget which node has the newest CIB. Call only at the start of a round or after the synchronization."""
+        """Reset the DC's record of which joining node has the newest CIB.
+
+        Call this only when a join round starts, or after that CIB has been synchronized.
+        """
         self.best, self.best_node = None, ""
         self.syncing = False
         self.finalize_due = False
@@ -338,7 +345,10 @@ class DcJoin:
                 self.ctx.raise_input("FINALIZED")
 
     def peer_lost(self, peer: Peer) -> None:
-        """Stop waiting for a departed node to join the DC, and restart the join protocol if it had the newest CIB."""
+        """Stop waiting for a departed node to join the DC.
+
+        If that node had the newest CIB, restart the join protocol to choose another node's CIB.
+        """
         peer.phase = JoinPhase.NONE
         if peer.name in self.bad_sources:
             self.bad_sources.remove(peer.name)  # its CIB manager may only have been busy, so allow another attempt

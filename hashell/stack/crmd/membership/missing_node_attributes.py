@@ -38,9 +38,10 @@ class UnwrittenAttributes:
         self._is_status_lost = False  #: a CIB without status, as read from disk, has won since the last wait ended
 
     def to_be_replaced(self, states: Iterable[etree._Element], source: str) -> None:
-        """Remember the node attributes before a peer's CIB replaces the local one, to detect any it loses.
+        """Record which node attributes the local CIB has before the CIB of the peer `source` replaces it.
 
-        That peer's own attributes are ignored.
+        A later comparison reveals the attributes that the replacement dropped. The attributes of `source` itself are
+        ignored.
         """
         self._before |= _collect_attribute_keys(state for state in states if state.get("uname") != source)
 
@@ -58,7 +59,11 @@ class UnwrittenAttributes:
         return (self._since or 0.0) + _MOST
 
     def wait(self, cib: etree._Element, peers: Iterable[Peer], now: float) -> float:
-        """Return the seconds to wait for missing node attributes before rereading the CIB, or 0 to schedule now."""
+        """Return the seconds to delay the scheduler because node attributes are missing from the CIB, or 0.
+
+        Attributes can be missing briefly after partitions merge. The caller rereads the CIB after the delay and asks
+        again. The total wait is limited.
+        """
         states = cib.findall("status/node_state")
         if self._lost:
             members = {state.get("id") for state in filter(is_member, states)}
@@ -78,9 +83,11 @@ def _collect_attribute_keys(states: Iterable[etree._Element]) -> set[tuple[str, 
 
 
 def _lacks_feature_set(states: list[etree._Element], peers: Iterable[Peer], is_status_lost: bool) -> bool:
-    """Return whether a joined hashell node lacks `#feature-set` while other nodes have it, or all have lost it.
+    """Return whether the CIB seems to have lost the transient attributes of a joined hashell node.
 
-    Nodes without history are ignored, because they only get probes at first.
+    The sign is a missing `#feature-set` attribute, which every hashell node sets. If no node has it, this counts only
+    when the status section is known to have been lost (`is_status_lost`). Nodes without resource history are ignored,
+    because they only get probes at first.
     """
     joined = {str(peer.node_id) for peer in peers if peer.phase is JoinPhase.CONFIRMED and peer.takes_orders}
     bare = [state for state in states if state.find(_LAST) is None]

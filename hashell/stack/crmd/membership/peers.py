@@ -147,12 +147,15 @@ class PeerTable:
         return max(0.0, max(ends, default=0.0) - now)
 
     def mark_excluded(self) -> None:
-        """Mark absent nodes as excluded from a quorate partition, which may take over their resources."""
+        """Record that every node outside the current membership has been left out of a partition with quorum.
+
+        The members of that partition may take over the absent nodes' resources.
+        """
         for peer in self.all():
             peer.fell |= not peer.member
 
     def list_returning(self) -> list[int]:
-        """Return the ids of lost nodes that are members again but have no controller yet."""
+        """Return the ids of lost nodes that are back in the membership, but whose controller has not rejoined yet."""
         return [p.node_id for p in self.all() if p.fell and p.member and not p.online and p.expected != "down"]
 
     def count(self, phase: JoinPhase) -> int:
@@ -177,10 +180,10 @@ class PeerTable:
     def set_online(
         self, members: Sequence[tuple[int, str]], now: float, epoch: float, resumed: Collection[int] = ()
     ) -> list[Peer]:
-        """Apply the process group's member list, and return the nodes whose controller joined or left.
+        """Update which controllers are online from the CPG member list, and return the nodes that joined or left.
 
-        `resumed` holds the ids of the nodes whose controller rejoined without restarting. These nodes keep their
-        original join time, so that fencing requested before they rejoined is not mistaken for outdated.
+        `resumed` holds the ids of the nodes whose controller rejoined without restarting. They keep their original join
+        time. A newer time would make pending requests to fence them look obsolete.
         """
         present = {node_id for node_id, _ in members}
         for node_id, name in members:
@@ -206,7 +209,10 @@ class PeerTable:
 
 
 def update_peer_from_message(peer: Peer, message: etree._Element, now: float) -> None:
-    """Update a peer's implementation, feature set and process identity from one of its messages."""
+    """Learn from a peer controller's message whether it runs hashell or Pacemaker, and its CRM feature set.
+
+    If the message shows that the peer's controller has restarted, `now` becomes the peer's join time.
+    """
     if message.get("crm_task") in _IDENTIFYING_TASKS:
         peer.make, peer.feature_set = message.get(MAKE) or THEIRS, message.get("version", "")
     if message.get("crm_task") in MARKED and (mark := message.get(MARK)):

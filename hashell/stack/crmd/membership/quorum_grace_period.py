@@ -12,7 +12,10 @@ _GRACE_PERIOD = 2.0
 
 
 class QuorumGrace:
-    """Tracks the members of the last quorate partition that are missing when quorum returns."""
+    """Delays the scheduler briefly when quorum returns, so that missing nodes can reconnect and avoid fencing.
+
+    Only members of the last quorate partition are awaited.
+    """
 
     def __init__(self) -> None:
         self._quorate = False
@@ -21,7 +24,10 @@ class QuorumGrace:
         self._until = 0.0
 
     def ring(self, quorate: bool, members: Iterable[int], now: float) -> None:
-        """Record a membership change, and start a grace period for missing nodes if quorum has just returned."""
+        """Record a membership change. If it restores quorum, give the still missing members time to reconnect.
+
+        Nodes return at different times after a network outage, so scheduling at once could fence a healthy node.
+        """
         here = frozenset(members)
         if quorate and not self._quorate:
             self._missed, self._until = self._last, now + _GRACE_PERIOD

@@ -45,7 +45,10 @@ class RemoteNode:
     announced: float | None = None  # monotonic time at which a connection to it was last reported
 
     def has_restarted(self, uptime: float, now: float) -> bool:
-        """Return whether an executor with this uptime in seconds started after the last reported connection."""
+        """Return whether a remote node's daemon has restarted since a cluster node last reported connecting to it.
+
+        `uptime` is the daemon's uptime in seconds.
+        """
         return self.announced is not None and 0 <= uptime < (now - self.announced) * _CLOCK_RATE - _UPTIME_RESOLUTION
 
 
@@ -95,14 +98,15 @@ class RemoteNodes:
         return came
 
     def expect_fencing(self, names: Iterable[str]) -> None:
-        """Record which nodes a new transition fences.
+        """Remember which nodes the new transition will fence.
 
-        It stops their connections without stopping their resources first, so such a stop is no graceful shutdown.
+        If a remote node is among them, the transition stops its connection resource while resources may still run
+        there. That stop must not be mistaken for a graceful shutdown of the node.
         """
         self._unclean = frozenset(name.lower() for name in names)
 
     def fenced(self, name: str) -> None:
-        """Mark a fenced node as running no resources until it is connected again."""
+        """Record that a Pacemaker Remote node was fenced, and so runs no resources until it is reconnected."""
         if (node := self.get(name)) is not None:
             node.unused = True
 
@@ -110,22 +114,22 @@ class RemoteNodes:
         self._nodes.pop(name.lower(), None)
 
     def host_lost(self, host: str, now: float) -> None:
-        """Mark as orphaned the remote nodes whose connections ran on a cluster node that was just lost."""
+        """Record the time at which remote nodes lost `host`, the cluster node that ran their connections."""
         for node in self._nodes.values():
             if node.here and node.host.lower() == host.lower():
                 node.orphaned = now
 
     def begin(self) -> None:
-        """On becoming DC, stop assuming that any remote node is free of resources.
+        """On becoming DC, forget which remote nodes were known to run no resources and so needed no fencing.
 
-        Another DC may have run resources on any of them while this node was away.
+        Another DC may have started resources on them in the meantime.
         """
         self._looked = False
         for node in self._nodes.values():
             node.unused = False
 
     def read(self, cib: etree._Element) -> None:
-        """Synchronize the set of remote nodes with the CIB."""
+        """Add the remote nodes that the CIB defines to the controller's cache, and drop those no longer defined."""
         names, known, looked = names_in(nodes_matching(cib, REMOTE_NODES_XPATH)), self._nodes, self._looked
         self._nodes = {name.lower(): known.get(name.lower()) or RemoteNode(name, unused=looked) for name in names}
         self._looked = True

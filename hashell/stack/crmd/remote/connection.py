@@ -78,10 +78,13 @@ class ConnectionHost(Protocol):
         """
 
     def look_for_services(self, name: str, found: Callable[[bool], None]) -> None:
-        """Check whether a disconnected remote node has known active resources; pass the answer to a callback."""
+        """Call `found` with whether a remote node's operation history shows any active resources."""
 
     def try_again(self) -> None:
-        """Ask the DC to run the scheduler again, without reporting a failure."""
+        """Make the DC run the scheduler again, for example to reconnect a remote node that is reachable again.
+
+        No resource failure is recorded.
+        """
 
     def dismiss(self, connection: Connection) -> None:
         """Move all resources off a remote node, then close the connection to it."""
@@ -90,13 +93,16 @@ class ConnectionHost(Protocol):
         """Report that a remote connection is configured with the name or address of another node."""
 
     def look_for(self, name: str, found: Callable[[CibPresence], None]) -> None:
-        """Check whether the CIB still contains the named remote node, and pass the answer to `found`.
+        """Check whether the CIB still contains the remote node `name`, and pass the answer to `found`.
 
-        A connection asks this when it is configured with the same address as that node.
+        This is used to resolve a conflict when a new remote connection has the same address as `name`.
         """
 
     def retry_after_removal(self, connection: Connection, name: str) -> None:
-        """Arrange to retry a connection once the deleted remote node that occupies its address is gone."""
+        """Retry a remote node connection after the removal of the remote node `name` has completed.
+
+        That node was deleted from the configuration, but still occupies the address that `connection` needs.
+        """
 
     def failed(self, connection: Connection, reason: str) -> None:
         """Report that a remote node disconnected unexpectedly, when no operation result shows the failure."""
@@ -289,7 +295,11 @@ class Connection:
         self._end(OcfCode.INVALID_PARAM, ExecStatus.ERROR, reason)
 
     def _resolve_address_conflict(self, number: int, other: str, trace: CibPresence) -> None:
-        """Fail the connection's start if another remote node still has the same address and port; else connect."""
+        """Connect to this remote node, or fail the start if remote node `other` still has the same address.
+
+        Addresses are compared including the port. `trace` is what a CIB query found of `other`. If only its operation
+        history remains, the start is retried after that has been removed.
+        """
         if number != self._number or self.phase is not Phase.CONNECTING or self._current is None:
             return
         if trace is CibPresence.NONE or self.ctx.remotes.at(self.place) != other:
@@ -330,7 +340,11 @@ class Connection:
             self._advance()
 
     def refused(self, number: int, reason: str, *, hopeless: bool) -> None:
-        """Retry a failed attempt to connect to the remote node, or fail the start if it timed out or cannot work."""
+        """Handle the failure of attempt `number` to connect to the remote node, normally by scheduling a retry.
+
+        The connection resource's operation fails instead if its timeout is nearly over, or if `hopeless` indicates that
+        a retry cannot succeed.
+        """
         if number != self._number or self.phase is not Phase.CONNECTING:
             return
         if not hopeless and self._remaining_seconds() > _MIN_TIME_FOR_RETRY:
@@ -355,12 +369,13 @@ class Connection:
         self.ctx.emit(CheckRemotePort(self.name, self._number, address, port))
 
     def handle_port_check(self, number: int, listens: bool) -> None:
-        """Handle the result of checking whether a remote node is listening on its configured port.
+        """Act on a check of a remote node's port, so that the cluster reconnects once the node is listening.
 
-        If the port is closed, the check is repeated later. Once it opens, the cluster is prompted to reconnect, because
-        nothing else would make it retry. If a disconnected node's port is already open at the first check, the node has
-        rejected the connection and would do so again. There is no retry in that case, unless the node had announced a
-        shutdown and so must have restarted.
+        A closed port is checked again later. When it opens, the cluster is prompted to reconnect, because nothing else
+        would make it retry. If an old connection is still up, a shutdown of the remote node is requested instead.
+
+        A port that was open from the first check prompts a retry only if the node had announced a shutdown. Otherwise
+        the node has rejected the connection and would do so again.
         """
         if number != self._number or not self._waits:
             return
@@ -403,7 +418,10 @@ class Connection:
         return self.phase is Phase.UP and not self._may_move and not is_changing
 
     def abandon(self) -> None:
-        """Close a superseded connection without reporting a failure or marking the remote node as offline."""
+        """Close this connection to a remote node, because another cluster node has taken the connection over.
+
+        No failure is reported, and the remote node is not marked as offline.
+        """
         if self.phase is Phase.UP:
             self.ctx.emit(DisconnectRemote(self.name))
             self.phase = Phase.DOWN
@@ -434,9 +452,9 @@ class Connection:
             self._handle_disconnect(reason)
 
     def break_off(self, reason: str, *, told: bool = False) -> None:
-        """Close a connection to a remote node that has become unusable.
+        """Close an unusable connection to a remote node, and handle it as a lost connection.
 
-        `told` means that a monitor already reported the failure.
+        Set `told` if a monitor has already reported the failure, so that no separate failure is recorded.
         """
         if self.phase is Phase.UP:
             self.ctx.emit(DisconnectRemote(self.name))
@@ -469,7 +487,7 @@ class Connection:
         self._advance()
 
     def _disconnect_in_maintenance(self, reason: str) -> None:
-        """Handle a disconnect in maintenance mode without recording a failure."""
+        """Treat a remote node's connection as stopped rather than failed, because it dropped in maintenance mode."""
         self.ctx.log(
             "notice",
             f"remote node {self.name} is disconnected in maintenance mode, so no failure is recorded: {reason}",

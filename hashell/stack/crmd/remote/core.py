@@ -185,17 +185,18 @@ class RemoteNodeManager:
         self._write_state(connection.name, "remote_node_down", in_ccm="0")
 
     def report_node_conflict(self, connection: Connection) -> None:
-        """Broadcast that a remote connection has another node's name or address.
+        """Notify all controllers that a Pacemaker Remote resource uses the name or address of another node.
 
-        This keeps the DC from fencing that other node by mistake.
+        Otherwise the DC could fence that other node by mistake.
         """
         if self.ctx.peers.get(connection.name) is None:
             self._broadcast({"id": connection.name, "in_ccm": "false", DOUBLE: "true"})
 
     def look_for(self, name: str, found: Callable[[CibPresence], None]) -> None:
-        """Query whether the CIB has a remote node's configuration or history, and pass the answer to a callback.
+        """Ask the CIB whether a remote node still exists, and pass the answer to the callback `found`.
 
-        The controller's node cache may be stale, because the removal of a lost node is not announced.
+        The node may be configured, appear only in the operation history, or be gone. The controller's own node cache is
+        unreliable here, because the removal of a lost remote node is not announced.
         """
         node, bundle = xpath_literal(name), xpath_literal(name.rpartition("-")[0])
         configured = (
@@ -214,15 +215,15 @@ class RemoteNodeManager:
         self.ctx.cib("cib_query", path, None, CallOption.XPATH, read)
 
     def retry_after_removal(self, connection: Connection, name: str) -> None:
-        """Arrange to retry `connection` once the remote connection called `name` has been removed.
+        """Arrange to retry a renamed remote node's `connection` once its old connection, `name`, has been removed.
 
-        This is needed when a remote node is renamed. The connection with the new name fails at first, because the one
-        with the old name still uses the address. The scheduler stops the old connection only after that failure.
+        The new connection fails at first, because the old one still uses the address. The scheduler stops the old
+        connection only after that failure.
         """
         self._following[name.lower()] = connection.name
 
     def failed(self, connection: Connection, reason: str) -> None:
-        """Record the failure of a lost connection that no monitor has reported."""
+        """Mark a remote node's connection resource as failed after a disconnect that no monitor has reported."""
         resource = self._own.state.resources.get(connection.name)
         if resource is not None:
             self._calls += 1
@@ -249,7 +250,7 @@ class RemoteNodeManager:
         self._own.put_down(self._own.state.resources[connection.name])
 
     def dropped(self, connection: Connection) -> None:
-        """Fail the operations that were pending on a closed connection."""
+        """Fail the resource operations that were pending on a remote node when the connection to it closed."""
         self._executor(connection.name).end(displaced=connection.displaced)
 
     # -- remote node state -----------------------------------------------------------------------------------
@@ -279,10 +280,11 @@ class RemoteNodeManager:
             self._own.forget_failures(heir)
 
     def restore_histories(self, then: Callable[[], None]) -> None:
-        """Restore remote nodes' operation history that the CIB lost during a join, then run the callback.
+        """Write connected remote nodes' missing operation history back to the CIB, then call `then`.
 
-        Disconnected nodes are skipped, because they are probed again on reconnection. Connections that another
-        cluster node has re-established are forgotten.
+        The CIB can lose that history when cluster nodes join the DC. Disconnected remote nodes need no repair, because
+        they are probed when they reconnect. This node also forgets the remote connections that another cluster node has
+        taken over.
         """
 
         def held() -> list[RemoteExecutor]:
@@ -374,7 +376,10 @@ class RemoteNodeManager:
         self.ctx.cib("cib_modify", "nodes", nodes, CallOption.CAN_CREATE)
 
     def handle_maintenance(self, message: etree._Element) -> None:
-        """Record the DC's maintenance mode changes for the remote nodes hosted here."""
+        """Handle the DC's message that remote nodes have entered or left maintenance mode, and update the CIB.
+
+        Only remote nodes whose connection this controller manages are affected.
+        """
         request = payload(message)
         for node in request.iterfind("maintenance/node") if request is not None else ():
             name, flag = node.get("id", ""), node.get("node_in_maintenance", "0")
@@ -405,7 +410,7 @@ class RemoteNodeManager:
             self.ctx.emit(FetchMetadata(agent))
 
     def metadata(self, agent: AgentId, text: etree._Element | None) -> None:
-        """Pass fetched agent metadata to all remote executors."""
+        """Pass a resource agent's fetched metadata to the objects that manage operations on each remote node."""
         self._fetching.pop(agent, None)
         for executor in self.executors.values():
             executor.metadata(agent, text)
@@ -451,14 +456,17 @@ class RemoteNodeManager:
             connection.break_off("it was fenced")
 
     def timer(self, name: str) -> None:
-        """Pass an expired timer, whose name starts with `TIMER`, to its connection."""
+        """Pass a timer expiry to the Pacemaker Remote connection whose node name is part of the timer's name."""
         node, _, what = name.removeprefix(TIMER).rpartition(":")
         if connection := self.connection(node):
             connection.timer(what)
 
 
 def _find_starts(history: etree._Element) -> frozenset[str]:
-    """Return the transition keys of the starts and incoming migrations below an element."""
+    """Return the transition keys of the `start` and `migrate_from` operations in a resource's history.
+
+    Comparing these keys reveals a new start of a remote connection without relying on the nodes' clocks.
+    """
     starts = (entry for entry in history.iter("lrm_rsc_op") if entry.get("operation") in ("start", "migrate_from"))
     return frozenset(entry.get("transition-key", "") for entry in starts)
 

@@ -102,7 +102,10 @@ class RemoteExecutor(NodeExecutor):
         super().reprobe(message)
 
     def missing_in(self, known: etree._Element | None) -> etree._Element | None:
-        """Return a `<node_state>` with the remote node's valid operation history that the CIB lacks, or None."""
+        """Return a `<node_state>` update with a remote node's operation results that the CIB lacks, or None.
+
+        `known` is the node's current history in the CIB. Obsolete results are left out.
+        """
         state = etree.Element("node_state", remote_node="true", id=self.node_id, uname=self.node)
         resources = etree.SubElement(etree.SubElement(state, "lrm", id=self.node_id), "lrm_resources")
         there = {each.get("id"): each for each in known.iter("lrm_rsc_op")} if known is not None else {}

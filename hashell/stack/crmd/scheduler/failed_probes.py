@@ -1,7 +1,8 @@
-"""Keeps a partition without quorum from restarting a resource merely because its probe failed.
+"""Keeps a partition without quorum from starting a resource merely because its probe failed.
 
-The scheduler treats such a resource as active and, with `no-quorum-policy=freeze`, restarts it in place. It may never
-have run there, and be active in the other partition. Once it is stopped, later transitions leave it stopped.
+The scheduler treats a resource with a failed probe as active. With `no-quorum-policy=freeze`, it schedules a restart on
+the same node. That is unsafe, because the resource may really be running in the other partition. The DC therefore runs
+only the stop, and later transitions leave the resource stopped.
 """
 
 from __future__ import annotations
@@ -28,7 +29,10 @@ class FailedProbes:
 
     @classmethod
     def of(cls, cib: etree._Element) -> FailedProbes:
-        """Divide the active resources of online nodes into those with a failed probe and those known to run."""
+        """Read from the CIB which resources really run, and which count as active only because a probe failed.
+
+        Offline nodes are ignored.
+        """
         doubted: set[str] = set()
         running: set[str] = set()
         for state in cib.iterfind("status/node_state"):
@@ -38,7 +42,11 @@ class FailedProbes:
         return cls(frozenset(doubted), frozenset(running))
 
     def unstarted(self, actions: Iterable[Action]) -> frozenset[str]:
-        """Return the resources that a transition stops after a failed probe and must not start again."""
+        """Return the ids of the resources that a transition stops after a failed probe and must leave stopped.
+
+        A failed probe does not prove that the resource ran here. A partition without quorum must not restart it,
+        because it may be active in another partition.
+        """
         stops = (action for action in actions if action.task == "stop" and action.resource_id in self.doubted)
         return frozenset(stop.resource_id for stop in stops if stop.resource_id not in self.running or _shares_id(stop))
 

@@ -1,4 +1,7 @@
-"""Corrections to the copy of the CIB that the DC passes to the scheduler."""
+"""Corrects outdated node states and resource history in the CIB copy that the DC passes to the scheduler.
+
+For example, the history of a deleted remote connection could make the scheduler fence a cluster node of the same name.
+"""
 
 from __future__ import annotations
 
@@ -19,9 +22,10 @@ from hashell.stack.wire.access.permission_rules import SHUTDOWN
 
 
 def drop_false_remotes(ctx: Context, cib: etree._Element) -> None:
-    """Delete the history of removed remote connections that had the name of a cluster node.
+    """Delete the leftover history of any deleted `ocf:pacemaker:remote` resource named like a cluster node.
 
-    The scheduler would otherwise stop or fence that cluster node.
+    The scheduler would otherwise mistake the cluster node for a removed remote node, and stop or fence it. The history
+    is deleted from both the scheduler's input and the live CIB.
     """
     configured = {element.get("id") for element in cib.iterfind("configuration/resources//primitive")}
     for resource in list(cib.iterfind("status/node_state/lrm/lrm_resources/lrm_resource[@type='remote']")):
@@ -34,10 +38,10 @@ def drop_false_remotes(ctx: Context, cib: etree._Element) -> None:
 
 
 def hide_removed_remotes(ctx: Context, cib: etree._Element) -> None:
-    """Hide deleted remote connections that remain in an offline cluster node's history from the scheduler.
+    """Remove the history of deleted remote connections from offline nodes in the scheduler's copy of the CIB.
 
-    The scheduler would otherwise fence the former remote nodes, even though those hosts may have become cluster nodes
-    since. A connection's history is kept if its remote node still has a `<node_state>`.
+    That history would make the scheduler fence the former remote nodes, which may be cluster nodes by now. It is kept
+    for a remote node that still has a `<node_state>`.
     """
     known = {element.get("id") for element in cib.iterfind("configuration/resources//primitive")}
     known |= {state.get("uname") for state in cib.iterfind("status/node_state")}
@@ -87,10 +91,11 @@ def find_unrecorded_members(ctx: Context, cib: etree._Element) -> list[Peer]:
 
 
 def record_takeovers(ctx: Context, taken_over: list[tuple[str, str]]) -> None:
-    """Delete a lost node's history for resources that failed over before the node was fenced.
+    """In a cluster with Pacemaker nodes, delete a lost node's history of resources that already failed over.
 
-    `taken_over` lists the (node id, resource) pairs. This is done only if a Pacemaker node is in the cluster. Pacemaker
-    does not know that an expired fencing lease made the failover safe, and would move these resources if it became DC.
+    `taken_over` lists the (node id, resource) pairs. hashell may recover a resource before fencing, once the lost
+    node's fencing lease has expired. A later Pacemaker DC would not know that, and would move the resource because of
+    the stale history.
     """
     for node, resource in taken_over if not ctx.peers.all_support_plans() else ():
         path = f"//node_state[@id={xpath_literal(node)}]/lrm/lrm_resources/lrm_resource[@id={xpath_literal(resource)}]"
@@ -118,7 +123,7 @@ def nodes_with_maintenance(cib: etree._Element) -> set[str]:
 
 
 def clear_orphan_failures(ctx: Context, cib: etree._Element) -> None:
-    """Clear the fail counts of deleted resources."""
+    """Clear the fail counts of deleted resources, which could otherwise ban a new resource of the same name."""
     for node, resource in find_orphan_failures(cib):
         ctx.log("notice", f"clearing the failures of deleted resource {resource} on {node}")
         ctx.emit(AttrdClearFailures(node, resource, remote=ctx.remote(node) is not None))

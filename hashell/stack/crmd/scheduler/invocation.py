@@ -40,10 +40,10 @@ _BUSY_RETRY = 1.0
 
 
 class Decision(NamedTuple):
-    """The transition that the scheduler computed, and optionally a second one used for comparison.
+    """The scheduler's result: the transition to execute, and optionally a hypothetical one for comparison.
 
-    The second reveals which actions depend on operations that were already running when their node joined. See
-    `Interlocks.dependency_input`.
+    A node may join with resource operations still in progress. `second` is computed as if those resources were stopped
+    or demoted. Actions that are missing from `second` depend on those operations and must wait for them.
     """
 
     transition: Transition
@@ -104,7 +104,10 @@ class Scheduling:
             self._query = self.ctx.cib("cib_query", None, None, 0, self._schedule)
 
     def current_delay(self) -> Delay | None:
-        """Return the step that the next transition is waiting for, if one is being computed."""
+        """Return why the DC has no new transition yet, such as a pending CIB query or scheduler run.
+
+        Return None if the DC is not waiting to compute one.
+        """
         if self.ctx.state is not State.PE:
             return None
         if self._awaited:
@@ -124,7 +127,10 @@ class Scheduling:
         return None
 
     def _wait_for_stability(self) -> Delay | None:
-        """Return a reason to postpone the scheduler if a controller is restarting or transitions keep failing."""
+        """Return a delay for the next scheduler run, or None if none is needed for the cluster to stabilize.
+
+        The run is delayed while a peer's controller may be restarting, and after repeated failed transitions.
+        """
         restart, backoff = (
             self.ctx.peers.remaining_restart_grace(self.ctx.now, _RESTART_GRACE),
             self.te.backoff.wait(self.ctx.now),
@@ -135,7 +141,10 @@ class Scheduling:
         return self._pause(WaitReason.BACKOFF, backoff) if backoff else None
 
     def _wait_for_merge(self, cib: etree._Element) -> Delay | None:
-        """Return a reason to postpone the scheduler if nodes or attributes are missing after partitions merged."""
+        """Return a reason to postpone the scheduler after partitions have merged, or None if it can run now.
+
+        The DC waits briefly for late nodes to arrive, and for the nodes' attributes to be written to the CIB.
+        """
         down = (peer.node_id for peer in self.ctx.peers.all() if peer.expected == "down")
         if seconds := self.ctx.quorum_grace.wait(self.ctx.now, down):
             return self._pause(WaitReason.QUORUM_GRACE, seconds)
@@ -176,9 +185,10 @@ class Scheduling:
         self.ctx.emit(InvokeScheduler(self._awaited, cib))
 
     def _prepare_input(self, cib: etree._Element) -> None:
-        """Edit a copy of the CIB into the scheduler input.
+        """Turn the caller's copy of the CIB into the scheduler input, in place.
 
-        Also record the failed probes, fail counts and unfinished operations needed to adjust the resulting transition.
+        This adds the DC's id and the quorum state, and corrects the status section. It also records the failed probes,
+        fail counts and unfinished operations, which the DC needs when it runs the resulting transition.
         """
         cib.set("dc-uuid", str(self.ctx.node_id))
         cib.set("have-quorum", "true" if self.ctx.have_quorum else "false")

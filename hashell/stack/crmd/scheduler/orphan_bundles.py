@@ -19,14 +19,18 @@ from hashell.stack.crmd.target_role import force_stopped_role
 
 
 class Bundles:
-    """The bundle definitions that the DC has seen, including deleted ones that are still active."""
+    """Remembers bundle definitions, so that a bundle deleted while running can still be stopped gracefully."""
 
     def __init__(self) -> None:
         self.stopping = False  # the last scheduler input had a restored bundle
         self._known: dict[str, etree._Element] = {}
 
     def keep(self, cib: etree._Element) -> None:
-        """Restore deleted but active bundles in a copy of the CIB, marked as stopped."""
+        """Add deleted bundles that are still running back to the scheduler input, with `target-role=Stopped`.
+
+        The scheduler would otherwise stop their parts all at once as unrelated orphans, and then fence the bundle
+        nodes.
+        """
         resources = cib.find("configuration/resources")
         if resources is None:
             return
@@ -64,9 +68,9 @@ def _has_active_orphans(cib: etree._Element, known: etree._Element, now: etree._
 
 
 def _restore_stopped(resources: etree._Element, bundle: etree._Element) -> None:
-    """Put a deleted bundle back into the scheduler input with `target-role=Stopped`.
+    """Add a deleted bundle to the scheduler input as disabled, so that its parts stop in the right order.
 
-    Resources that reuse its ids, such as its former primitive, are removed from the input.
+    Resources that now use any of the bundle's ids, such as its former primitive, are removed from the input.
     """
     names = {element.get("id") for element in bundle.iter("bundle", "primitive")}
     for element in list(resources):

@@ -41,7 +41,10 @@ def find_orphan_failures(cib: etree._Element) -> Iterator[tuple[str, str]]:
 
 
 def _collect_known_names(cib: etree._Element) -> set[str]:
-    """Return the names of all configured primitives, guest nodes and resources with history."""
+    """Return the resource names that the CIB still knows, to recognize fail counts of deleted resources.
+
+    These are the configured primitives, the guest nodes and all resources with operation history.
+    """
     resources = cib.iterfind("configuration/resources//primitive")
     guests = cib.iterfind("configuration/resources//nvpair[@name='remote-node']")
     history = cib.iterfind("status/node_state/lrm/lrm_resources/lrm_resource")

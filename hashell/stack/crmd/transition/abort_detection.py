@@ -30,7 +30,7 @@ class AbortReason:
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """An operation history entry that was created or changed."""
+    """A resource operation's result found in a CIB diff: the node id and the new or changed `<lrm_rsc_op>`."""
 
     node_id: str
     record: etree._Element
@@ -51,9 +51,11 @@ Finding = AbortReason | Result | Removed
 def analyze_diff(diff: etree._Element, expected_down: Callable[[str], bool], *, busy: bool) -> list[Finding]:
     """Return the operation results and history deletions in a CIB diff (v2 patchset).
 
-    If a change must abort the transition, the list ends with an `AbortReason` for it. `expected_down(node_id)` returns
-    whether a node is expected to leave the cluster. `busy` means that the transition has pending actions. If it has
-    none, a change to several resources' history at once counts as a history refresh and causes an abort.
+    The analysis stops at the first change that must abort the transition. The list then ends with an `AbortReason`.
+
+    `expected_down(node_id)` returns whether a node is expected to leave the cluster. `busy` means that the transition
+    has pending actions. Unless `busy` is set, changing several resources' history at once counts as a refresh, which
+    causes an abort.
     """
     found: list[Finding] = []
     for change in diff.iterchildren("change"):

@@ -26,7 +26,7 @@ class Backoff:
         self._failures: deque[float] = deque(maxlen=_MANY)
 
     def failed(self, now: float) -> None:
-        """Record a transition that ended with a failure."""
+        """Count a failed transition towards the threshold at which further transitions are delayed."""
         self._failures.append(now)
 
     def wait(self, now: float) -> float:

@@ -34,12 +34,14 @@ _HIDDEN_TIES = etree.XPath(
 
 
 def find_possible_dependents(question: etree._Element, graph: Transition, going: Collection[Place]) -> list[Action]:
-    """Return the actions of a transition that may depend on resources that are still stopping.
+    """Return the actions of a transition that may have to wait for resources that are still stopping.
 
-    `question` is the scheduler input, and `going` has the stopping (node, resource) pairs. A second scheduler run later
-    decides which of the actions really depend on them. Resources that have no chain of constraints to a stopping
-    resource are left out, because load balancing alone could move them in that run. If the constraints cannot be
-    analyzed, every action that changes another resource's location or role is returned.
+    `question` is the scheduler input, and `going` has the stopping (node, resource) pairs. The candidates are the
+    actions that change another resource's location or role. A candidate is dropped if its resource is known to have no
+    chain of constraints to a stopping one.
+
+    The caller narrows the result down by comparing two scheduler runs. Unrelated resources must be dropped first,
+    because load balancing alone could place them differently in the two runs.
     """
     changes = [a for a in graph.actions.values() if a.is_change and (a.node, a.resource_id) not in going]
     configuration = question.find("configuration")
@@ -57,9 +59,11 @@ def find_possible_dependents(question: etree._Element, graph: Transition, going:
 
 
 def build_input_without(question: etree._Element, graph: Transition, going: Collection[Place]) -> etree._Element:
-    """Return a copy of the scheduler input that shows the given resources as permanently stopped or demoted.
+    """Return a copy of the scheduler input in which the resources in `going` stay stopped or demoted.
 
-    A promotion or migration in progress is treated as never completing.
+    `going` holds (node, resource) pairs with an unfinished operation. Scheduling the copy reveals which actions of
+    `graph` depend on those resources, because these actions disappear. A promotion or migration in progress is treated
+    as never completing.
     """
     cib = copy_tree(question)
     over = [one for one in find_unfinished_operations(cib) if (one.node, one.resource) in going]
@@ -77,7 +81,10 @@ def build_input_without(question: etree._Element, graph: Transition, going: Coll
 
 
 def find_missing_actions(second: Transition, changes: Iterable[Action]) -> list[Action]:
-    """Return those of the given actions that have no equivalent in another scheduler run's transition."""
+    """Return the actions in `changes` that have no equivalent in the transition `second`.
+
+    The DC compares two scheduler runs in this way to find the actions that depend on operations still in progress.
+    """
     sound = {_action_identity(action) for action in second.actions.values() if action.is_change}
     return [action for action in changes if _action_identity(action) not in sound]
 
@@ -91,9 +98,10 @@ def _action_identity(action: Action) -> tuple[str, str, str]:
 
 
 def _iter_resource_nodes(cib: etree._Element, graph: Transition, one: UnfinishedOperation) -> Iterator[str]:
-    """Yield the nodes where the resource of an unfinished operation is active or scheduled to start.
+    """Yield the nodes on which a resource is active, or on which the transition `graph` will start it.
 
-    For an unfinished promote or demote, yield the nodes where it is or will be promoted.
+    The resource is that of the still running operation `one`. If that operation is a promote or demote, yield instead
+    the nodes on which the resource is or will be promoted.
     """
     has_role, gives_role = (was_promoted, ("promote",)) if one.is_role_change else (was_active, _BEGINS)
     for history in cib.iterfind(f"status/node_state/lrm/lrm_resources/lrm_resource[@id={xpath_literal(one.resource)}]"):

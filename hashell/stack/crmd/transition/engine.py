@@ -76,11 +76,13 @@ class TransitionEngine:
     def start(
         self, graph: Transition, unstarted: frozenset[str] = frozenset(), second: Transition | None = None
     ) -> None:
-        """Start executing a transition. The previous transition must be complete.
+        """Start executing the transition `graph`. The previous transition must be complete.
 
-        `unstarted` names the resources whose start is left to the next transition. `second` is the result of an
-        optional extra scheduler run. It reveals which actions must wait for operations that were already running when
-        their node joined (see `Interlocks.dependency_input`).
+        `unstarted` names the resources whose start is left to the next transition.
+
+        A node may have joined with resource operations still in progress. `second` is then a transition computed as if
+        those resources were stopped or demoted. Actions that are missing from `second` depend on those resources, and
+        are held back.
         """
         assert self.graph.complete, "the previous transition is not complete"
         self.graph, self._unstarted = graph, unstarted
@@ -106,7 +108,11 @@ class TransitionEngine:
         self.advance()
 
     def recheck_delay(self) -> float:
-        """Return the seconds until time alone may change the scheduler's decision or release a held action."""
+        """Return the seconds until the DC must rerun the scheduler even if no event occurs.
+
+        This is normally the cluster recheck interval or the transition's `recheck-by` time. It is shorter if a slow
+        remote connection, or an operation that began before its node joined this DC, times out first.
+        """
         interval = self.ctx.options.recheck_interval
         due = self.graph.recheck_by - self.ctx.epoch if self.graph.recheck_by else interval
         timeouts = [row.period.deadline - self.ctx.now for row in self.holds.list_inherited()]
@@ -114,11 +120,10 @@ class TransitionEngine:
         return min((max(1.0, min(due, interval)) if interval else 86400.0, *timeouts))
 
     def handle_join_offered(self) -> None:
-        """Let the transition end without the results of resource stops on nodes that were just offered a join.
+        """Stop waiting for resource stops on rejoining nodes, if the transition was computed without quorum.
 
-        This applies only to a transition that was computed without quorum. A join cannot finish while a transition is
-        running, so waiting for these stops would block the whole cluster. The nodes report the stops to the DC as part
-        of their join.
+        A node cannot finish joining the DC while a transition is running, so waiting would block the whole cluster. The
+        node reports the results of its stops as part of the join instead.
         """
         joining = {p.name for p in self.ctx.peers.active() if p.phase is JoinPhase.WELCOMED and p.takes_orders}
         for sent in () if self.holds.quorate else self.in_flight[SentAction].values():
@@ -187,12 +192,14 @@ class TransitionEngine:
             self._complete_transition()
 
     def _awaits_results(self) -> bool:
-        """Return whether the current transition must stay open because it is waiting for a result.
+        """Return whether the DC must wait for outstanding actions before it ends the current transition.
 
-        Once a new transition is needed, the current one does not wait for fencing, because unrelated resources may need
-        recovery meanwhile. The new transition takes over the running fencing request. Operations on fence devices are
-        not awaited then either, because they may be queued behind the fencing. Slow remote connections and operations
-        that began before their node joined also do not delay the new transition.
+        A transition that was aborted for recalculation does not wait for fencing, so that unrelated resources can be
+        recovered meanwhile. The next transition takes over the fencing request. Operations on fence devices may be
+        queued behind that request, so they are not awaited either.
+
+        Slow remote node connections, and operations that began before their node joined, also do not delay the next
+        transition.
         """
         if self.graph.held and self.graph.completion is Completion.DONE:
             return True
@@ -372,7 +379,10 @@ class TransitionEngine:
         self.ctx.cib("cib_modify", "status", update, CallOption.CAN_CREATE)
 
     def node_lost(self, peer: Peer) -> None:
-        """Fail all unconfirmed actions of a lost node, and forget those that outlived earlier transitions."""
+        """Fail the current transition's unconfirmed actions that run on a lost node or are routed through it.
+
+        Fencing actions are exempt. The DC also stops waiting for that node's results from earlier transitions.
+        """
         lost = []
         for action in self.graph.actions.values():
             if action.kind == "pseudo_event" or action.confirmed or action.task == "stonith":
@@ -415,13 +425,20 @@ class TransitionEngine:
             self.advance()
 
     def check_remote_batch(self) -> None:
-        """Abort the transition if remote connection attempts have stalled, so that connected nodes can be used."""
+        """Abort the transition if it has waited too long for the remaining remote nodes to connect.
+
+        The next transition can then use the remote nodes that have already connected.
+        """
         if not self.graph.complete and self._remote_batch.stuck():
             self._abort_for_new_remotes()
             self.advance()
 
     def check_slow_remotes(self) -> None:
-        """Abort the transition if it is waiting only for unresponsive remote nodes."""
+        """Stop waiting for remote nodes that are slow to connect, so that they do not hold up the cluster.
+
+        The DC gives up on them if no connection attempt has finished since the last check. If the transition awaits
+        nothing else, it is aborted and the scheduler runs again.
+        """
         if self.slow_remotes.give_up() and not self.graph.complete:
             if not any(map(self.in_flight.is_awaited, self.graph.pending())):
                 self.graph.abort(INFINITY, Completion.RESTART, "Remote nodes are not responding")

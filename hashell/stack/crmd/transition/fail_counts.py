@@ -1,8 +1,9 @@
-"""Delaying the scheduler until requested fail count changes have reached the CIB.
+"""Delays the scheduler until requested fail count changes have reached the CIB.
 
-The change would abort a transition computed earlier, which wastes seconds in a large cluster. An unchanged value is
-never written, so an update is awaited no longer than a scheduler run takes. A deletion always arrives and is awaited
-longer: a stale count would stop a resource that was just started.
+A change that arrived later would abort the new transition, which wastes seconds in a large cluster.
+
+The wait for an update is short, because an update to the same value is never written. The wait for a deletion is
+longer, because a stale fail count would stop a resource that was just started.
 """
 
 from __future__ import annotations
@@ -32,7 +33,10 @@ class PendingFailCounts:
         self._coming[name] = None
 
     def record_existing(self, cib: etree._Element) -> None:
-        """Remember which fail count attributes the scheduler input contains."""
+        """Remember the fail count attributes in the scheduler input.
+
+        When the transition clears a resource's failures, the DC then knows which CIB deletions to wait for.
+        """
         self._there = [
             (state.get("id") or "", pair.get("name") or "", _patchset_path(pair))
             for state in cib.iterfind("status/node_state")
@@ -47,7 +51,7 @@ class PendingFailCounts:
                 self._leaving[place] = now
 
     def changed(self, diff: etree._Element) -> None:
-        """Stop waiting for the pending fail count changes that a CIB diff shows as done."""
+        """Mark the fail count updates and deletions in a CIB diff as done, so they no longer delay the scheduler."""
         if self._coming:
             for pair in diff.iter("nvpair"):
                 self._coming.pop(pair.get("name") or "", None)
@@ -59,12 +63,18 @@ class PendingFailCounts:
 
     @property
     def deadline(self) -> float:
-        """The time at which the scheduler stops waiting for fail count changes to reach the CIB."""
+        """The latest time until which the DC delays scheduling so that fail count changes can reach the CIB.
+
+        A change that arrived after the scheduler had run would abort the new transition.
+        """
         updates = self._since + min(max(self.cost, _LEAST), _MOST)
         return max([updates, *(since + _LEAVING for since in self._leaving.values())])
 
     def wait(self, now: float) -> float:
-        """Return the seconds to wait before checking pending fail counts again, or 0 if the scheduler may run."""
+        """Return the seconds to delay the scheduler so that requested fail count changes can reach the CIB.
+
+        Call this again after the delay. The scheduler may run once the result is 0.
+        """
         left = self._since + min(max(self.cost, _LEAST), _MOST) - now
         if left <= 0:
             self._coming.clear()

@@ -111,9 +111,9 @@ class Action:
 
     @property
     def may_outlive_transition(self) -> bool:
-        """Whether this is a resource action that may still be running when its transition ends.
+        """Whether the DC is allowed to end the transition while this resource action is still running.
 
-        Monitors, starts and promotions always may. Other actions may only if they do not involve clone notifications.
+        That is allowed for monitors, starts and promotions, and for any resource action without clone notifications.
         """
         notifies = self.task == "notify" or is_true(self.attributes.get("CRM_meta_notify"))
         return self.kind == "rsc_op" and (self.task in ("monitor", "start", "promote") or not notifies)
@@ -195,7 +195,10 @@ class Synapse:
 
     @property
     def lane(self) -> Lane:
-        """A key that groups this synapse with others that count against the same per-node job limits."""
+        """A key shared by synapses whose actions count against the same nodes' job limits.
+
+        If a job limit holds back one synapse, all others with the same key can be skipped.
+        """
         return tuple(
             (a.counted_as, *a.charged_nodes)
             if a.kind == "rsc_op" and not a.is_migration
@@ -265,14 +268,15 @@ class Transition:
         return found
 
     def has_changed_something(self) -> bool:
-        """Whether a resource was started, stopped or moved, and nothing has failed."""
+        """Return whether this transition has started, stopped or moved a resource without any action failing."""
         done = [action for action in self.actions.values() if action.executed]
         return any(action.is_change for action in done) and not any(action.failed for action in done)
 
     def abort(self, priority: int, completion: Completion, reason: str) -> None:
         """Abort the transition, so that actions below the given priority no longer start.
 
-        `completion` is the DC's next step, such as recomputing. The highest one requested is kept.
+        `completion` is the DC's next step when the transition ends. After several aborts, the most drastic step wins:
+        shutting down, then rerunning the scheduler, then waiting.
         """
         if priority > self.abort_priority:
             self.abort_priority = priority
@@ -301,7 +305,7 @@ class Transition:
         self._index_synapses()
 
     def _index_synapses(self) -> None:
-        """Count each synapse's inputs, and queue the synapses that have none."""
+        """Prepare the graph for execution: index which synapses wait for each action, and queue the ready ones."""
         self._waiting, self._queue, self._marks = {}, ReadyQueue(), deque()
         for place, synapse in enumerate(self.synapses):
             synapse.missing = len(synapse.inputs)
@@ -317,10 +321,11 @@ class Transition:
             self._marks.append(synapse)
 
     def ready(self, allowed: Callable[[Action], bool]) -> Iterator[Synapse]:
-        """Yield the synapses that can fire now, in order. Confirmations during iteration take effect at once.
+        """Yield the transition graph's synapses that can fire now, and mark them as executed.
 
-        Fencing is exempt from the batch limit. Pseudo-actions fire first, because they may unblock an action that is
-        sorted before the ready ones.
+        If the caller confirms an action while iterating, the confirmation takes effect within the same loop.
+        Pseudo-actions come first, because they may unblock actions of higher priority. Fencing is exempt from
+        `batch-limit`.
         """
         yield from self._fire_pseudo_synapses()
         full = self._is_batch_full()
@@ -383,7 +388,10 @@ class Transition:
                 self._now_ready(place, synapse)
 
     def fail(self, action: Action) -> Synapse:
-        """Mark an action as failed, so that actions depending on it are skipped unless their priority is INFINITY."""
+        """Mark a transition graph action as failed, and return the synapse that contains it.
+
+        Synapses that wait for the action will be skipped, except those with priority INFINITY.
+        """
         action.failed = True
         for place in self._waiting.get(action.id, ()):
             self.synapses[place].in_vain = self.synapses[place].priority < INFINITY

@@ -1,7 +1,7 @@
-"""The table of resource operations and fencing requests that may be running in the cluster.
+"""Tracks the resource operations and fencing requests that may still be running, across transitions.
 
-The table is kept from one transition to the next. The class of an entry, called its origin, shows how the operation was
-started and determines when the entry is removed. See rule R4 in docs/internals/controller.md.
+There are three kinds of entry: actions that this DC sent, fencing that it requested, and operations that were already
+running when their node joined. Each kind has its own conditions for removal (rule R4 in docs/internals/controller.md).
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from hashell.stack.crmd.transition.graph import Action
 
 @dataclass(slots=True)
 class InFlight:
-    """An operation whose result this controller has not seen."""
+    """A resource operation or fencing request that may still be running, because no result has arrived yet."""
 
     node: str
     resource: str  #: its id in the operation history; '' for fencing
@@ -25,16 +25,13 @@ class InFlight:
     period: Period  #: from the request or report until the result is overdue
 
     def is_expected(self, now: float) -> bool:
-        """Return whether the operation's result is still expected."""
+        """Return whether the DC still expects this operation's result, because its deadline has not passed."""
         return now < self.period.deadline
 
 
 @dataclass(slots=True)
 class SentAction(InFlight):
-    """A resource action that this DC has sent to a node for execution.
-
-    Its key in the table of running operations (`InFlightTable`) is the `action` field.
-    """
+    """A resource action that this DC has sent to a node for execution, and whose result is still outstanding."""
 
     action: Action
     transition_key: str
@@ -45,10 +42,9 @@ class SentAction(InFlight):
 
 @dataclass(slots=True)
 class FencingRequest(InFlight):
-    """A request that this DC has sent to the fencer. Its `task` is "reboot", "off" or "on".
+    """A pending request from this DC to the fencer to fence or unfence a node.
 
-    `token` is the number that identifies the request. It is also the key in the table of running operations
-    (`InFlightTable`).
+    `token` is the request's id. `task` is "reboot", "off" or "on".
     """
 
     token: int
@@ -57,9 +53,9 @@ class FencingRequest(InFlight):
 
 @dataclass(slots=True)
 class InheritedOperation(InFlight):
-    """A stop, migration or role change that was already running when its node joined this DC.
+    """A resource stop, migration or role change that was already running when its node joined this DC.
 
-    Its key in the table of running operations (`InFlightTable`) is the tuple (node, resource, task).
+    The DC tracks these operations by (node, resource, task), so that conflicting actions can wait for them.
     """
 
 
@@ -77,14 +73,17 @@ class InFlightTable:
         self._rows: defaultdict[type[InFlight], dict[Hashable, Any]] = defaultdict(dict)
 
     def __getitem__(self, origin: type[Row]) -> dict[Hashable, Row]:
-        """Return the dictionary of running operations whose class is `origin`, such as `SentAction`.
+        """Return the unfinished operations of one type, as in `table[SentAction]` or `table[FencingRequest]`.
 
-        The caller may modify the dictionary to update the table.
+        The dictionary is not a copy, so the caller can add and remove operations through it.
         """
         return self._rows[origin]
 
     def remove(self, origin: type[Row], has_ended: Callable[[Row], bool]) -> None:
-        """Remove the tracked operations of the class `origin` for which `has_ended` returns True."""
+        """Stop tracking the in-flight operations for which `has_ended` returns True.
+
+        Only operations of the type `origin`, such as `InheritedOperation`, are examined.
+        """
         for key in [key for key, row in self[origin].items() if has_ended(row)]:
             del self[origin][key]
 
@@ -104,7 +103,8 @@ class InFlightTable:
     def find_conflicting_starts(self, nodes: Collection[str], now: float) -> set[tuple[str, str]]:
         """Return the (node, resource) pairs for which a start could make the resource run twice.
 
-        If a resource may currently be starting on one of `nodes`, it is paired with each of the other `nodes`.
+        For example, if `nodes` are a, b and c, and web may still be starting on a, the result has (b, web) and (c,
+        web).
         """
         present = {node.lower() for node in nodes}
         rows = (row for rows in self._rows.values() for row in rows.values() if row.node.lower() in present)

@@ -1,6 +1,7 @@
-"""Delays actions that are unsafe until a node has joined, or an operation begun before its join has ended.
+"""Holds back transition actions that are unsafe while a node is joining the DC.
 
-The transition stays open meanwhile, so the cluster does not appear idle, but a newer transition replaces it at once.
+An action may have to wait for the join itself, or for an operation that the node began before it joined. The transition
+stays open meanwhile, so the cluster does not appear idle. A newer transition can replace the open one without waiting.
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ from hashell.stack.crmd.transition.promotion_safety import (
 
 
 class Hold(NamedTuple):
-    """One cause for holding back actions of the current transition."""
+    """A group of transition actions that the DC is delaying, with the reason and the node it is waiting for."""
 
     reason: WaitReason
     expiry: Expiry
@@ -46,7 +47,11 @@ class Hold(NamedTuple):
 
 
 class Interlocks:
-    """Determines from the scheduler input which actions of the resulting graph must wait."""
+    """Determines which actions of a transition must be held back because of joining nodes.
+
+    An action may have to wait for a node that has not finished joining, or for an operation that was already running
+    when its node joined.
+    """
 
     def __init__(self, context: Context, in_flight: InFlightTable) -> None:
         self._ctx = context
@@ -87,11 +92,12 @@ class Interlocks:
         return [row for row in self._in_flight[InheritedOperation].values() if row.is_expected(self._ctx.now)]
 
     def dependency_input(self, graph: Transition) -> etree._Element | None:
-        """Build the input for a second scheduler run that reveals which actions of `graph` must wait.
+        """Build a scheduler input for finding the actions in `graph` that depend on a busy resource.
 
-        Actions must wait if they depend on a resource whose operation was already running when its node joined the DC.
-        The input shows such resources as stopped or demoted, so the dependent actions are missing from the second run.
-        Return None if no action could depend on them.
+        A resource is busy if an operation on it was already running when its node joined the DC. The input shows busy
+        resources as stopped or demoted. Any action that the scheduler then omits depends on one of them and must wait.
+
+        Return None if no action could depend on a busy resource.
         """
         busy = dict.fromkeys((row.node, row.resource) for row in self.list_inherited())
         if self._cib is None or not busy or not find_possible_dependents(self._cib, graph, busy):
@@ -99,11 +105,11 @@ class Interlocks:
         return build_input_without(self._cib, graph, busy)
 
     def _find_conflicts(self, graph: Transition, second: Transition) -> list[Action]:
-        """Return the actions that must wait for an operation that began before its node joined the DC.
+        """Return the actions in `graph` that must wait for operations that nodes were running when they joined.
 
-        These are actions for the same resource on the same node, and actions that depend on that resource. The
-        dependent ones are found by comparing `graph` with `second`, a transition computed as if the resource were
-        stopped or demoted.
+        An action waits if it is for the busy resource on the same node, or depends on that resource. `second` is the
+        transition computed as if the busy resources were stopped or demoted. Dependent actions are recognized by their
+        absence from it.
         """
         busy = dict.fromkeys((row.node, row.resource) for row in self.list_inherited())
         if self._cib is None or not busy:
@@ -117,11 +123,13 @@ class Interlocks:
         probe_first(graph)
 
     def of(self, graph: Transition, second: Transition | None) -> list[tuple[Action, str]]:
-        """Return the actions of a transition that must wait, each with a description of what it waits for.
+        """Return (action, reason) for each action in a transition that must wait because of a joining node.
 
-        The causes are also stored in `self.current`. `second` is the transition that the scheduler computed from
-        `dependency_input`. It shows which actions depend on operations that began before their node joined the DC. If
-        it is None, every action that might depend on such an operation waits.
+        Promotions wait for nodes that have not finished joining. Other actions wait for operations that a node was
+        already running when it joined. The causes are also stored in `self.current`.
+
+        `second` is the same transition computed as if those operations' resources were stopped or demoted. It reveals
+        which actions depend on them. If it is None, all possible dependents wait.
         """
         inherited = self._find_conflicts(graph, second or Transition.empty())
         self.current = [self._hold_for_node(graph, node) for node in self._pending_nodes]
@@ -136,9 +144,10 @@ class Interlocks:
         return held + [(action, "the held start or promotion that replaces it") for action in ends]
 
     def _hold_for_node(self, graph: Transition, node: PendingNode) -> Hold:
-        """Return a record of the promotions that must wait for a node to join, and of the wait's deadline.
+        """Return which promotions in a transition must wait for a pending node to join, and the deadline.
 
-        The wait ends in fencing if `node-pending-timeout` applies.
+        At the deadline, the node is fenced if `node-pending-timeout` is set and fencing is possible. Otherwise, an
+        alert is due after `dc-deadtime`.
         """
         ctx, reason = self._ctx, WaitReason.PENDING_NODE
         earlier = (hold.period.since for hold in self.current if (hold.reason, hold.node) == (reason, node.name))

@@ -60,9 +60,10 @@ class Results:
         self._handle_action_result(action, node_id, element, key, rc)
 
     def _will_be_reported_again(self, node_id: str, element: etree._Element, key: TransitionKey, rc: int) -> bool:
-        """Return whether a node will report this operation result a second time, for the current transition.
+        """Return whether this is a successful early start of a resource that the current transition also starts.
 
-        This happens when a precomputed failover plan successfully started a resource that the transition also starts.
+        A node starts a resource early when it follows a precomputed failover plan. It reports the result again when the
+        transition requests the same start.
         """
         return (
             key.uuid == FAILOVER_PLAN_UUID
@@ -100,9 +101,9 @@ class Results:
         self.te.advance()
 
     def _postpone_start(self, action: Action) -> None:
-        """Leave a start that a node refused, and the actions that depend on it, to the next transition.
+        """Defer a resource start that a node refused, and its dependent actions, to the next transition.
 
-        Other actions continue, because a full abort each time would starve long transitions.
+        The rest of the current transition continues. If every refusal aborted it, a long transition might never finish.
         """
         self.te.graph.put_off = True
         self.te.graph.fail(action)
@@ -145,7 +146,11 @@ class Results:
         return False
 
     def take(self, found: list[Finding]) -> None:
-        """Apply the operation results, history deletions and abort reasons from a CIB diff to the transition."""
+        """Update or abort the current transition according to the changes found in a CIB diff.
+
+        Operation results are recorded. A deleted history entry aborts the transition, unless it confirms a requested
+        cancellation. An AbortReason always aborts it.
+        """
         for finding in found:
             if isinstance(finding, AbortReason):
                 self.te.restart(finding.text)
@@ -192,9 +197,9 @@ class Results:
 
 
 def _is_copy(element: etree._Element) -> bool:
-    """Return whether a history entry is a `*_last_0` record, in which any failure is only a copy.
+    """Return whether an operation history entry is a resource's `*_last_0` entry.
 
-    A failed operation is recorded both there and in a separate failure entry. Callers skip the copy so that the failure
-    is not counted twice.
+    A failed operation is recorded both there and in `*_last_failure_0`. Callers treat the first as a copy and skip it,
+    so that the failure is not counted twice.
     """
     return (element.get("id") or "").endswith("_last_0")

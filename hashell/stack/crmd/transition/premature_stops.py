@@ -1,4 +1,7 @@
-"""Keeping a healthy resource in place while its start or promotion elsewhere is held back."""
+"""Finds the stops and demotions to postpone because the matching start or promotion elsewhere must wait.
+
+This keeps a healthy resource available on its old node until it can actually move.
+"""
 
 from __future__ import annotations
 
@@ -18,11 +21,12 @@ _OPPOSITE_TASKS = {"stop": "start", "demote": "promote"}
 def find_premature_stops(
     graph: Transition, held: Collection[Action], failed: Collection[tuple[str, str]]
 ) -> list[Action]:
-    """Return the stops and demotions of healthy resources whose start or promotion elsewhere must wait.
+    """Return the stops and demotions to postpone because the matching start or promotion is on hold.
 
-    The caller postpones these actions, so that the resources stay available meanwhile. An action is returned only if
-    postponing it neither delays a recovery nor leaves too many instances active. `held` are the actions that already
-    must wait, and `failed` has the (node, resource) pairs that need recovery.
+    For example, a healthy resource that is moving should keep running until its new node can start it. An action is
+    left out if postponing it would delay a recovery or leave too many instances active.
+
+    `held` lists the actions on hold. `failed` lists the (node, resource) pairs that need recovery.
     """
     late = find_reachable((action.id for action in held), graph.followers())
     before = {action.id: synapse.inputs for synapse in graph.synapses for action in synapse.actions}

@@ -22,7 +22,10 @@ from hashell.stack.crmd.transition.graph import Action, Synapse, Transition
 
 @dataclass(frozen=True)
 class PendingNode:
-    """A cluster member that has not yet joined the DC, with the resources known not to be promoted on it."""
+    """A cluster member that has not yet joined the DC, and so may run promoted instances unknown to the DC.
+
+    `harmless` names the resources that are known not to be promoted on this node.
+    """
 
     name: str
     harmless: frozenset[str]
@@ -88,9 +91,10 @@ def fence_first(graph: Transition, waiting: list[PendingNode]) -> None:
 
 
 def _add_inputs(synapse: Synapse, wanted: list[int], followers: dict[int, list[int]]) -> None:
-    """Make a transition graph synapse wait for more actions, skipping any that would create a cycle.
+    """Make an action of the transition graph wait for the actions with the ids in `wanted`.
 
-    The new edges are also added to the `followers` index.
+    Dependencies that would create a cycle are skipped. `followers` maps each action id to the actions that wait for it,
+    and is updated too.
     """
     own = synapse.actions[0].id
     later = find_reachable([own], followers) if wanted else set()
@@ -104,11 +108,11 @@ def _promotes(action: Action) -> bool:
 
 
 def _may_find(probe: Action, promotion: Action) -> bool:
-    """Return whether the probe could reveal another promoted instance of the resource being promoted.
+    """Return whether a probe could reveal another promoted instance of the resource being promoted.
 
-    If the promotion runs on a remote, guest or bundle node, this is true of every probe on a cluster node. Any of those
-    probes might find a container with another instance, and the transition graph does not show which resource is the
-    container.
+    Any probe of the same resource could. For a promotion on a remote, guest or bundle node, every probe on a cluster
+    node counts too. Such a probe might find a container that runs another instance, and the transition graph does not
+    show which resources are containers.
     """
     in_container = bool(promotion.router) and not probe.router
     return in_container or base_name(probe.resource_id) == base_name(promotion.resource_id)

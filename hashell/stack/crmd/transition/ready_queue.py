@@ -1,7 +1,7 @@
-"""A priority queue of ready synapses that finds the next one without scanning them all.
+"""A priority queue that finds the next transition graph synapse to run without scanning all ready ones.
 
-Most wait because their nodes are at the job limit. Synapses subject to the same limits share a lane, which is skipped
-entirely if its first entry cannot fire.
+Most ready synapses wait because their nodes are at the limit of parallel jobs. Synapses subject to the same limits
+share a sub-queue (lane), which is skipped entirely if its first entry cannot run.
 """
 
 from __future__ import annotations
@@ -13,7 +13,11 @@ Lane = tuple[tuple[str, ...], ...]
 
 
 class ReadyQueue:
-    """A priority queue of runnable transition graph synapses, grouped into lanes by the job limits they share."""
+    """A priority queue of the transition graph synapses whose prerequisites are complete.
+
+    Synapses that count against the same nodes' job limits share a sub-queue, called a lane. If one is throttled, the
+    rest of its lane can be skipped.
+    """
 
     def __init__(self) -> None:
         self._lanes: dict[Lane, list[int]] = {}
@@ -22,9 +26,9 @@ class ReadyQueue:
         self._missed: list[tuple[int, Lane]] = []  # added after the walk had passed their index
 
     def add(self, place: int, lane: Lane) -> None:
-        """Queue the index of a transition graph synapse that is ready to run.
+        """Queue a synapse that is ready to run, given its index `place` in the transition graph.
 
-        An iteration in progress still yields it, unless it is already past that index.
+        A loop that is iterating over the queue picks up the new synapse, unless the loop has already passed that index.
         """
         if place < self._here[0]:
             self._missed.append((place, lane))
@@ -52,7 +56,10 @@ class ReadyQueue:
                 yield place
 
     def take(self) -> None:
-        """Remove from the queue the synapse that the current iteration has just yielded."""
+        """Remove the current synapse from the queue of ready synapses.
+
+        Call this only while iterating over the queue.
+        """
         _, lane = self._here
         places = self._lanes[lane]
         heappop(places)

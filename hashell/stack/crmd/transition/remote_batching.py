@@ -1,7 +1,7 @@
-"""Batching the arrivals of remote nodes into one new transition.
+"""Lets the DC run the scheduler once for many connecting remote nodes, instead of once for every few.
 
-Otherwise the first connection aborts each transition, and every few nodes cost a scheduler run. The wait for the
-remaining connections is limited, because a node may be down.
+A newly connected remote node would normally abort the transition. The DC instead waits for the transition's other
+remote connections. The wait is limited, because a node may be down.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ _STUCK, _LIMIT = 5.0, 60.0
 
 
 class RemoteBatch:
-    """The remote nodes that have connected since the current transition was computed."""
+    """Collects newly connected remote nodes, so that one scheduler run handles them all instead of one each."""
 
     def __init__(self, context: Context) -> None:
         self._ctx = context
@@ -26,7 +26,10 @@ class RemoteBatch:
         self._left = 0  # their number at the last check
 
     def expect(self, graph: Transition) -> None:
-        """Start tracking the remote connections that a new transition probes or starts."""
+        """Record which Pacemaker Remote connections a new transition will probe or start.
+
+        The DC waits for them together, so that it need not rerun the scheduler for each node that connects.
+        """
         self._names.clear()
         self._steps = [action for action in graph.actions.values() if _is_step(action)]
 
@@ -49,15 +52,19 @@ class RemoteBatch:
 
     @property
     def complete(self) -> bool:
-        """Whether at least one remote node has connected and the transition has no more connections to open."""
+        """Whether the DC can stop waiting for more remote nodes to connect, and run the scheduler for all of them.
+
+        This is true once at least one has connected and the current transition has no more connections to open.
+        """
         return self.waiting and not any(
             not step.confirmed and step.resource_id.lower() not in self._names for step in self._steps
         )
 
     def stuck(self) -> bool:
-        """Return whether the transition's remaining remote connections have stalled or timed out.
+        """Return whether the DC should stop waiting for more remote nodes to connect before it reschedules.
 
-        This also restarts the timer for the next check.
+        It should if no connection has progressed since the last check, or the total wait has reached its limit. While
+        connections remain, this call also schedules the next check.
         """
         before = self._left
         self._check_progress()
@@ -65,5 +72,5 @@ class RemoteBatch:
 
 
 def _is_step(action: Action) -> bool:
-    """Return whether the action probes or starts a remote connection."""
+    """Return whether an action probes or starts the connection resource of a Pacemaker Remote node."""
     return action.counted_as == "connection" and not action.interval_ms and action.task in ("start", "monitor")

@@ -1,8 +1,10 @@
-"""Letting clones start without waiting for probes on remote nodes that are not connected yet.
+"""Lets clones start without waiting for probes on remote nodes that are not connected yet.
 
-The scheduler probes a clone on every node before starting any instance, so one dead remote node would delay all others
-until its connection times out. Actions on that node keep their order, and resources that depend on the whole clone
-still wait for all of it.
+The scheduler probes a clone on every node before starting any instance. One dead remote node would therefore delay all
+instances until its connection times out.
+
+The instance on the remote node itself still waits for the probe. Resources that depend on the whole clone still wait
+for all instances.
 """
 
 from __future__ import annotations
@@ -17,11 +19,11 @@ _PARTICULAR = ("CRM_meta_notify", "CRM_meta_globally_unique")
 
 
 def relax_probe_ordering(graph: Transition, nodes: int) -> None:
-    """Let clones start without waiting for their probes on remote nodes that are not connected yet.
+    """Keep remote nodes that are still connecting from delaying the start of clones on other nodes.
 
-    This is done only if the clone may run on that remote node anyway: either the transition starts an instance there,
-    or `clone-max` is at least `nodes`, the total number of nodes. Actions on the remote node itself still wait for the
-    probe.
+    A clone's start normally waits for its probes on all nodes. It need not wait for a remote node on which a running
+    instance would be acceptable. That is the case if the transition starts an instance there, or if `clone-max` is at
+    least the node count `nodes`. Actions on the remote node itself still wait for the probe.
     """
     unreached = {action.resource_id.lower() for action in graph.actions.values() if action.connects}
     if not unreached:
@@ -70,10 +72,10 @@ def _begins_clone(event: Action) -> bool:
 
 
 def _is_interleaved(graph: Transition, before: Synapse, event: int, following: dict[int, list[int]]) -> bool:
-    """Return whether two ordered clones are interleaved in a transition graph.
+    """Return whether, for clones ordered A then B, each start of B waits for A's instance on the same node.
 
-    They are if each instance of the second clone waits for the first clone's instance on the same node. `before` is the
-    synapse of the first clone's "running" pseudo-action. `event` is the id of the second clone's "start" pseudo-action.
+    `before` is the synapse of A's "running" pseudo-action, and `event` is the id of B's "start" pseudo-action.
+    `following` maps an action id to the indexes of the synapses that wait for it.
     """
     if before.actions[0].task != "running":
         return False

@@ -42,7 +42,10 @@ class SlowRemotes:
         return [sent for sent in self._in_flight[SentAction].values() if _may_stall(sent) and sent.awaited == awaited]
 
     def track_start(self, sent: SentAction) -> None:
-        """Watch the progress of an action if it opens a remote connection."""
+        """Watch an attempt to connect to a remote node, so that an unresponsive node cannot delay new transitions.
+
+        Other kinds of action are ignored.
+        """
         if _may_stall(sent):
             node = self._ctx.remote(sent.resource)
             sent.was_online = node is not None and node.here
@@ -51,7 +54,11 @@ class SlowRemotes:
                 self._ctx.emit(SetTimer(TIMER, _STALL_TIMEOUT))
 
     def give_up(self) -> bool:
-        """Stop waiting for pending remote connections if none finished since the last check; return True if so."""
+        """Let the transition continue without remote nodes that are slow to connect; return whether that happened.
+
+        The DC stops waiting if no pending connection has finished since the previous call. The connection attempts
+        continue in the background.
+        """
         starts = self._list_starts(awaited=True)
         before, self._count = self._count, len(starts)
         if starts and len(starts) == before:
@@ -69,11 +76,14 @@ class SlowRemotes:
         return False
 
     def list_deadlines(self) -> list[float]:
-        """Return the times at which the stalled connection starts are overdue and may be sent again."""
+        """Return the deadlines of the remote node connection attempts that the DC has stopped waiting for.
+
+        After its deadline, the start of the connection resource may be requested again.
+        """
         return [start.period.deadline for start in self._list_starts(awaited=False)]
 
     def find_repeated_starts(self, graph: Transition) -> list[Action]:
-        """Return a transition's starts of remote connections for which an earlier, slow start is still pending."""
+        """Return the actions that would start a remote connection whose previous, slow start has not finished."""
         stalled = {start.resource for start in self._list_starts(awaited=False)}
         return [action for action in graph.actions.values() if action.connects and action.resource_id in stalled]
 
@@ -113,9 +123,10 @@ class SlowRemotes:
 
 
 def _may_stall(sent: SentAction) -> bool:
-    """Return whether the action starts a remote connection that the DC may stop waiting for if it is slow.
+    """Return whether an action starts the connection to a remote node that is not a guest node.
 
-    Connections to guest nodes are excluded, because a guest node needs time to boot.
+    The DC may let a transition continue without such a connection if it is slow. It always waits for guest nodes,
+    because they need time to boot.
     """
     return sent.action.connects and CONTAINER not in sent.action.attributes
 

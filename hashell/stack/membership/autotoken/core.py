@@ -26,9 +26,9 @@ _MAX_MESSAGE_BYTES = 1000
 class CommonToken:
     """Negotiates a common Totem token timeout with the other cluster members.
 
-    The callback `perform` executes the I/O requests (effects) that the membership state machine `node` returns. The
-    callback `given_up` is called when the other members declared this node lost although it was alive and rejoined by
-    itself. It receives the token timeout that was in force.
+    `node` is the local membership state machine, and the callback `perform` executes its I/O requests. The callback
+    `given_up(timeout)` reports a token timeout that proved too short: the other members declared this node lost while
+    it was alive.
     """
 
     effects = (SyncState, DeliverCpg, CpgConfchg)
@@ -51,9 +51,9 @@ class CommonToken:
         return CLIENT in self.node.cpg.clients
 
     def effect(self, effect: Effect, now: float) -> None:
-        """Update the token timeout negotiation on a membership change or a peer's announcement.
+        """Renegotiate the common token timeout after a membership change or a peer's announcement of its needs.
 
-        `now` must come from the same clock that drives the ring node.
+        `now` must come from the same clock that the Totem state machine uses.
         """
         if isinstance(effect, SyncState):
             if effect.running:
@@ -86,7 +86,7 @@ class CommonToken:
         self._choose(now)
 
     def stop(self) -> None:
-        """Disable automatic tuning: revert to the timeout in corosync.conf and leave the process group."""
+        """Stop tuning the Totem token timeout: restore the corosync.conf value and leave the tuners' CPG group."""
         self._said = None
         self.told.clear()
         self.node.choose_token(0.0)

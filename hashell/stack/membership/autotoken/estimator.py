@@ -1,8 +1,8 @@
-"""Estimation of the token timeout that one node requires, from the last day's measurements (no I/O).
+"""Estimates the Totem token timeout that this node needs, from the last day's measurements. No I/O.
 
-Scheduling latency must not cause token loss, so a node requests four times its worst latency plus two token rotations.
-A node that was declared lost and rejoined on its own (a false alarm) requests more than the timeout then in force. Each
-hour's request stays valid for a day: the timeout rises at once and falls after a quiet day.
+CPU scheduling delays must not cause token loss, so the estimate is four times the worst delay plus two token rotations.
+If the node is wrongly declared lost, the estimate rises above the timeout that was in force. An increase applies at
+once and expires after a day.
 """
 
 from __future__ import annotations
@@ -38,9 +38,9 @@ class TokenEstimator:
         self._request(1000 * (_LATE * seconds + _ROUNDS * rotation), now)
 
     def false_alarm(self, token: float, now: float) -> None:
-        """Raise the required token timeout after this node was wrongly declared lost.
+        """Increase the Totem token timeout that this node asks for, after its peers wrongly declared it lost.
 
-        `token` is the timeout that was in force, in seconds.
+        `token` is the timeout that proved too short, in seconds.
         """
         self._expire(now)
         factor = _AGAIN if self._alarms else _ONCE
@@ -58,7 +58,7 @@ class TokenEstimator:
         return sum(self._alarms.values())
 
     def text(self) -> str:
-        """Serialize the last day's token timeout history as JSON for storage."""
+        """Serialize the hourly statistics from which the Totem token timeout is tuned, as JSON to save on disk."""
         return json.dumps({"asked": self._asked, "alarms": self._alarms})
 
     def _request(self, wanted: float, now: float) -> None:
@@ -67,7 +67,10 @@ class TokenEstimator:
         self._asked[hour] = max(stepped, self._asked.get(hour, 0))
 
     def _expire(self, now: float) -> None:
-        """Drop token timeout history that is over a day old, or is in the future because the clock was set back."""
+        """Discard measurements older than a day, so that they no longer affect the automatic token timeout.
+
+        Measurements dated in the future, because the clock was set back, are discarded too.
+        """
         hour = int(now // _HOUR)
         for known in (self._asked, self._alarms):
             for other in [other for other in known if not hour - _DAY <= other <= hour]:

@@ -59,9 +59,10 @@ class Cfg:
         self.send(m.Reload(self.me, client).encode())
 
     def change_key(self, phase: int = ACTIVATE) -> None:
-        """Multicast a step of the authkey rotation that follows a reload of corosync.conf.
+        """Multicast a step of an authkey rotation: use the new key (ACTIVATE) or drop the old one (CLEANUP).
 
-        Each node switches keys when its own message is delivered, because all other nodes have reloaded by then.
+        The rotation follows a reload of corosync.conf. A node switches keys when it receives its own message, because
+        all other nodes have reloaded by then.
         """
         self.send(m.ChangeKey(phase).encode())
 
@@ -69,7 +70,11 @@ class Cfg:
         self.send(m.KillNode(nodeid, reason[:256]).encode())
 
     def try_shutdown(self, client: int, flags: int) -> None:
-        """Request a shutdown, answered by a ShutdownReply. Raises Refused(EXIST) if one is already pending."""
+        """Handle a client's request to shut down the membership daemon, consulting subscribed clients first.
+
+        An immediate shutdown consults no clients. The requester receives the decision as a ShutdownReply. Raises
+        Refused(EXIST) if another request is pending.
+        """
         if self._asker is not None:
             raise Refused(CsError.EXIST)
         others = [c for c in self.trackers if c != client]

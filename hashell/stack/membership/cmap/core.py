@@ -69,7 +69,11 @@ class Track:
 
 
 class Cmap:
-    """The cmap key store and its config_version exchange. `send` multicasts a service message."""
+    """Corosync's cmap service: the key-value store for configuration and runtime state.
+
+    The service also compares this node's `config_version` with those of its peers. The callback `send` multicasts a
+    message to them.
+    """
 
     service_id = 0
     messages = m.MESSAGES
@@ -189,7 +193,7 @@ class Cmap:
         return handle
 
     def untrack(self, handle: int) -> None:
-        """Cancel a subscription. Raises Refused(NOT_EXIST) for an unknown handle."""
+        """Cancel a client's subscription to cmap key changes. Raises Refused(NOT_EXIST) for an unknown handle."""
         if self.tracks.pop(handle, None) is None:
             raise Refused(CsError.NOT_EXIST)
 
@@ -202,9 +206,10 @@ class Cmap:
         self._notify(name, TRACK_MODIFY, new, old, "stats.")
 
     def _notify(self, name: str, event: int, new: CmapValue | None, old: CmapValue | None, only: str = "") -> None:
-        """Notify the clients that subscribed to changes of a cmap key.
+        """Notify the clients that subscribed to changes of the cmap key `name`.
 
-        `only` limits this to subscriptions whose key name starts with that prefix.
+        If the prefix `only` is given, a client must have subscribed to a name that starts with it. Broader
+        subscriptions are skipped.
         """
         for handle, track in self.tracks.items():
             matches = name.startswith(track.name) if track.bits & TRACK_PREFIX else name == track.name

@@ -29,7 +29,7 @@ class Keys(Message):
         return cls(reason, 1, KEY, CmapType.U64 if version else 0, value)
 
     def config_version(self) -> int | None:
-        """Return the config_version (0 if not configured), or None if the message carries another key."""
+        """Return the sender's corosync.conf `config_version` (0 if unset), or None if this message has no such key."""
         if not self.count or self.name != KEY:
             return None
         known = self.kind == CmapType.U64 and len(self.value) == 8

@@ -29,7 +29,7 @@ class ClientState(IntEnum):
 
 @dataclass(slots=True)
 class Client:
-    """One local IPC connection."""
+    """The process group membership of one local client of the CPG service."""
 
     group: bytes = b""
     pid: int = 0
@@ -83,7 +83,7 @@ class Cpg:
         self.clients[client] = Client()
 
     def join(self, client: int, group: bytes, pid: int, flags: int = 0) -> None:
-        """Start joining a group.
+        """Broadcast a local client's request to join a CPG process group.
 
         Raises Refused with EXIST (already joined), TRY_AGAIN (leave pending), NAME_TOO_LONG or INVALID_PARAM (empty
         name).
@@ -316,7 +316,7 @@ class Cpg:
             self._confchg(process.group, (Address(process.nodeid, process.pid, Reason.PROCDOWN),), ())
 
     def check_invariants(self) -> None:
-        """Raise AssertionError if the client and process tables are inconsistent."""
+        """Assert that the CPG member list is sorted, has no duplicates and includes every joined local client."""
         keys = [(p.nodeid, p.pid) for p in self.processes]
         assert keys == sorted(keys), "processes out of order"
         names = [(p.nodeid, p.pid, p.group) for p in self.processes]

@@ -21,7 +21,8 @@ MAX_DELAY_SECONDS = 2.0
 class LockspaceGate:
     """Delays quorum events for processes with a DLM lockspace until they have read earlier CPG events.
 
-    Events keep their order. Other processes, such as the controller, are never delayed.
+    If dlm_controld sees a node loss in the opposite order, lock requests can fail and GFS2 withdraws. The delay is
+    bounded, and events keep their order. Other processes, such as the controller, are never delayed.
     """
 
     def __init__(self, cpg: CpgService) -> None:
@@ -29,7 +30,10 @@ class LockspaceGate:
         self._held: dict[Connection, list[bytes]] = {}
 
     def send(self, connection: Connection, event: bytes) -> None:
-        """Send a quorum event to a client. If it has a DLM lockspace, first let it read its pending CPG events."""
+        """Send a quorum event to a client, delaying it for DLM until DLM has read its pending CPG events.
+
+        This preserves the order of the events across the two connections. The delay is limited to MAX_DELAY_SECONDS.
+        """
         if connection in self._held:
             self._held[connection].append(event)
         elif self._has_lockspace(connection.pid):

@@ -9,7 +9,7 @@ from hashell.stack.wire.corosync.binary_codec import CsError, Response
 
 
 class Iterators:
-    """The iterators of one service, by client and handle."""
+    """The open cursors through which IPC clients fetch cmap keys or CPG members one at a time."""
 
     def __init__(self) -> None:
         self._entries: dict[tuple[int, int], Iterator[Response]] = {}
@@ -18,14 +18,17 @@ class Iterators:
         self._entries[client, handle] = iter(entries)
 
     def next(self, client: int, handle: int) -> Response:
-        """Return the next entry. Raises Refused at the end, or if the client does not own the handle."""
+        """Return the next cmap key or CPG member from the client's iterator `handle`.
+
+        Raises Refused if the iterator is exhausted or does not belong to the client.
+        """
         entry = next(self._get(client, handle), None)
         if entry is None:
             raise Refused(CsError.NO_SECTIONS)
         return entry
 
     def end(self, client: int, handle: int) -> None:
-        """Close an iterator. Raises Refused if the client does not own the handle."""
+        """Close a client's iterator over cmap keys or CPG members. Raises Refused if it does not own the handle."""
         self._get(client, handle)
         del self._entries[client, handle]
 

@@ -21,10 +21,10 @@ CLIENT_QUEUE = 5000
 
 
 class Service:
-    """A local IPC service.
+    """Base class of the IPC servers that offer a Corosync service, such as cpg or cmap, to local clients.
 
-    Subclasses set `codec` and `effects` (the effect types forwarded to clients), and implement `handle`, `effect` and
-    `closed`.
+    A subclass sets `codec` to its message format, and `effects` to the types of membership events that its clients
+    receive. It implements `handle` for requests, `effect` for those events and `closed` for disconnects.
     """
 
     codec: Codec
@@ -109,7 +109,10 @@ class Service:
             self.refuse(connection, request, refused.code)
 
     def named(self, request: Any) -> str:
-        """Return the name under which a request's permissions are looked up: by default, its class name."""
+        """Return the type name of a Corosync IPC request, for looking up which users may send it.
+
+        By default, this is the request's class name.
+        """
         return type(request).__name__
 
     def _is_allowed(self, client: int, request: Any) -> bool:

@@ -1,1 +1,4 @@
-"""The exchange of fencing lease terms between nodes, in a dedicated process group that Corosync members ignore."""
+"""The protocol by which nodes announce their fencing lease durations and virtual IPs to each other.
+
+It uses a dedicated CPG group, which nodes running Corosync ignore.
+"""

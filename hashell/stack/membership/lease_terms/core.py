@@ -1,7 +1,7 @@
-"""Connects a RingNode to its fencing lease: feeds it ring events and multicasts its terms (no I/O).
+"""Updates this node's fencing lease from Totem events, and announces the lease to its peers. No I/O.
 
-The state is published in cmap under `runtime.lease.`. Lost nodes whose leases have expired are published before any
-client learns of the membership without them.
+The lease state is published in cmap under `runtime.lease.`. If a lost node's lease has expired, cmap shows that before
+any client is notified of the new membership.
 """
 
 from __future__ import annotations
@@ -35,26 +35,32 @@ KEYS = "runtime.lease."
 
 
 class Gate(Protocol):
-    """The kernel's lease filter, or a simulation of it."""
+    """The interface for allowing or blocking traffic from this node's virtual IPs under the fencing lease.
+
+    It is implemented by the kernel packet filter and by simulations.
+    """
 
     def until(self, end: float | None) -> None:
-        """Allow traffic from this node's virtual IPs until the time `end`, or indefinitely if `end` is None.
+        """Allow traffic from this node's virtual IPs until the fencing lease expires at `end` (None: never).
 
-        `end` is on the same clock as the fencing lease's token timestamps. To allow for clock adjustments, the filter
-        may start blocking early, by up to a tenth of the remaining time. Repeating the call moves that point closer to
-        `end`.
+        `end` uses the clock that timestamps Totem tokens. As a margin for clock adjustments, blocking may begin up to
+        10% of the remaining time early. Calling this again later narrows the margin.
         """
 
     def left_out(self) -> None:
-        """Block all started virtual IPs until they are restarted, because the cluster excluded this node."""
+        """Block traffic from this node's virtual IPs after the node was excluded from the membership.
+
+        Each address stays blocked until its resource is restarted.
+        """
 
 
 class RingLease:
-    """Updates a node's fencing lease from Totem tokens, membership changes and its peers' announcements.
+    """Maintains this node's fencing lease, the time-limited permission to send from its virtual IPs.
 
-    `gate` is the packet filter that enforces the lease. The callback `perform` executes the I/O requests (effects) that
-    the membership state machine `node` returns. Method arguments named `raw` are times on the monotonic clock that NTP
-    does not adjust.
+    The lease is updated from Totem tokens, membership changes and peers' announcements. `gate` is the packet filter
+    that enforces it. `node` is the membership state machine, and `perform` executes the I/O that `node` requests.
+
+    Method arguments named `raw` are times on the monotonic clock that NTP does not adjust.
     """
 
     effects = (
@@ -109,9 +115,11 @@ class RingLease:
     def after_packet(self, arrival: float, raw: float) -> None:
         """Renew this node's fencing lease if the packet that was just processed was the Totem token.
 
-        `arrival` and `raw` are the packet's arrival time on two clocks. `arrival` is used for this node's own lease,
-        and `raw` for the expiry of other nodes' leases. Both must be read before the packet is processed. Otherwise a
-        node's loss could be reported before its lease is known to have expired.
+        `arrival` is the arrival time on a clock that includes system suspend, and times the local lease. `raw` is the
+        same moment on CLOCK_MONOTONIC_RAW, and times the leases of other nodes.
+
+        Read both times before processing the packet. Otherwise a node could be reported lost before its lease is known
+        to have expired.
         """
         totem = self.node.totem
         if totem.rotations == self._rotations:
@@ -136,15 +144,18 @@ class RingLease:
             self._announce_terms()
 
     def beat(self) -> None:
-        """Write the fencing lease's deadline to the kernel's packet filter again.
+        """Refresh the kernel packet filter's copy of the fencing lease deadline, without extending the lease.
 
-        Call as often as possible, because a deadline that is not refreshed expires slightly early.
+        Call this often. Without refreshes, the filter blocks the virtual IPs slightly before the lease really expires.
         """
         if self.lease.closed:
             self.gate.until(self.lease.until())
 
     def tick(self, raw: float) -> None:
-        """Recheck whether this node can hold a lease, and announce any change. Call several times a second."""
+        """Recheck whether this node can hold a fencing lease, and announce any change to the other nodes.
+
+        Call this several times a second, with the raw monotonic time.
+        """
         lease = self.lease
         age = raw - self._installed
         mute = lease.missing() if age > TERMS_TIMEOUT else ()
@@ -167,7 +178,7 @@ class RingLease:
         self._update_timing()
 
     def end(self) -> None:
-        """End the lease, just before this node leaves the ring."""
+        """Give up this node's fencing lease, just before the node leaves the cluster membership."""
         self.lease.end()
         self.gate.until(self.lease.until())
 
@@ -193,7 +204,10 @@ class RingLease:
         self._fresh = True
 
     def _announce_terms(self) -> None:
-        """Multicast the lease terms if they changed. A shorter lease takes effect before it is announced."""
+        """Multicast this node's fencing lease settings, such as the lease duration, if they have changed.
+
+        A shorter duration is enforced locally first, because peers rely on it as soon as they receive it.
+        """
         node = self.node
         if not node.has_room() or node.synchronising or not self._should_announce():
             return
@@ -208,7 +222,8 @@ class RingLease:
     def _should_announce(self) -> bool:
         """Return whether this node should announce its fencing lease settings to its peers.
 
-        It should if it wants or holds a lease, or if any node has joined the process group for leases.
+        The announcement is needed if this node wants or holds a lease. It is also needed once any node has joined the
+        CPG group used for leases.
         """
         return self.wanted or self.lease.closed or bool(self.node.cpg.membership(GROUP))
 
@@ -231,7 +246,10 @@ class RingLease:
             self.gate.left_out()
 
     def _settle(self) -> None:
-        """Mark this node's latest fencing lease announcement as confirmed once every member has received it."""
+        """Confirm the fencing lease settings that this node last broadcast, if every member has now received them.
+
+        Until then, this node must also obey its previous settings, such as a shorter lease duration.
+        """
         assert self._heard_here is not None
         ring, place, number = self._heard_here
         totem = self.node.totem

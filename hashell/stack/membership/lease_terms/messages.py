@@ -1,4 +1,7 @@
-"""The JSON encoding of lease terms. Unknown fields are ignored, so that later releases can add some."""
+"""The JSON messages in which a node announces its fencing lease duration and state to its peers.
+
+Unknown fields are ignored, so that later releases can add fields.
+"""
 
 from __future__ import annotations
 

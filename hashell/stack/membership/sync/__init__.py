@@ -1,1 +1,1 @@
-"""The synchronisation of services after a membership change."""
+"""The protocol by which Corosync services such as CPG exchange their state after a membership change."""

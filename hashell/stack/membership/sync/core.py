@@ -18,10 +18,10 @@ _MESSAGES = Catalogue[Barrier | ServiceBuild]("sync message", (Barrier, ServiceB
 
 
 class SyncService(Protocol):
-    """A service that takes part in synchronisation.
+    """A Corosync service, such as CPG, that exchanges its state with the other nodes after a membership change.
 
-    It is called in the order init, process (until that returns True), activate. If the membership changes again, abort
-    replaces the remaining calls.
+    `sync_init` is called first, then `sync_process` until it returns True, then `sync_activate`. If the membership
+    changes again, `sync_abort` replaces the remaining calls.
     """
 
     service_id: int
@@ -57,7 +57,10 @@ class Sync:
         self._early: list[tuple[int, bytes]] | None = None
 
     def expect(self) -> None:
-        """Abort any running synchronisation, and buffer incoming sync messages until `begin` is called."""
+        """Prepare to synchronise the Corosync services' state with a new membership.
+
+        Any running synchronisation is aborted. Incoming sync messages are buffered until `begin` is called.
+        """
         if self.running:
             self.abort()
         self._early = []
@@ -84,7 +87,7 @@ class Sync:
             self.message(nodeid, data)
 
     def abort(self) -> None:
-        """Abort the running synchronisation because the membership has changed again."""
+        """Abort the synchronisation of Corosync service state between nodes, because the membership changed again."""
         service = self._current()
         if service is not None:
             service.sync_abort()
@@ -92,7 +95,11 @@ class Sync:
         self.ring = NO_RING
 
     def message(self, nodeid: int, data: bytes) -> None:
-        """Handle a barrier or service list from `nodeid`."""
+        """Handle a node's message in the synchronization of Corosync services after a membership change.
+
+        The message either lists the node's services, or reports that the node has finished the current step (a
+        barrier).
+        """
         if self._early is not None:
             self._early.append((nodeid, data))
             return

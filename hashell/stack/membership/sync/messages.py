@@ -14,7 +14,7 @@ class Barrier(Message):
 
 
 class ServiceBuild(Message):
-    """Lists the services that run on the sending node."""
+    """The message in which a node lists its Corosync services for synchronisation after a membership change."""
 
     ID = 1
     ring: RingId = at(16, RING_ID)

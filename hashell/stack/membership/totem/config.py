@@ -54,19 +54,23 @@ class TotemConfig:
 
     @property
     def allows_early_exclusion(self) -> bool:
-        """Whether this node may exclude another one before the consensus timeout has expired."""
+        """Whether a majority may exclude an unresponsive node without waiting for the consensus timeout.
+
+        This is allowed only with short token and consensus timeouts, because the excluded node considers itself quorate
+        until they expire.
+        """
         return allows_early_exclusion(self.token, self.consensus)
 
     @property
     def grace_period(self) -> float:
-        """The seconds that a forming ring still waits for unresponsive nodes once a majority has answered."""
+        """How many seconds Totem waits for the remaining nodes before a majority forms a membership without them."""
         return self.shorter_patience or compute_grace(self.token, len(self.members))
 
     @property
     def grace_join_interval(self) -> float:
-        """The seconds between Totem join messages while a forming ring waits for its last unresponsive nodes.
+        """The seconds between Totem join messages during the grace period before unresponsive nodes are excluded.
 
-        The interval is shortened so that peers hear this node before they would exclude it.
+        Several messages must fit into that period, so that peers do not mistake this node for an unresponsive one.
         """
         joins = max(_JOINS, min(_GRACE_JOINS, _ALL_JOINS // len(self.members)))
         return min(self.join, self.grace_period / joins)
@@ -106,12 +110,11 @@ class TotemConfig:
         return self.hold + self.silence + _FORMING + _FORMING_PER_NODE * len(self.members)
 
     def with_lease_timing(self) -> TotemConfig:
-        """Return a copy of these Totem settings with the faster timers that are used with fencing leases.
+        """Return these Totem settings with faster timers, for shorter fencing leases and earlier failover.
 
-        Faster timers allow a shorter lease, and therefore an earlier failover. An idle ring holds the token for less
-        time. The time saved is taken off the token timeout and the grace period for unresponsive nodes, so a stalled
-        node is tolerated for almost as long as before. Up to 10 ms of that tolerance is given up for a slightly longer
-        hold, which halves the number of idle token rotations.
+        The token hold time of an idle ring is reduced. The token timeout and the grace period for unresponsive nodes
+        together shrink by about as much. A stalled node is thus tolerated almost as long as before. The hold time stays
+        up to 10 ms above its minimum, which halves the number of idle token rotations.
 
         The ring also counts as idle sooner. Otherwise the token would circulate 30 more times at real-time priority
         after each message, just when the nodes are busiest handling a failure.
@@ -133,10 +136,10 @@ class TotemConfig:
         )
 
     def with_token(self, token: float) -> TotemConfig:
-        """Return a copy of these Totem settings, scaled to the token timeout that all members have agreed on.
+        """Return a copy of these Totem settings with a new token timeout, and the related timeouts adjusted to it.
 
-        The members do not all switch at the same instant. The time for which an idle ring holds the token is therefore
-        capped, so that it is safe even for a member that uses the shortest possible timeout.
+        Members do not all adopt a new timeout at the same instant. The `hold` time, for which the token pauses in an
+        idle ring, is therefore capped. This keeps a member with a shorter timeout from declaring the token lost.
         """
         factor = token / self.token
         usual = compute_grace(token, len(self.members))
@@ -152,10 +155,10 @@ class TotemConfig:
         )
 
     def _reduce_grace(self, usual: float, gained: float) -> float:
-        """Return the grace period for unresponsive nodes, shortened from `usual` by `gained` seconds.
+        """Return a shortened time to wait for an unresponsive node before excluding it from the membership.
 
-        `gained` is the time saved by holding an idle ring's token more briefly. The result is never below the minimum
-        for this number of nodes.
+        The result is `usual` minus `gained` seconds, but at least the minimum for this cluster size. `gained` is the
+        time saved by passing on the Totem token sooner when the cluster is idle.
         """
         return max(compute_least_grace(len(self.members)), usual - gained)
 

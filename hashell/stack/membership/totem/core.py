@@ -47,7 +47,11 @@ _SMOOTHING = 0.05
 
 
 class Totem(Recovery):
-    """The Totem state machine of one node. It appends its effects, in order, to the list `out`."""
+    """The Totem protocol state machine of one node.
+
+    It does no I/O itself. It appends requests, such as sending a packet or setting a timer, to the list `out` for the
+    caller to execute.
+    """
 
     # ----------------------------------------------------------------- inputs
 
@@ -135,10 +139,10 @@ class Totem(Recovery):
             self._log("notice", f"Token has not been received in {waited} ms ")
 
     def refused(self, nodeid: int) -> None:
-        """Exclude a node at once when its UDP port is unreachable, as its membership daemon has probably exited.
+        """Handle a "port unreachable" error from a node, whose membership daemon has probably exited.
 
-        A firewall gives the same answer for a running node, so this is done only if the settings allow exclusion before
-        the consensus timeout.
+        If the Totem timeouts allow early exclusion, a new membership is formed without that node at once. Otherwise the
+        error is ignored, because a firewall can send the same error for a running node.
         """
         if not self.started or nodeid in self.failed_list or not self.config.allows_early_exclusion:
             return
@@ -190,11 +194,11 @@ class Totem(Recovery):
             self.token_discard = True
 
     def _handle_no_progress(self, what: str) -> None:
-        """Form a new ring because message delivery or service synchronisation is stuck while the token rotates.
+        """Form a new Totem ring because the current one is stuck, although its token still rotates.
 
-        This happens only after a fault, for example when no node has a message whose retransmission is requested, or
-        when a message was sent to only one node. `what` is the name of the timer that expired. If the ring is stuck for
-        the second time in a row and this node is missing messages, it forms a ring of its own.
+        `what` names the timer that expired: the one for missing messages, or the one for service synchronisation. A
+        ring gets stuck only after a fault, for example when no node can retransmit a lost message. If it is stuck twice
+        in a row and this node is missing messages, this node forms a ring of its own.
         """
         if self.state not in (State.OPERATIONAL, State.RECOVERY):
             return
@@ -314,9 +318,10 @@ class Totem(Recovery):
         return set(join.proc) == set(self.proc_list) and set(join.failed) == set(self.failed_list)
 
     def _record_agreement(self, join: Join) -> None:
-        """Record that a node's join message agrees with the proposed membership; form the ring once all agree.
+        """Count a Totem join message towards consensus on the proposed membership; form the ring once all agree.
 
-        The message that started the GATHER state counts too, because its sender repeats it only after a join timeout.
+        Call this also for the join message that made this node enter the GATHER state. Otherwise consensus would wait a
+        whole join timeout for the sender to repeat that message.
         """
         if join.nodeid:
             merge_into(self.consensus, [join.system_from])

@@ -71,7 +71,10 @@ def wrap_group(group: bytes, message: bytes) -> bytes:
 
 
 def unwrap_groups(data: bytes) -> tuple[list[bytes], bytes] | None:
-    """Split data into its group names and message, or return None if the header is truncated."""
+    """Split a totempg message into the names of its destination groups and its payload.
+
+    Return None if the header is truncated.
+    """
     if len(data) < 2:
         return None
     count = data[0] | data[1] << 8
@@ -162,7 +165,10 @@ class Assembly:
 
 
 class Packer:
-    """Send queues and per-sender reassembly buffers for two streams: synchronisation and normal traffic."""
+    """Packs outgoing messages into Totem frames, and reassembles incoming frames into messages.
+
+    The messages that synchronise Corosync services after a membership change are kept apart from normal traffic.
+    """
 
     def __init__(self, net_mtu: int) -> None:
         self.net_mtu = min(net_mtu, _LARGEST_FRAME)
@@ -182,7 +188,10 @@ class Packer:
         return self._bytes
 
     def frames(self) -> list[bytes]:
-        """Empty the send queue in use (synchronisation or normal), and return its messages packed into frames."""
+        """Dequeue the outgoing Totem messages, and return them packed into frames that fit the MTU.
+
+        While Corosync services synchronise after a membership change, normal messages stay in their own queue.
+        """
         waiting = self._waiting[self.synchronising]
         if not waiting:
             return []
@@ -191,7 +200,10 @@ class Packer:
         return pack(waiting, self.net_mtu)
 
     def receive(self, nodeid: int, payload: bytes) -> list[bytes] | None:
-        """Return the messages that a frame completes, with their group headers, or None if it is malformed."""
+        """Reassemble messages from a node's totempg packet, and return those that are now complete.
+
+        Each message still starts with the names of its destination groups. Return None if the packet is malformed.
+        """
         frame = decode_frame(payload)
         if frame is None:
             return None

@@ -32,7 +32,7 @@ RETRANSMIT_ROTATIONS = 15
 
 
 class Ordering(RingState):
-    """Token handling and message ordering in a ring. A sort queue maps sequence numbers to raw packets."""
+    """The part of the Totem protocol that uses the token to deliver messages in the same order on all nodes."""
 
     def queue_frame(self, payload: bytes) -> None:
         """Queue one totempg packet; it goes out when the token comes."""
@@ -260,7 +260,10 @@ class Ordering(RingState):
             self.standstills = 0
 
     def _may_still_progress(self, what: str) -> bool:
-        """Return whether a stalled ring may still recover by retransmission, judging by the token rotations so far."""
+        """Return whether a stalled Totem ring should get more token rotations to retransmit missing messages.
+
+        `what` names the timer that detected the stall: "standstill" or "sync".
+        """
         return self.rotations - self.rotations_then[what] < self.config.miss_count_const + RETRANSMIT_ROTATIONS
 
     def _note_idle(self, token: OrfToken) -> None:

@@ -89,10 +89,10 @@ class UpperLayer(Protocol):
     """The layer above Totem, which receives frames and membership changes."""
 
     def token_received(self) -> None:
-        """Pack and queue the pending messages, because the token has arrived."""
+        """Pack this node's outgoing messages into frames for sending, now that it holds the Totem token."""
 
     def deliver(self, nodeid: int, payload: bytes) -> None:
-        """Receive one frame from `nodeid`, in total order."""
+        """Handle a multicast payload from the node `nodeid`. Totem delivers these in the same order on all nodes."""
 
     def transitional(self, members: tuple[int, ...], left: tuple[int, ...], ring: RingId) -> None:
         """Handle Totem's transitional configuration: the members of the old ring that remain in the new one.
@@ -101,7 +101,7 @@ class UpperLayer(Protocol):
         """
 
     def regular(self, members: tuple[int, ...], joined: tuple[int, ...], ring: RingId) -> None:
-        """Receive the membership of the new ring."""
+        """Handle the installation of a new Totem membership (a regular, as opposed to transitional, configuration)."""
 
 
 # counter names, as in Corosync
@@ -112,7 +112,7 @@ COUNTS = (
 
 
 def timers(config: TotemConfig) -> dict[str, SetTimer]:
-    """Return the SetTimer effect for each protocol timer, by name."""
+    """Return a prebuilt request to start each Totem timer with its configured duration, keyed by name."""
     return {
         "token": SetTimer("token", config.token),
         "retransmit": SetTimer("retransmit", config.token_retransmit),
@@ -242,13 +242,20 @@ class RingState:
         return self.token_seen - self._formed_at < min(_REST, _FIRST_REST * (1 << min(more, 8)))
 
     def _count_exclusions(self) -> None:
-        """Update each excluded node's count of failed joins after a ring has formed."""
+        """Count how many consecutive Totem rings have excluded each node, including the ring just formed.
+
+        A high count identifies a node that cannot join because only some members can hear it.
+        """
         before = self._left_out if self._formed_lately(self.token_seen) else {}
         self._left_out = {node: before.get(node, 0) + 1 for node in self.failed_list}
         self._formed_at = self.token_seen
 
     def _was_late(self, now: float) -> bool:
-        """Return whether this node stalled recently, in which case it may have discarded its peers' replies."""
+        """Return whether this daemon recently stalled, for example because it got no CPU time.
+
+        After a long stall the daemon discards its queued packets. A missing reply then does not prove that a peer is
+        down.
+        """
         if now - self.pause_stamp > self.config.token * _LATE:
             self.late_at = now
         return now - self.late_at < _MEMORY
@@ -321,7 +328,7 @@ def minus(a: Sequence[int], b: Sequence[int]) -> list[int]:
 
 
 def merge_into(target: list[int], more: Sequence[int]) -> None:
-    """Append node ids to a list in order, skipping duplicates, up to the number that fits in one packet."""
+    """Append the node ids in `more` that `target` lacks, until `target` reaches Totem's maximum member count."""
     known = set(target)
     for x in more:
         if x not in known and len(target) < MAX_PROCESSORS:

@@ -1,7 +1,7 @@
-"""The state transition table of the Totem membership protocol.
+"""The state transition table of the Totem membership protocol (docs/reference/totem.md 1.7 to 1.10).
 
-See docs/reference/totem.md 1.7 to 1.10. The tests run every row against the core, and docs/internals/membership.md
-shows the rows. Each number is the gather reason that Corosync logs for the same transition.
+A row that enters the GATHER state includes the reason code that Corosync logs for that transition. The tests check
+every row against the implementation, and docs/internals/membership.md shows the table.
 """
 
 from __future__ import annotations

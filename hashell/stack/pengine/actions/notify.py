@@ -65,8 +65,9 @@ def _create_notify_pseudo_op(
 ) -> Action:
     """Create a pseudo-action that marks the beginning or completion of a clone notification.
 
-    `kind` is the notification's phase, such as "pre" or "confirmed-post". `operation` is the clone operation being
-    announced. The pseudo-action's key is `<resource>_<kind>_notify_<about>_0`.
+    `kind` is the phase, such as "pre" or "confirmed-post", and `task` is "notify" or "notified". `operation` is the
+    announced operation, such as "start". `about` names the clone action that the notification precedes or follows, such
+    as "start" or "running".
     """
     action = new_action(ws, rsc, f"{rsc.id}_{kind}_notify_{about}_0", task, None, optional)
     action.flags |= Act.PSEUDO
@@ -187,7 +188,8 @@ _KEYS = (
 def _add_keys(ws: WorkingSet, rsc: Resource, note: Notification) -> None:
     """Build the `notify_*` variables that a clone notification passes to the resource agent.
 
-    The notification also becomes required if any instance performs the operation that it announces.
+    If any instance will perform the announced action, such as a start, this also clears the `optional` flag on the
+    notification's pseudo-actions.
     """
     for name, labels in _KEYS:
         resources, nodes = _format_notify_lists(note.lists.get(name))

@@ -62,9 +62,10 @@ def _add(items: list[Colocation], added: list[Colocation], dependent: bool) -> N
 
 
 def _collect_from_group(group: Resource, orig: Resource, items: list[Colocation], dependent: bool) -> None:
-    """Collect the colocations that a resource gets from a group.
+    """Add to `items` the colocations of a group that affect the placement of the resource `orig`.
 
-    The first member inherits those in which the group is the dependent, and the last those in which it is the primary.
+    If `dependent` is true, collect those that place the group with other resources, which the first member inherits.
+    Otherwise collect those that place other resources with the group, which the last member inherits.
     """
     if not group.children:
         return
@@ -81,7 +82,11 @@ def _collect_from_group(group: Resource, orig: Resource, items: list[Colocation]
 
 
 def _collect_behind_unmanaged(group: Resource, orig: Resource, items: list[Colocation]) -> None:
-    """Give a group member the group's mandatory colocations if an earlier member is unmanaged and cannot move."""
+    """Add a group's mandatory colocations to `items` if a member that precedes member `orig` is unmanaged.
+
+    A member normally obeys these colocations by following the previous member. An unmanaged member cannot move, so the
+    later members need the colocations themselves.
+    """
     for member in group.children:
         if member is orig:
             return

@@ -40,7 +40,11 @@ def _on_node(ws: WorkingSet, collective: Resource, node: Node, role: int, curren
 
 
 def _by_location(ws: WorkingSet, collective: Resource, current: bool) -> dict[str, list[Resource]]:
-    """Index the instances that are on exactly one node by node id. The index is cached until an assignment changes."""
+    """Map each node id to the instances of a clone or bundle that are on that node and no other.
+
+    With `current`, this uses where instances are active; otherwise, where they are assigned. The result is cached until
+    an assignment changes.
+    """
     cache: dict[tuple[str, bool], tuple[int, dict[str, list[Resource]]]] = ws.caches.setdefault("locations", {})
     version, index = cache.get((collective.id, current), (-1, {}))
     if version != ws.assignment_version:

@@ -20,7 +20,10 @@ if TYPE_CHECKING:
 
 
 def parent_entry(instance: Resource, node: Node) -> ScoredNode | None:
-    """Return the score record that an instance's clone or bundle has for a node, or None if it has none."""
+    """Return the entry for `node` among the allowed nodes of an instance's parent clone or bundle, or None.
+
+    The entry holds the parent's placement score on that node.
+    """
     owner = instance.parent or instance
     return owner.allowed_nodes.get(node.id)
 

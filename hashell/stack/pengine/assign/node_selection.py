@@ -333,8 +333,8 @@ def _count(instance: Resource, chosen: ScoredNode | None) -> None:
 def _assign_early(ws: WorkingSet, instance: Resource, current: Node, max_per_node: int, budget: int) -> bool:
     """Try to assign a clone instance to the node it already runs on, and return whether that succeeded.
 
-    If another node scores better, a place there is set aside for some other instance, and the assignment is tried
-    again. `budget` is the maximum number of attempts.
+    If a different node scores higher, assume that another instance will go there, count that towards the node's
+    instance limit, and retry. `budget` is the maximum number of attempts.
     """
     if not is_usable(instance.allowed_nodes.get(current.id)):
         return False

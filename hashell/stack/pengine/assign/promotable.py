@@ -118,7 +118,10 @@ def set_instance_roles(ws: WorkingSet, clone: Resource) -> None:
 
 
 def _is_promoted_in_maintenance(instance: Resource) -> bool:
-    """Return whether the instance is a group with a promoted member on a node in maintenance mode."""
+    """Return whether this instance of a cloned group has a member that is promoted on a node in maintenance.
+
+    Pacemaker's scheduler overlooks such an instance, and promotes another one as well.
+    """
     members = (member for member in instance.children if member.orig_role == Role.PROMOTED)
     return any(node.maintenance for member in members for node in member.active_nodes)
 
@@ -220,9 +223,10 @@ def _set_role(ws: WorkingSet, clone: Resource, instance: Resource, promoted: int
 
 
 def _promotion_node(rsc: Resource) -> ScoredNode | None:
-    """Return the node on which a clone instance can be promoted, or None if it cannot be.
+    """Return a clone instance's assigned node if the instance can be promoted there, otherwise None.
 
-    The result is the parent clone's score record for the instance's assigned node.
+    The node is returned as its entry in the clone's `allowed_nodes`, which holds the count that `promoted-node-max`
+    limits.
     """
     for child in rsc.children:
         if _promotion_node(child) is None:

@@ -30,7 +30,10 @@ def show_promotion(ws: WorkingSet, rsc: Resource, node: Node | None, score: int)
 
 
 def show_capacity(ws: WorkingSet, when: str) -> None:
-    """Append each node's capacity to the score listing. `when` is "Original" before assignment, "Remaining" after."""
+    """Append each node's utilization capacity to the scheduler's score output, if utilization was requested.
+
+    `when` labels the lines: "Original" before resources are assigned, and "Remaining" afterwards.
+    """
     if not ws.show_utilization:
         return
     for node in ws.nodes:

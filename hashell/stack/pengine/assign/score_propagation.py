@@ -106,11 +106,13 @@ def _follow_colocations(
 
 
 def _best_scores(ws: WorkingSet, source: Resource, coloc: Colocation, by_name: bool) -> dict[str | None, int]:
-    """Group the available nodes by a colocation's node attribute, and return the best score in each group.
+    """Map each value of a colocation's `node-attribute` to a resource's best score on nodes with that value.
 
-    The result maps each attribute value to the highest score that the resource `source` has on a node with that value.
-    With `by_name`, the keys are node ids instead. That shortcut is valid if the colocation compares node names and
-    there are no guest nodes.
+    For example, with the attribute `rack`, return the best score of the resource `source` in each rack. Unavailable
+    nodes are ignored.
+
+    `by_name` skips the attribute lookup and uses node ids as keys. Set it only if the attribute is `#uname` and there
+    are no guest nodes.
     """
     allowed = source.allowed_nodes
     parent = source.parent
@@ -138,7 +140,11 @@ def _best_scores(ws: WorkingSet, source: Resource, coloc: Colocation, by_name: b
 
 
 def _moves_primary(coloc: Colocation, score: int) -> bool:
-    """Return whether a negative colocation may push the primary resource off the dependent's only allowed node."""
+    """Return whether an anti-colocation should move its primary (`with-rsc`) to make room for the dependent.
+
+    The dependent must have only one allowed node, and the colocation must have influence. The negative `score` must
+    also outweigh the primary's stickiness.
+    """
     if coloc.primary.stickiness >= -score or not has_influence(coloc):
         return False
     return sum(1 for entry in coloc.dependent.allowed_nodes.values() if entry.score >= 0) == 1

@@ -18,10 +18,11 @@ if TYPE_CHECKING:
 
 
 def limit_by_utilization(ws: WorkingSet, rsc: Resource) -> Node | None:
-    """Ban a resource from the nodes that lack the capacity for it and the resources that must run with it.
+    """Ban a resource from nodes with too little free capacity, and return a node to prefer, or None.
 
-    Normally return None. If no node can hold all of these resources, ban only the nodes that are too small for the
-    resource alone, and return the node with the most free capacity.
+    If some node can hold the resource together with its colocated resources, the nodes that cannot are banned, and no
+    node is preferred. Otherwise only the nodes too small for the resource alone are banned, and the node with the most
+    free capacity is preferred.
     """
     if ws.placement_strategy == "default":
         return None

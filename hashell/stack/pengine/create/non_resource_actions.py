@@ -37,7 +37,7 @@ def singleton(ws: WorkingSet, key: str, task: str, node: Node | None, optional: 
 
 
 def pseudo_singleton(ws: WorkingSet, name: str) -> Action:
-    """Find or create the resource-less pseudo-action with this name."""
+    """Return the named cluster-wide pseudo-action, creating it on first use. It belongs to no resource or node."""
     action = singleton(ws, name, name, None, True)
     action.flags |= Act.PSEUDO | Act.RUNNABLE
     return action

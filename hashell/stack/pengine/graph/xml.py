@@ -182,7 +182,10 @@ def _add_resource_meta(rsc: Resource, attributes: dict[str, str]) -> None:
 
 
 def _add_guest_meta(action: Action, rsc: Resource, attributes: dict[str, str]) -> None:
-    """Add the physical host to an action on a guest node, for agents that store node attributes on the host."""
+    """Set `CRM_meta_physical_host` for an action on a guest node to the cluster node that runs the guest.
+
+    With `container-attribute-target=host`, agents store their node attributes on that cluster node.
+    """
     node = action.node
     if node is None or not node.is_guest() or node.remote is None or node.remote.launcher is None:
         return

@@ -34,10 +34,10 @@ class DigestData:
 
 
 def uses_container_host_address(ws: WorkingSet, rsc: Resource) -> bool:
-    """Return whether a resource is a bundle's remote connection that connects to its container's host.
+    """Return whether a resource is a bundle's remote connection with `addr="#uname"` (the container's host).
 
-    Such a connection has the parameter `addr="#uname"`. The parameters are deliberately evaluated for other kinds of
-    resources too, because evaluating a time-based rule also records when the scheduler must run again.
+    The parameter is deliberately tested before the resource type. Evaluating parameters has a needed side effect: date
+    rules in them set the time of the next scheduler run.
     """
     return parameters(ws, rsc, None).get("addr") == "#uname" and rsc.is_remote_connection
 

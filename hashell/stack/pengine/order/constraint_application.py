@@ -33,8 +33,8 @@ def apply_orderings(ws: WorkingSet) -> None:
 def _find_actions_by_key(rsc: Resource, key: str | None) -> list[Action]:
     """Return a resource's actions that match an operation key, such as `web_start_0`.
 
-    If nothing matches and the key starts with another resource's id, the search is repeated with this resource's id in
-    its place.
+    If the key names another resource and matches nothing, only its action and interval are used. For resource `web`,
+    the key `group_start_0` thus finds `web_start_0`.
     """
     if key is None:
         return []

@@ -21,10 +21,10 @@ _LOST = {Act.RUNNABLE: "unrunnable", Act.OPTIONAL: "required", Act.MIGRATABLE: "
 
 
 def apply_effect(ledger: Ledger | None, first: Action, then: Action, first_flags: int, kind: int) -> int:
-    """Update two actions' flags for one type of ordering, such as "an unrunnable action blocks the next".
+    """Apply one ordering rule (`kind`) to two actions, and return which changed as a FIRST/THEN bit mask.
 
-    Return a bit mask of the actions that changed (FIRST, THEN). `first_flags` are the earlier action's effective flags
-    on the relevant node.
+    For example, UNRUNNABLE_FIRST_BLOCKS makes `then` unrunnable if `first` is unrunnable. `first_flags` are the flags
+    of `first` as evaluated for this ordering.
     """
     then_before, first_before = then.flags, first.flags
     if kind == Rel.UNRUNNABLE_FIRST_BLOCKS:
@@ -48,10 +48,10 @@ def apply_effect(ledger: Ledger | None, first: Action, then: Action, first_flags
 
 
 def _clear(ledger: Ledger | None, action: Action, flag: int, cause: Action) -> None:
-    """Clear a flag, such as runnable or optional, on `action` because of the action `cause`.
+    """Clear a flag, such as runnable or optional, on `action`, and record the action `cause` as the reason.
 
-    The change is recorded in the decision log `ledger`, if there is one. If `cause` belongs to another resource, it is
-    also named in the reason shown to the user for `action`, unless that reason is already set.
+    The change goes into the scheduler's decision log `ledger`, if given. The first cause that belongs to another
+    resource also becomes the reason shown to the user.
     """
     if action.flags & flag:
         action.flags &= ~flag

@@ -108,9 +108,10 @@ def _find_restart_stops(ws: WorkingSet, rsc: Resource, after: Action, leading: s
 
 
 def _follow_restarts(ws: WorkingSet, rsc: Resource, after: Action, found: list[Action]) -> Iterator[Action]:
-    """Visit one action in the search for restarts that a probe may cause, and yield the actions to visit next.
+    """Perform one step of the graph search for stops and demotes that must wait for a probe of `rsc`.
 
-    If the action starts or promotes another primitive, the matching stops or demotes are appended to `found`.
+    `after` is an action that is ordered after the probe. If it starts or promotes another primitive, that primitive's
+    stops or demotes are appended to `found`. Yield the successors of `after` that the search must visit next.
     """
     interleave = False
     compatible: Resource | None = None

@@ -101,9 +101,10 @@ def _ordering_node(action: Action) -> Node | None:
 
 
 def _apply_input(ws: WorkingSet, relation: Relation, then: Action, changed: int) -> int:
-    """Update the flags of an action and one of its predecessors according to the ordering between them.
+    """Apply one ordering to the action `then` and its predecessor, updating flags such as runnable.
 
-    Return the bit mask `changed`, updated to show whether the predecessor (FIRST) or the action (THEN) changed.
+    `changed` is a bit mask of the changes so far, and its updated value is returned. The bit FIRST means that the
+    predecessor changed, and THEN that `then` did.
     """
     first = relation.action
     first_node, then_node = _ordering_node(first), _ordering_node(then)
@@ -250,9 +251,10 @@ def _apply_to_singleton(
 def _update_variant(
     ws: WorkingSet, rsc: Resource, first: Action, then: Action, node: Node | None, first_flags: int, kind: int
 ) -> int:
-    """Apply one type of ordering to a resource's action and to those of its group members or instances.
+    """Update the flags, such as runnable, of two actions that are ordered `first` before `then`.
 
-    Return a bit mask of the actions that changed (FIRST, THEN). See docs/reference/scheduler-actions.md 12.4.
+    `kind` is the ordering flag to apply. If `rsc` is a group, clone or bundle, the actions of its members are updated
+    too. Return a bit mask of the actions that changed (FIRST, THEN). See docs/reference/scheduler-actions.md 12.4.
     """
     if rsc.variant in _COLLECTIVE and _can_interleave(first, then):
         return _update_interleaved(ws, first, then, node, kind)

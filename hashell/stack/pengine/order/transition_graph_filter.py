@@ -108,9 +108,10 @@ def _listed_on_same_node_or_target(action: Action, relation: Relation) -> bool:
 
 
 def creates_cycle(init: Action, action: Action, relation: Relation) -> bool:
-    """Return whether adding an ordering to the transition graph would create a dependency cycle.
+    """Return whether ordering `relation` makes `action` wait, directly or indirectly, for the action `init`.
 
-    Only cycles through `init`, the action at which the search began, count.
+    Pass the same action as `init` and `action` to test whether the ordering would create a cycle in the transition
+    graph.
     """
     first = relation.action
     if first.flags & Act.DETECT_LOOP:

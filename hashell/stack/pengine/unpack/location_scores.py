@@ -1,4 +1,7 @@
-"""Node scores and bans that are applied without a constraint (docs/reference/scheduler-model.md 8.10)."""
+"""Applies placement scores and bans that the scheduler derives itself, rather than from constraints.
+
+An example is the default score in a symmetric cluster. See docs/reference/scheduler-model.md 8.10.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +45,11 @@ def resource_location(
 
 
 def _allow_all(ws: WorkingSet, rsc: Resource, symmetric_default: bool) -> None:
-    """Allow the resource on all nodes without changing scores. This is a fast path for large clones."""
+    """Add the cluster's nodes to the allowed nodes of a resource and its descendants, keeping existing scores.
+
+    This is a fast path for large clones. Set `symmetric_default` when applying `symmetric-cluster=true`. Resources with
+    exclusive resource discovery, and nodes that are never probed, are then skipped.
+    """
     if symmetric_default and rsc.exclusive_probes:
         return
     for child in rsc.children:

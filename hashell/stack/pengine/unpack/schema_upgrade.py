@@ -143,7 +143,7 @@ def _drop_unsupported_resources(cib: _Element, notes: list[str]) -> None:
 
 
 def _has_members(element: _Element) -> bool:
-    """Return whether a group or clone still has members. Return True for any other element."""
+    """Return False for an empty group or clone, and True for any other XML element."""
     return element.tag not in ("group", "clone", "master") or any(
         child.tag in ("primitive", "group") for child in element
     )

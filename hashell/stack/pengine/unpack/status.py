@@ -262,9 +262,11 @@ def _history_pass(ws: WorkingSet, status: _Element, fence: bool) -> bool:
 
 
 def _is_history_ready(ws: WorkingSet, node: Node) -> bool:
-    """Return whether enough is known about a node's state to parse its operation history now.
+    """Return whether the scheduler can parse a node's operation history in this pass over the status section.
 
-    A remote node must wait for the state of its connection resource. The final pass skips this check.
+    A remote node is ready once its connection is known to be started, and a guest node once its container is too. A
+    cluster node is ready if it is online or fencing is enabled. With `shutdown-lock`, remote and cluster nodes need not
+    wait. The final pass skips this check.
     """
     connection = node.remote
     if node.is_guest():

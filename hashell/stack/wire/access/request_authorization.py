@@ -1,4 +1,4 @@
-"""The authorization check that runs before a daemon handles a request: the access table, then ACLs."""
+"""Authorization of clients' requests to a daemon: first by built-in rules per request type, then by ACLs."""
 
 from __future__ import annotations
 
@@ -24,10 +24,10 @@ class Gate:
         self._node = node
 
     def judge(self, element: etree._Element, *, privileged: bool) -> Verdict:
-        """Decide from the static permission table whether a client may send a request.
+        """Check a client's request against the built-in rules on which users may send each request type.
 
-        The result ASK means that the CIB's ACLs must be checked too. Attributes that only daemons may set are removed
-        from the request.
+        The verdict ASK means that the decision depends on the CIB's ACLs, which the caller must then check. XML
+        attributes that only daemons may set are removed from the request.
         """
         access.strip_daemon_attributes(self._daemon, element)
         known = find_access_entry(self._daemon, access.classify_request(self._daemon, element))

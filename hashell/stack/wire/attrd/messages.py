@@ -12,7 +12,7 @@ FEATURE_SET_ATTRIBUTE = "#feature-set"  #: the attribute that a controller sets 
 
 
 def request(task: str, source: str, **attributes: str | None) -> etree._Element:
-    """Build a client request, omitting attributes that are None."""
+    """Build a request to the attribute manager. Keyword arguments other than None become XML attributes."""
     element = etree.Element("create_attrd_op", t="attrd", src=source, task=task)
     set_all(element, attributes)
     return element

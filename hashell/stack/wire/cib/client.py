@@ -92,10 +92,10 @@ class CibClient:
     # -- connecting ------------------------------------------------------------------------------------------
 
     async def connect(self, wait: float = 0.0, *, subscribe: bool | None = None, patience: float | None = None) -> None:
-        """Connect and register, waiting up to `wait` seconds for the manager to start listening.
+        """Connect to the CIB manager and register as a client. Raises IpcError or TimeoutError.
 
-        `subscribe` keeps a local copy of the CIB, and is the default if `on_diff` is set. Raises IpcError, or
-        TimeoutError if the manager does not accept the connection within `patience` seconds or does not reply.
+        The manager has `wait` seconds to start listening, and `patience` seconds to accept the connection. With
+        `subscribe`, the client keeps an up-to-date copy of the CIB. That is the default if `on_diff` is set.
         """
         await self._ipc.connect(wait, patience)
         try:
@@ -216,7 +216,10 @@ class CibClient:
         await self.call("cib_delete", section=section, data=data, options=options)
 
     async def delete_xpath(self, xpath: str, options: int = 0) -> None:
-        """Delete the first match, or all with CallOption.MULTIPLE. Finding no match is not an error."""
+        """Delete the first CIB element that matches an XPath, or all matches with CallOption.MULTIPLE.
+
+        Finding no match is not an error.
+        """
         await self.call("cib_delete", section=xpath, options=options | CallOption.XPATH)
 
     async def replace(self, section: str | None, data: etree._Element, options: int = 0) -> None:

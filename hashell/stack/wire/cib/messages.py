@@ -81,7 +81,7 @@ def subscription(kind: str = "cib_diff_notify") -> etree._Element:
 
 
 def nodes_left_notification(node_ids: Sequence[int], version: CibVersion) -> etree._Element:
-    """Build the notification that nodes have left the membership, with the CIB version at that time."""
+    """Build the notification to CIB clients that nodes left the cluster, with the CIB version when they left."""
     element = etree.Element("notify", t="cib_notify", subt=LEFT, version=str(version))
     element.set("nodes", " ".join(str(node_id) for node_id in node_ids))
     return element
@@ -114,7 +114,7 @@ def command(
 
 
 def transaction(commands: Sequence[etree._Element]) -> etree._Element:
-    """Move the commands into a new `<cib_transaction>` and return it."""
+    """Return a `<cib_transaction>` that contains the given CIB requests. The elements are moved, not copied."""
     element = etree.Element("cib_transaction")
     element.extend(commands)
     return element
@@ -208,9 +208,9 @@ def sync_copy(request: etree._Element, requester: str, cib: etree._Element) -> e
 
 
 def announcement(number: str, to: str | None) -> etree._Element:
-    """Build the message that notifies one peer, or all, that a full copy of the CIB will follow.
+    """Build the message that announces a transfer of the whole CIB to the peer `to`, or to all peers if None.
 
-    Peers that do not know this message treat it as a no-op.
+    `number` identifies the transfer. Peers that do not support this message ignore it.
     """
     element = etree.Element("copy-follows", {"t": "cib", "cib_op": "noop", COPY_NUMBER: number})
     if to is not None:

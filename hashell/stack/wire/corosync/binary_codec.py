@@ -273,7 +273,7 @@ class Message:
 
 
 class Request(Message):
-    """A client request. ANSWER is the message id of its response."""
+    """Base class of IPC requests to a Corosync service. Subclasses set ANSWER to the response's message id."""
 
     ANSWER: ClassVar[int]
     EXACT = True
@@ -299,7 +299,7 @@ M = TypeVar("M", bound=Message)
 
 
 class Catalogue(Generic[M]):
-    """A set of message classes, selected by message id when decoding."""
+    """A decoder for Corosync IPC messages that picks the message class by the id in the header."""
 
     def __init__(self, what: str, kinds: Iterable[type[M]]) -> None:
         self._what = what
@@ -314,7 +314,10 @@ class Catalogue(Generic[M]):
 
 
 class Codec:
-    """The decoders for one service's requests and events. A response's type follows from its request."""
+    """The decoders for the IPC requests and events of one Corosync service, such as cpg or cmap.
+
+    Responses need no lookup table, because each request determines the type of its response.
+    """
 
     def __init__(self, service: str, *kinds: type[Message]) -> None:
         self.service = service
@@ -330,9 +333,9 @@ def message_id(data: bytes) -> int:
 
 
 def plain_response(ident: int, error: int = CsError.OK) -> bytes:
-    """Encode a Corosync IPC response that consists of only a header.
+    """Encode a Corosync IPC response that has only a header, with the message id `ident` and an error code.
 
-    Message id 0 answers a request that the service has no handler for (docs/reference/ipc.md 4.1).
+    Use id 0 to reply to a request that the service has no handler for (docs/reference/ipc.md 4.1).
     """
     return struct.pack("=i4xi4xi4x", ident, _RESPONSE_HEADER, error)
 

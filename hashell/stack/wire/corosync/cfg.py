@@ -68,7 +68,10 @@ class GetNodeAddrs(Request):
 
 
 class NodeAddrsReply(Response):
-    """A node's addresses, all of one family, in slots of 16 bytes."""
+    """The reply of Corosync's cfg service to a request for a node's IP addresses.
+
+    The addresses are either all IPv4 or all IPv6. Each item of `slots` is one binary address, padded to 16 bytes.
+    """
 
     ID = 11
     family: int = at(24, U32)

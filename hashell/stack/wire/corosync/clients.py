@@ -44,7 +44,10 @@ class CorosyncError(Exception):
 
 
 class _ServiceClient:
-    """The base class of the five Corosync clients. `on_event` receives the service's decoded events."""
+    """The base class of the IPC clients for Corosync services such as cmap and CPG.
+
+    The callback `on_event` receives the service's decoded events.
+    """
 
     codec: Codec
     flow_control_max = 1
@@ -109,7 +112,7 @@ class CmapClient(_ServiceClient):
     codec = cmap.CODEC
 
     async def get(self, key: str) -> cmap.Value | None:
-        """Return the value of a key, or None if it does not exist. Raises CorosyncError."""
+        """Return the value of a Corosync cmap key, or None if the key does not exist. Raises CorosyncError."""
         typed = await self.get_typed(key)
         return None if typed is None else typed.python()
 
@@ -250,7 +253,11 @@ class CpgClient(_ServiceClient):
         return len(data) <= cpg.LARGEST_MCAST and len(data) + cpg.Mcast.SIZE <= self._ipc.largest
 
     async def _send_queue(self, queue: asyncio.Queue[bytes | Callable[[], bytes]]) -> None:
-        """Send the queued messages in order. Each fragment needs a reply, so later messages wait for it."""
+        """Multicast the queued CPG messages, oldest first.
+
+        A message that is too large for one IPC request is sent in fragments, each of which the server must acknowledge.
+        Later messages wait until all fragments are sent.
+        """
         try:
             while not queue.empty():
                 given = queue.get_nowait()

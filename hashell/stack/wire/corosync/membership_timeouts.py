@@ -21,7 +21,7 @@ class TimingTracker:
         return RingTiming.from_cmap(self._values)
 
     async def connect(self) -> None:
-        """Read the timeouts and subscribe to their changes. Raises IpcError and CorosyncError."""
+        """Connect to cmap, read the Totem timeouts and track their changes. Raises IpcError and CorosyncError."""
         await self.close()
         self._values = {}
         self._cmap = cmap = CmapClient(self._settings, on_event=self._store)

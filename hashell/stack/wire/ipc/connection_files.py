@@ -41,7 +41,10 @@ class IpcNameInUse(Diagnostic):
 
 
 def shared_ipc_dir() -> str:
-    """Return the default directory for connection files. It is world-writable, so any user can fill it up."""
+    """Return the default directory for the files of libqb IPC connections: /dev/shm if writable, else /tmp.
+
+    Callers cannot rely on free space there, because any user can fill it.
+    """
     return "/dev/shm" if os.access("/dev/shm", os.W_OK) else "/tmp"
 
 

@@ -56,7 +56,10 @@ def sender_of(ancillary: list[tuple[int, int, bytes]]) -> int | None:
 
 
 class Outbox(SendQueue):
-    """Sends datagrams in order to one abstract address, which may not be bound yet."""
+    """A send queue for IPC datagrams to one abstract Unix socket.
+
+    Messages wait in sequence while the receiver's buffer is full or its socket is not bound yet.
+    """
 
     def __init__(self, sock: socket.socket, peer: str, give_up: Callable[[str], None]) -> None:
         super().__init__(give_up)

@@ -19,7 +19,7 @@ _LONGEST_PAUSE_SECONDS = 5.0
 
 @dataclass(frozen=True, slots=True)
 class QuotaLimits:
-    """The resource limits of one user. None means unlimited."""
+    """Limits on one user's use of an IPC server, such as connections and buffer memory. None means unlimited."""
 
     connections: int | None
     greetings: int  # connections with an unfinished handshake
@@ -46,7 +46,7 @@ class ClientQueue(Protocol):
 
 
 class Account:
-    """One user's current resource usage in a daemon."""
+    """The connections, memory and CPU time that one Unix user's IPC clients use in a daemon, to enforce quotas."""
 
     def __init__(self, allowance: QuotaLimits) -> None:
         self.allowance = allowance
@@ -91,11 +91,14 @@ class Account:
     # -- the daemon's time --------------------------------------------------------------------------------
 
     def begin(self) -> None:
-        """Record the start of a background job for this user."""
+        """Record that the daemon has started background work on behalf of this IPC user.
+
+        Further requests from an unprivileged user are paused until the work ends.
+        """
         self._jobs += 1
 
     def end(self) -> None:
-        """Record the end of a background job."""
+        """Record that background work for this IPC user has ended, so that it no longer delays the user's requests."""
         self._jobs -= 1
 
     def charge_time(self, seconds: float, now: float) -> None:
@@ -116,10 +119,10 @@ class Account:
 
 
 class UserQuotas:
-    """Tracks how many connections and how much memory and CPU time each Unix user consumes in a daemon.
+    """Tracks each Unix user's connections, memory and CPU time in a daemon, so that quotas can be enforced.
 
-    `hosts` holds the uids of the privileged users, whose limits are given by `host`. The limits of all other users are
-    given by `guest`.
+    The constructor takes the uids of the privileged users (`hosts`), the limits for unprivileged users (`guest`) and
+    the limits for privileged users (`host`).
     """
 
     def __init__(

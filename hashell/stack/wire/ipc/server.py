@@ -107,7 +107,10 @@ class Connection:
         self._kept += 1
 
     def let_go(self) -> None:
-        """Release a hold on the connection taken by `keep()`, and finish closing it if the client has left."""
+        """Signal the end of a request for which `keep()` deferred closing this IPC connection.
+
+        If the client has disconnected meanwhile, closing now proceeds.
+        """
         self._kept -= 1
         if self._parted and not self.closed:
             self._drain_and_close()
@@ -207,7 +210,7 @@ class Connection:
             self._hang_up()
 
     def _hang_up(self) -> None:
-        """Mark the client as gone, and drop the connection unless a request is still in progress."""
+        """Handle an IPC client's disconnect. Cleanup is postponed while one of its requests is being processed."""
         self._parted = True
         if not self._kept:
             self._server._drop(self, "")

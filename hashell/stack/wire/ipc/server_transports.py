@@ -19,9 +19,10 @@ from hashell.stack.wire.ipc.server_ring_buffer import RingSendQueue, ServerRing
 
 
 class SocketServerTransport:
-    """The server side of a QB_IPC_SOCKET connection.
+    """The server side of a libqb IPC connection that uses datagram sockets (QB_IPC_SOCKET).
 
-    `give(fd)` grants the client access to a new file, and `readable()` is called when requests arrive.
+    The callback `give(fd)` must grant the client access to the connection's control file. The callback `readable()` is
+    called when requests arrive.
     """
 
     announced_on_setup = False
@@ -129,7 +130,10 @@ class ShmServerTransport:
         self.event_fd = setup.fileno()  #: carries one byte for each event
 
     def listen(self, wanted: bool) -> None:
-        """Do nothing: requests are signalled on the setup socket, which the server watches."""
+        """Do nothing, because this transport has no socket of its own to poll for requests.
+
+        The client signals each request on the socket through which it connected, and the server already polls that one.
+        """
 
     def take(self, _buffer: memoryview, _uid: int, _warn: Callable[[str], None]) -> bytes | None:
         """Return the next request, or None. Raises OSError if the ring buffer is damaged."""

@@ -27,7 +27,7 @@ class WakeBytes:
         self._due = False
 
     def announce(self) -> None:
-        """Signal that one more message is in the ring buffer."""
+        """Wake the IPC peer to read one more message from the shared-memory ring buffer."""
         self._owed += 1
         if not self._together:
             self._write()

@@ -170,7 +170,7 @@ class LrmdClient(ExecutorCalls):
         return self._ipc.connected
 
     async def connect(self, wait: float = 0.0) -> None:
-        """Connect and register, trying for `wait` seconds."""
+        """Connect to the executor (lrmd) and register as its client. Connecting is retried for `wait` seconds."""
         await self._ipc.connect(wait)
         answer = await self.request(registration(self._name))
         if integer_of(answer, "lrmd_rc"):

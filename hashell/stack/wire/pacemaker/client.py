@@ -70,9 +70,10 @@ class PacemakerClient:
         return self._ipc.connected and self._format is not None
 
     async def connect(self, wait: float = 0.0, patience: float | None = None) -> None:
-        """Connect, retrying for `wait` seconds while the service is not listening.
+        """Connect to a Pacemaker daemon's IPC socket. Raises IpcError or TimeoutError.
 
-        Raises IpcError, or TimeoutError if the connection is not accepted within `patience` seconds.
+        `wait` is how many seconds to keep retrying if the daemon is not listening yet. `patience` is how many seconds a
+        listening daemon may take to accept the connection.
         """
         self._format = None
         self._events.clear()
@@ -141,7 +142,10 @@ class _Response:
         self._result: pcmkframe.Frame | pcmkframe.FrameError | None = None
 
     def feed(self, message: bytes) -> bool:
-        """Add a received IPC message to the awaited response, and return whether that is complete or invalid."""
+        """Collect one part of an IPC response, and return True once the response is complete or proves malformed.
+
+        Messages that belong to other requests are ignored.
+        """
         if _ident(message) == self._ident:
             try:
                 self._result = self._parts.feed(message)

@@ -44,9 +44,9 @@ async def detect_format(settings: NodeSettings, service: str) -> Format:
 
 
 async def _probe(settings: NodeSettings, service: str) -> Format:
-    """Send a Pacemaker daemon a test request, and return the header format of its reply.
+    """Detect which IPC header format a Pacemaker daemon uses, by sending it a test request.
 
-    A separate connection is used, because a daemon names a client after its first request.
+    The test has its own connection, because the daemon takes a client's name from that client's first request.
     """
     replies: asyncio.Queue[bytes | None] = asyncio.Queue()
     client = IpcClient(

@@ -85,7 +85,7 @@ class _RequestBuffer:
         self._update_account()
 
     def give_up(self, reason: str) -> None:
-        """Disconnect the client because its user has exceeded the memory quota."""
+        """Disconnect an IPC client during a multipart request, because too much data is buffered for its Unix user."""
         self._connection.warn(f"disconnected the client during a multipart IPC request: {reason}")
         self._connection.close()
 
@@ -178,7 +178,10 @@ class Client:
         self._connection.keep()
 
     def let_go(self) -> None:
-        """Release a hold on the connection taken by `keep()`, and finish closing it if the client has left."""
+        """Mark a request as finished, so that it no longer keeps a disconnected IPC client's connection open.
+
+        Call this once for each call of `keep()`.
+        """
         self._connection.let_go()
 
     def _event(self, element: etree._Element | str, flags: int) -> None:
@@ -194,10 +197,11 @@ class Client:
 class PacemakerServer:
     """The IPC server for one Pacemaker service, such as `cib_rw`.
 
-    `on_request(client, request)` may be a plain or coroutine function; `on_connect(client)` and `on_close(client)` are
-    plain functions. Requests that `gate` rejects go to `on_refused(client, request, verdict)`, which replies in the
-    service's own format. Each client's requests are handled in order. The servers of one daemon share the quotas in
-    `guests`.
+    Each client's requests are passed sequentially to `on_request(client, request)`, which may be async.
+    `on_connect(client)` and `on_close(client)` must not be async.
+
+    `gate` is the authorization check. A denied request goes to `on_refused(client, request, verdict)`, which replies in
+    the service's own format. `guests` holds the per-user quotas, which all servers of a daemon share.
     """
 
     def __init__(
@@ -354,7 +358,10 @@ class PacemakerServer:
     async def _handle_in_order(
         self, before: list[asyncio.Task[None]], client: Client, request: Request, verdict: Verdict
     ) -> None:
-        """Handle or refuse a client's request after any ACL check and after its earlier requests have finished."""
+        """Process an IPC request once the same client's earlier requests (`before`) have finished.
+
+        `verdict` specifies whether the request is allowed, is refused, or first needs an ACL check.
+        """
         assert self._gate is not None
         if verdict is Verdict.ASK:
             verdict = await self._gate.ask(client.user, request.element)
@@ -394,8 +401,7 @@ class PacemakerServer:
 def _refuse_with_ack(client: Client, request: Request, verdict: Verdict) -> None:
     """Refuse a client's request by replying with an `<ack>` that carries an error code.
 
-    A request without a `crm_task` attribute gets no reply. The services that use Pacemaker's `<message>` format also
-    ignore such requests.
+    A malformed request that names no command (`crm_task`) is ignored, as it would be if it were permitted.
     """
     if request.element.get("crm_task"):
         client.ack(request, ExitCode.INSUFFICIENT_PRIV if verdict is Verdict.DENIED else ExitCode.INVALID_PARAM)

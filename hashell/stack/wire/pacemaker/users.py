@@ -32,7 +32,10 @@ def cluster_ids(settings: NodeSettings) -> tuple[int | None, int | None]:
 
 
 def create_user_quotas(settings: NodeSettings) -> UserQuotas:
-    """Create a daemon's per-user quotas, in which root, the cluster user and its own user are privileged."""
+    """Create the per-user limits on a daemon's IPC connections, memory and CPU time.
+
+    Higher limits apply to root, the cluster user and the user that runs the daemon.
+    """
     user = cluster_ids(settings)[0]
     return UserQuotas((0, os.getuid()) if user is None else (0, os.getuid(), user))
 

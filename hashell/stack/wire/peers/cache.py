@@ -46,7 +46,7 @@ class Peer:
 
     @property
     def active(self) -> bool:
-        """Whether the node is a member of both the cluster and the CPG group."""
+        """Whether the node is a cluster member and its instance of this daemon has joined the daemon's CPG group."""
         return self.state == MEMBER and self.online
 
 
@@ -202,9 +202,9 @@ class PeerCache:
         return GroupChange(current, joined, gone, self.local_nodeid not in present)
 
     def paused(self) -> None:
-        """Discard the recorded times at which peers left the CPG group, because this process has stalled.
+        """Forget when peers left the CPG group, because a stall of this process has made those times unreliable.
 
-        Events queued during the stall may be old, so those times are unreliable.
+        The times help to decide whether a returning peer's daemon kept running or was restarted.
         """
         self._lives.forget()
 

@@ -35,17 +35,18 @@ log = logging.getLogger(__name__)
 
 
 class ClusterLink:
-    """A daemon's connection to its CPG group. `group` is the daemon's message type, such as `cib`.
+    """A daemon's connection to its peers on other nodes, through the CPG group `group`, such as `cib`.
 
     `on_message(sender, element)` receives every message for this node, including its own broadcasts, with `src` set to
-    the sender's name. `on_peers(members, joined, left)` reports each group change, starting with this node's join;
-    empty `joined` and `left` mean that node names changed. `on_quorum(quorate, ring_id, member ids)` reports the
-    cluster membership. `on_lost()` is called once if the membership daemon disconnects or this node is evicted from the
-    group.
+    the sender's name. `on_peers(members, joined, left)` reports each group change, starting with this node's join.
+    Empty `joined` and `left` mean that node names changed.
 
-    The controller disables `auto_reap`, the removal of departed peers (docs/reference/daemons.md 1.5). `before_joining`
-    runs once the local name is known, before the group is joined. Without `peers_follow_quorum`, only the group changes
-    the peer cache.
+    `on_quorum(quorate, ring_id, member ids)` reports the cluster membership. `on_lost()` is called once if the
+    membership daemon disconnects or this node is evicted from the group. `before_joining()` runs once the local node
+    name is known, before the group is joined.
+
+    With `auto_reap`, departed nodes are removed from the list of known peers (docs/reference/daemons.md 1.5). With
+    `peers_follow_quorum`, quorum notifications update that list as well as CPG notifications.
     """
 
     def __init__(
@@ -201,9 +202,10 @@ class ClusterLink:
     # -- sending ------------------------------------------------------------------------------------------
 
     def send(self, element: etree._Element, *, to: str | None = None, to_daemon: str | None = None) -> None:
-        """Send to all group members, including this node, or only to the node `to`. Delivery is totally ordered.
+        """Send an XML message in total order to the node `to`, or else to the whole CPG group including this node.
 
-        Does nothing once the link is lost, which `on_lost` has reported by then.
+        The message is dropped if the connection to the membership daemon is down. The `on_lost` callback has already
+        reported that loss.
         """
         if not self._up or self._cpg is None:
             log.debug("cannot send a CPG message without a connection to the membership daemon: %s", element.tag)

@@ -29,5 +29,8 @@ class RejoinTracker:
         return pid == before != 0 and now - since <= _SHORT_SECONDS
 
     def forget(self) -> None:
-        """Discard the records of peers that left the CPG group, because their timestamps are no longer reliable."""
+        """Forget when peers left the CPG group, so that none of them counts as only briefly disconnected.
+
+        Those times are unreliable after this process has stalled or this node may have been isolated.
+        """
         self._left.clear()

@@ -41,7 +41,11 @@ class CertificateUnusable(Diagnostic):
 
 @dataclass(frozen=True)
 class Certificates:
-    """Names of PEM files. A peer's certificate must be signed by `authority`."""
+    """The paths of the PEM files that authenticate a Pacemaker Remote connection with X.509 certificates.
+
+    `authority` is the CA that must have signed the peer's certificate. `own` and `key` are this host's certificate and
+    private key. `revoked` is an optional revocation list.
+    """
 
     authority: str
     own: str

@@ -222,7 +222,7 @@ class TlsSession:
                 return c.string_at(room, self._check(length))
 
     def write(self, data: bytes) -> None:
-        """Encrypt `data` into separate TLS records. Raises TlsError."""
+        """Encrypt `data` for sending, as one or more TLS records that contain no other data. Raises TlsError."""
         while data:
             data = data[self._check(self._library.record_send(self._session, data, len(data))) :]
 

@@ -32,7 +32,7 @@ def kind_of(element: etree._Element) -> str:
 
 
 def number_of(element: etree._Element) -> int:
-    """Return a message's id, which in a reply is that of the request."""
+    """Return a Pacemaker Remote message's id, or 0 if it has none. A reply has the same id as its request."""
     text = element.get(_NUMBER) or ""
     return int(text) if text.isdecimal() else 0
 

@@ -234,7 +234,7 @@ class RemoteStream(asyncio.Protocol):
             self.on_closed(reason)
 
     def _hang_up(self) -> None:
-        """Release the TLS session and close the transport, without calling `on_closed`."""
+        """Close this Pacemaker Remote connection and its TLS session, without invoking the `on_closed` callback."""
         self._stop_waiting()
         self.open, self._ended = False, True
         if self._session is not None:

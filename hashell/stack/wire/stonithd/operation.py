@@ -71,7 +71,7 @@ def owner_lost_outcome(owner: str) -> Outcome:
 
 
 def target_alive_outcome(target: str) -> Outcome:
-    """Return the error for a user's confirmation that a node is fenced when it is still running.
+    """Return the error that rejects a manual fencing confirmation because the target node is still running.
 
     Accepting the confirmation would make the node's resources run twice.
     """
@@ -104,7 +104,10 @@ class FenceOp:
     def from_request(
         request: etree._Element, ident: str, target: str, action: str, origin: str, wall: float
     ) -> FenceOp:
-        """Create an operation on behalf of the client named in a request or peer message."""
+        """Create the record of a fencing operation, taking the client's id and name from the XML request.
+
+        `ident` is the operation's id, and `wall` its creation time in epoch seconds.
+        """
         client = request.get("st_clientid") or "", request.get("st_clientname") or ""
         return FenceOp(ident, target, action, origin, *client, created=wall)
 
@@ -116,16 +119,17 @@ class FenceOp:
     def target_may_have_restarted(self) -> bool:
         """Whether the node to be fenced may have restarted since its fencing was requested.
 
-        This can be true even if the cluster membership shows no restart.
+        This is true if a new fencer process on that node has joined since then. It is also true if the local node lost
+        quorum meanwhile, and so could have missed the restart.
         """
         return self.outvoted or self.rejoins > 0
 
     @property
     def given_up(self) -> bool:
-        """Whether the operation is only assumed to have failed, because its coordinating node left."""
+        """Whether this fencing operation is only assumed to have failed, because the node coordinating it left."""
         return self.outcome is not None and self.outcome.reason.endswith(_LEFT)
 
     @property
     def by_controller(self) -> bool:
-        """Whether a controller requested the operation, as opposed to a user."""
+        """Whether a cluster controller requested this fencing operation, as opposed to a user."""
         return self.client_name.partition(".")[0] in CONTROLLER_NAMES

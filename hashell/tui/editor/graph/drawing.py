@@ -65,7 +65,11 @@ class DrawnEdge:
 
 @dataclass
 class Drawing:
-    """A rendered graph. `texts` holds (column, text, style) by row, and `joints` the edge characters by cell."""
+    """The constraint graph, drawn on a grid of terminal characters.
+
+    `texts` maps each row number to its labels, as (column, text, style). `joints` maps grid cells to the line-drawing
+    characters that form the edges.
+    """
 
     width: int = 0
     height: int = 0

@@ -50,7 +50,10 @@ _BROADCAST_TARGET = bytes(4)
 
 
 def crypto_of(config: KnetConfig) -> Crypto | None:
-    """Return the configured Crypto, or None if packets are unprotected. Raises KnetError."""
+    """Return the object that encrypts and signs knet packets, or None if `crypto_hash` is `none`.
+
+    Raises KnetError.
+    """
     if config.digest == "none":
         return None
     return Crypto(config.cipher, config.digest, config.key)
@@ -308,9 +311,10 @@ class KnetCore:
                     self._watch(peer, link, now)
 
     def insist(self, now: float) -> bool:
-        """Resend unanswered pings on knet links that are up, and return whether any were unanswered.
+        """Follow up on unanswered pings, to detect a failing knet link quickly.
 
-        If so, call again in `short_step` seconds.
+        Each affected link that is still up may be pinged again, avoided in favour of other links, or marked down.
+        Return True if there was such a link. The caller must then call again in `short_step` seconds.
         """
         links = (link for peer in self.peers.values() for link in peer.links.values())
         owing = [link for link in links if link.connected and link.unanswered]

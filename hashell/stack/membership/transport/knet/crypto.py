@@ -1,10 +1,10 @@
-"""Encryption and signatures of knet packets (docs/reference/totem.md 4.6): the same bytes for nss and openssl.
+"""Encryption and authentication of knet packets, compatible with knet's nss and openssl back ends.
 
-AES in CBC mode with PKCS#7 padding between a random salt, which is the IV, and an HMAC over both. The cipher's key
-is the beginning of the key file, the signature's key is all of it.
+A packet consists of a random IV, the AES-CBC ciphertext with PKCS#7 padding, and an HMAC over both. The AES key is the
+beginning of the key file. The HMAC key is the whole file. See docs/reference/totem.md 4.6.
 
-An idle ring passes its token round fifty times a second, and to set up a cipher or an HMAC for a packet takes
-several times as long as to use it. So both are set up once.
+The cipher and HMAC contexts are reused, because creating them costs several times as much as processing a packet. Even
+an idle ring passes its token fifty times a second.
 """
 
 from __future__ import annotations
@@ -92,7 +92,11 @@ class KeyRing:
         self.clear_allowed = active is None
 
     def open(self, data: bytes) -> bytes:
-        """Verify and decrypt a packet with either key, or pass it through if plaintext is allowed. Raises KnetError."""
+        """Verify and decrypt a knet packet. Raises KnetError.
+
+        During a key change, both the old and the new key are tried. If plaintext is allowed, a packet that no key can
+        decrypt is returned unchanged.
+        """
         active, other = self.active, self.other
         try:
             if active is not None:
@@ -118,6 +122,6 @@ class KeyRing:
         self.active, self.other = self.other, self.active
 
     def finish(self) -> None:
-        """Forget the old key."""
+        """Complete a change of the knet encryption key: stop accepting packets that use the previous key."""
         self.other = None
         self.clear_allowed = self.active is None

@@ -71,7 +71,10 @@ class Data:
 
 @dataclass(frozen=True, slots=True)
 class Ping:
-    """A ping or pong. The responder echoes `time` unchanged. `timed` is 1 for periodic and 0 for forced pings."""
+    """A knet ping or pong packet, which tests whether a link works and measures its latency.
+
+    `time` is the sender's timestamp, which the pong echoes. `timed` is 1 for a periodic ping and 0 for an extra one.
+    """
 
     type: int
     node: int

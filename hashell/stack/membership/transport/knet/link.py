@@ -174,7 +174,10 @@ class Link:
         self.backoff = _BACKOFF
 
     def ease(self, now: float) -> None:
-        """Gradually reduce a new link's extended ping timeout to the configured value while the link stays up."""
+        """Lower the link's ping timeout step by step towards the configured value.
+
+        A new link starts with a longer timeout, which shrinks for as long as the link stays up.
+        """
         while self.backoff > 1 and now - self.backoff_at >= _EASE:
             self.backoff -= 1
             self.backoff_at += _EASE

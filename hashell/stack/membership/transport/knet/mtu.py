@@ -73,7 +73,10 @@ class PathMtu:
         return False
 
     def reply(self, size: int) -> bool:
-        """Record a probe's reply. Return False if it does not match the outstanding probe."""
+        """Record that a path MTU probe of `size` bytes reached the peer, and continue the MTU search.
+
+        Return False if no probe of that size is outstanding.
+        """
         if not self.searching or size != self.probe:
             return False
         self._good = size

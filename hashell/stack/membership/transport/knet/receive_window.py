@@ -9,7 +9,10 @@ MAX_MESSAGE_BYTES = 65536  #: bytes of a whole message
 
 
 class Window:
-    """A sliding window over one sender's 16-bit sequence numbers, with its incomplete messages."""
+    """Detects duplicate knet packets from one sender, and holds message fragments until all have arrived.
+
+    It keeps a sliding window over the sender's 16-bit sequence numbers.
+    """
 
     __slots__ = ("_seen", "_head", "_started", "_pieces", "_untimed", "_data_since_untimed")
 
@@ -22,7 +25,7 @@ class Window:
         self._data_since_untimed = False
 
     def reset(self, seq: int = 0) -> None:
-        """Clear the window, after the sender restarted or all its links went down."""
+        """Forget the sequence numbers and fragments received from a knet peer that restarted or lost all links."""
         self._seen = bytearray(WINDOW)
         self._head = seq
         self._started = False

@@ -31,10 +31,10 @@ log = logging.getLogger(__name__)
 
 
 class KnetTransport:
-    """Runs a KnetCore on UDP sockets.
+    """Sends and receives Totem packets with the knet protocol, using one UDP socket per link.
 
-    `deliver(data, address)` receives Totem packets, and `garbage(kind, address, text)` reports rejected ones.
-    `link_changed(node, link number, up)` is called from the event loop.
+    The transport calls `deliver(data, address)` for each received Totem packet, and `garbage(kind, address, text)` for
+    each rejected one. It calls `link_changed(node, link number, up)` from the event loop when a link goes up or down.
     """
 
     def __init__(
@@ -111,11 +111,11 @@ class KnetTransport:
         return True
 
     def switch_key(self) -> None:
-        """Start sending with the new key, while still accepting the old one."""
+        """During an authkey change, start sending with the new key while still accepting packets with the old one."""
         self.core.keys.switch()
 
     def forget_key(self) -> None:
-        """Discard the old key once every node has switched."""
+        """Discard the previous knet encryption key. Call this once every node has switched to the new key."""
         self.core.keys.finish()
         self.core.keys_changed()
 

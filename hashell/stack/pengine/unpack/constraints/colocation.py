@@ -93,8 +93,7 @@ def _add(
 ) -> None:
     """Add a configured colocation of `dependent` with `primary` to the working set, unless its score is 0.
 
-    If the constraint does not set `influence`, the value comes from the `critical` meta attribute of the resource
-    passed as `critical`.
+    The last argument is the resource whose `critical` meta attribute supplies the default for `influence`.
     """
     if terms.score == 0:
         return
@@ -145,11 +144,10 @@ def _colocate_within_set(ws: WorkingSet, element: _Element, resource_set: _Eleme
 def _anti_colocate_with_earlier(
     ws: WorkingSet, terms: _ColocationSettings, rsc: Resource, names: list[str | None]
 ) -> None:
-    """Keep a resource off the nodes of all resources that are listed before it in its colocation set.
+    """Add anti-colocations between a resource and each resource listed before it in a colocation set.
 
-    `names` are the ids in the set, and they are processed until the resource's own id is reached. If the set refers to
-    a clone by the id of the resource inside it, the clone's own id never appears. The clone is then kept apart from the
-    later members too.
+    `names` are the ids in the set. As a special case, a clone that is listed under its primitive's id is anti-colocated
+    with the later members too, because the clone's own id is never found.
     """
     for name in names:
         if name == rsc.id:

@@ -34,7 +34,8 @@ class Side:
 def find_constraint_resource(ws: WorkingSet, id: str | None) -> Resource | None:
     """Return the resource that a constraint refers to by id, or None.
 
-    If the id matches a clone instance only through its operation history, return the whole clone.
+    A clone instance such as `web:0` may be recorded as `web` in the operation history. A reference to that alias
+    resolves to the whole clone.
     """
     if not id:
         return None

@@ -20,7 +20,11 @@ _CANNOT_RUN = (OcfCode.NOT_INSTALLED, OcfCode.INVALID_PARAM)
 
 
 class Entry:
-    """A parsed history entry. `status` and `rc` may be remapped; `xml_status` and `xml_rc` keep the recorded values."""
+    """One operation result (`<lrm_rsc_op>`) from the CIB's resource history.
+
+    The scheduler may change `status` and `rc` as it interprets the result. `xml_status` and `xml_rc` keep the values
+    from the CIB.
+    """
 
     __slots__ = (
         "xml",

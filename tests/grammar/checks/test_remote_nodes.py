@@ -36,8 +36,8 @@ def test_nodes_of_their_own_are_fine() -> None:
         ([VM.format("vm", "node1")], "node1 is already used by a cluster node"),
         ([VM.format("vm", "vm")], "vm is already used by a resource"),
         ([VM.format("vm", "g1"), VM.format("vm2", "g1 remote-addr=b")], "g1 is already used by vm"),
-        ([REMOTE.format("r1", "a"), REMOTE.format("r2", "a")], "connects to a, port 3121, as r1 does"),
-        ([REMOTE.format("r1", "a"), VM.format("vm", "a")], "connects to a, port 3121, as r1 does"),
+        ([REMOTE.format("r1", "a"), REMOTE.format("r2", "a")], "r1 both connect to a, port 3121"),
+        ([REMOTE.format("r1", "a"), VM.format("vm", "a")], "r1 both connect to a, port 3121"),
     ],
 )
 def test_what_clashes_is_said_once(lines: list[str], words: str) -> None:

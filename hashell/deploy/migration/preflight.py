@@ -30,7 +30,7 @@ from hashell.stack.stonithd.self_fencing import AGENT as WATCHDOG_AGENT
 
 _LEAST_FREE = 100  #: MiB
 # Cluster properties and resource meta attributes that only hashell supports.
-_HASHELL_ONLY_OPTIONS = ("fencing-lease", "dc-preference")
+_HASHELL_ONLY_OPTIONS = ("fencing-lease", "dc-preference", "dropout-tolerance")
 _OCF = PurePath("/usr/lib/ocf/resource.d")
 _INSTALL = (
     "on that host (masking prevents an immediate start): systemctl mask --runtime corosync pacemaker; apt-get "

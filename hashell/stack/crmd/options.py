@@ -63,6 +63,7 @@ class Options:
     transition_delay: float = _duration("transition-delay")
     recheck_interval: float = _duration("cluster-recheck-interval")
     node_pending_timeout: float = _duration("node-pending-timeout")
+    dropout_tolerance: float = _duration("dropout-tolerance")
     no_quorum_policy: str = _option("no-quorum-policy", str.lower)
     stonith_enabled: bool = _option("stonith-enabled", is_true)
     stonith_timeout: float = _duration("stonith-timeout")

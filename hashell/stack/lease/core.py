@@ -10,7 +10,7 @@ the arrival of the *previous* token plus the lease (`token`). S has had a token 
 Each node uses its own unslewed clock, so only rates matter; `CLOCK_RATE` allows for oscillator error. A delay of H
 changes nothing, since the deadline is absolute; a delay of S only makes S wait longer. The kernel's clock may be slewed
 by 10 % at any time, so H subtracts a tenth of the remaining time (`compute_kernel_deadline`) and rewrites the deadline
-every 10 ms, never beyond the true end. If its membership daemon stalls, H is blocked slightly early.
+as it nears, never beyond the true end. If its membership daemon stalls, H is blocked slightly early.
 
 3. S considers H blocked only if a majority moved with S directly from the ring with H to the ring without it
 (`installed`). H gets a lease only in rings with a majority. Any two majorities share a node, so H cannot have been in

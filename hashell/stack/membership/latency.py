@@ -3,8 +3,7 @@
 The maximum may be an outlier, so a high percentile is reported too.
 
 Latency is measured in two ways. Kernel statistics give the time spent waiting for a CPU, but miss pauses of the process
-or its virtual machine. A periodic timer detects those pauses by firing late. Of twenty 50 ms pauses, a 10 Hz timer saw
-six and a 100 Hz timer saw all, at less than 1% of a CPU.
+or its virtual machine. A periodic timer detects those pauses by firing late.
 """
 
 from __future__ import annotations

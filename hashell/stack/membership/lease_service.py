@@ -17,12 +17,17 @@ from hashell.stack.lease.core import Lease
 from hashell.stack.lease.filter import OPEN, Filter, check_clock, pin_directory
 from hashell.stack.lease.filter_cleanup import remove_if_unused
 from hashell.stack.lease.interface_watcher import InterfaceWatcher
-from hashell.stack.membership.lease_terms.core import KEYS, RingLease
+from hashell.stack.membership.effects import KeyChanged
+from hashell.stack.membership.lease_terms.core import CLIENT, KEYS, RingLease
 from hashell.stack.membership.ring_runtime import RingHost
+from hashell.stack.membership.timers import LazyTimers
 from hashell.stack.membership.votequorum.quorum_calculation import VoteConfig
-from hashell.stack.wire.corosync.cmap import CmapType
+from hashell.stack.wire.corosync.cmap import TRACK_ADD, TRACK_DELETE, TRACK_MODIFY, TRACK_PREFIX, CmapType
 
 TICK = 0.1
+_IDLE_TICK = 1.0  # replaces TICK while no member has a lease, this node wants none, and no event arrives
+# The kernel's deadline is rewritten after this share of the remaining lease, but not within _MIN_REFRESH seconds.
+_REFRESH_SHARE, _MIN_REFRESH = 0.25, 0.01
 WANTED = "lease.wanted"  # cmap key: the resource manager requests leases
 ALONE = "lease.alone"  # cmap key: the resource manager keeps running resources without quorum
 LISTED = "lease.addresses"  # cmap key: the virtual IPs of a resource manager that does not report starting them
@@ -55,14 +60,15 @@ class LeaseHolder:
     It learns of membership changes before the services that notify IPC clients do.
     """
 
-    effects: tuple[type[Effect], ...] = RingLease.effects
+    effects: tuple[type[Effect], ...] = (*RingLease.effects, KeyChanged)
 
     def __init__(self, host: RingHost) -> None:
         self.host = host
         self._filter: Filter | None = None
         self._cards: InterfaceWatcher | None = None
         self._failure = ""  #: why there is no filter
-        self._timer: asyncio.TimerHandle | None = None
+        self._timers = LazyTimers(self._handle_timer)
+        self._is_idle = False
         self._seen = (-1, -1)  # the filter's address change count and epoch at the last poll
         self._old: list[str] = []  # addresses started before this node was last excluded from the membership
         self._stale: list[str] = []  # the subset that is reported as blocked
@@ -88,7 +94,7 @@ class LeaseHolder:
         else:
             self._open(Filter.find)
         self.host.after_token = self.ring.after_packet
-        self.host.every_beat = self._beat
+        self.host.node.cmap.track(CLIENT, "", TRACK_PREFIX | TRACK_ADD | TRACK_MODIFY | TRACK_DELETE)
         self.host.before_goodbye = self._release
         self._tick()
 
@@ -109,8 +115,8 @@ class LeaseHolder:
             self._failure = f"cannot set up the lease filter in this kernel: {error.strerror or error}"
 
     async def close(self) -> None:
-        if self._timer:
-            self._timer.cancel()
+        self._is_idle = False
+        self._timers.cancel_all()
         if self._cards:
             await self._cards.close()
             self._cards = None
@@ -130,8 +136,8 @@ class LeaseHolder:
         Outside maintenance mode, a virtual IP that was left running is always blocked, because another node may take it
         over. That happens, for example, when the resource manager exits because this node was fenced.
         """
-        if self._timer:
-            self._timer.cancel()
+        self._is_idle = False
+        self._timers.cancel("tick")
         self.ring.refusal = "the membership daemon is stopping"
         end = self.host.now() + _RELEASE_TIMEOUT
         abandoned = self.ring.wanted and self._filter is not None and bool(self._filter.started())
@@ -145,6 +151,8 @@ class LeaseHolder:
     def until(self, end: float | None) -> None:
         if self._filter is not None:
             self._filter.deadline = OPEN if end is None else max(0, int(deadline_for(end) * 1e9))
+            if end is not None and (remaining := end - not_before_now()) > 0:
+                self._timers.set("refresh", max(_MIN_REFRESH, remaining * _REFRESH_SHARE))
 
     def left_out(self) -> None:
         if self._filter is not None:
@@ -155,17 +163,24 @@ class LeaseHolder:
     # ------------------------------------------------------------------ inputs
 
     def effect(self, effect: Effect) -> None:
-        self.ring.effect(effect, steady_time())
+        if self._is_idle:
+            self._is_idle = False
+            self._timers.set("tick", TICK)
+        if not isinstance(effect, KeyChanged):
+            self.ring.effect(effect, steady_time())
+        elif effect.name == FENCED:
+            self._timers.set("fenced", 0)  # other subscribers must see the key before it is deleted
 
-    def _beat(self) -> None:
+    def _handle_timer(self, name: str) -> None:
         node = self.host.node
         if FENCED in node.cmap.values:
             self.left_out()
             self.host.perform(node.call(lambda: node.cmap.drop(FENCED)))
+        if name == "tick":
+            self._tick()
         self.ring.beat()
 
     def _tick(self) -> None:
-        self._timer = self.host.loop.call_later(TICK, self._tick)
         node, ring = self.host.node, self.ring
         config = node.config
         ring.lease.nodes = tuple(sorted(config.totem.members))
@@ -193,6 +208,8 @@ class LeaseHolder:
         self._look()
         ring.tick(steady_time())
         self._publish()
+        self._is_idle = not (ring.wanted or ring.lease.closed or any(each.lease for each in ring.lease.others.values()))
+        self._timers.set("tick", _IDLE_TICK if self._is_idle else TICK)
 
     def _collect_peer_addresses(self) -> tuple[str, ...]:
         """Return the virtual IPs that other nodes hold or held recently."""

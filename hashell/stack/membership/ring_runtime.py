@@ -85,6 +85,7 @@ class RingHost:
         self._complained: set[tuple[str, str]] = set()
         self.transmitted = [0] * 6  #: packets by type
         self.stalls = Stalls()
+        self.least_token: float | None = None  # seconds; set while the token timeout is tuned automatically
         self._watcher: asyncio.TimerHandle | None = None
         self.storage = RingStorage(settings.ring_dir, self.facts.local.nodeid)
         self.node = RingNode(self.facts.config, self.storage.ring_seq())
@@ -97,7 +98,6 @@ class RingHost:
         self.after_packet: Callable[[], None] | None = None
         # Called with the token's arrival time on the lease clock and on the unslewed clock.
         self.after_token: Callable[[float, float], None] | None = None
-        self.every_beat: Callable[[], None] | None = None
         self.before_goodbye: Callable[[], Awaitable[None]] | None = None
         self._actions = self._action_table()
 
@@ -201,11 +201,9 @@ class RingHost:
 
     def _watch(self) -> None:
         """Check periodically for a stall of this process, so that it is detected before overdue timers fire."""
-        due, all_clocks = self.stalls.beat(self.now())
+        due, all_clocks = self.stalls.beat(self.now(), self.least_token or self.node.config.totem.token)
         if all_clocks:
             self._notice_stall()
-        if self.every_beat:
-            self.every_beat()
         self._watcher = self.loop.call_at(due, self._watch)
 
     def _notice_stall(self) -> None:

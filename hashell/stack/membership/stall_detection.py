@@ -2,17 +2,21 @@
 
 A stall shows as a late tick of a timer that should fire every `TICK` seconds. Other clocks identify the cause: the host
 was suspended, the process waited for a CPU, one of its own steps ran too long, or it was stopped.
+
+Each tick is divided into beats, which sample shorter pauses. A pause that begins between two beats is measured from the
+second, so it may have been up to one beat longer than recorded.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass
+from math import ceil
 
 from hashell.stack.membership.latency import LatencyHistory
 
 TICK = 0.1
-BEATS = 10  # per tick
-BEAT = TICK / BEATS
+_MAX_BEATS_PER_TICK = 10
+_BEATS_PER_TOKEN = 15
 MIN_STALL = 0.3  # seconds; shorter delays are normal on a busy host
 
 # Clients compare these texts to choose a remedy, so they must not change.
@@ -46,20 +50,25 @@ class Stalls:
         self.lateness = LatencyHistory()  # includes delays too short to count as stalls
         self._ended = 0.0
         self._due = 0.0
-        self._beats = 0
+        self._beats_left = 0  # until the next tick
+        self.interval = TICK  # seconds between beats
         self._before: Clocks | None = None
 
-    def beat(self, steady: float) -> tuple[float, bool]:
+    def beat(self, steady: float, token: float) -> tuple[float, bool]:
         """Record how late a frequent timer fired, as a sample of this process's CPU scheduling latency.
 
-        `steady` is the current monotonic time. Return the timer's next deadline, and whether the stall check (`tick`)
-        is due. That check runs too rarely to notice short pauses itself.
+        `steady` is the current monotonic time. `token` is the token timeout in seconds: a longer one needs fewer beats.
+        Return the timer's next deadline, and whether the stall check (`tick`) is due.
         """
         late = steady - self._due if self._due else 0.0
         self.lateness.note(late, steady)
-        self._due = steady + BEAT if late > BEAT else steady - late + BEAT
-        self._beats += 1
-        return self._due, self._beats % BEATS == 1
+        is_tick = not self._beats_left
+        if is_tick:
+            self._beats_left = min(_MAX_BEATS_PER_TICK, ceil(_BEATS_PER_TOKEN * TICK / token))
+            self.interval = TICK / self._beats_left
+        self._beats_left -= 1
+        self._due = (steady if late > self.interval else steady - late) + self.interval
+        return self._due, is_tick
 
     def tick(self, clocks: Clocks) -> float:
         """Return the seconds stalled since the previous call, or 0 for a normal delay. Call every TICK seconds."""

@@ -14,7 +14,7 @@ from hashell.model.node_loss_timeouts import CONSENSUS_KEY, TOKEN_KEY
 from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.effects import Effect
 from hashell.stack.membership.autotoken.core import CommonToken
-from hashell.stack.membership.autotoken.estimator import TokenEstimator
+from hashell.stack.membership.autotoken.estimator import LEAST, TokenEstimator
 from hashell.stack.membership.ring_runtime import RingHost
 from hashell.stack.wire.corosync.cmap import CmapType
 
@@ -60,13 +60,14 @@ class TokenTuner:
         wish = host.node.cmap.values.get(AUTO_TOKEN_KEY)
         if wish is None or wish.python() != "auto":
             if self._need:
-                self._need = None
+                self._need = host.least_token = None
                 self._common.stop()
                 self._publish()
             return
         if self._need is None:
             file = round(host.node.config.totem.token * 1000)
             self._need = TokenEstimator(file, now, host.storage.token_need())
+            host.least_token = LEAST / 1000
         self._need.late(host.stalls.lateness.worst(host.now()), host.node.totem.rotation_time, now)
         self._common.tick(self._need.milliseconds(now), self._need.alarms(now), host.now())
         self._save_history(self._need.text())

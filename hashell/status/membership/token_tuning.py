@@ -6,6 +6,8 @@ a dead node is detected.
 
 A delay raises the proposed timeout only if it recurs in more than 5% of the measured minutes. A one-off delay only
 prevents the timeout from being lowered.
+
+A pause may have been up to 0.1 s longer than measured. The minimum timeout and the margin on delays cover that.
 """
 
 from __future__ import annotations

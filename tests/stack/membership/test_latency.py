@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.stack.membership.latency import LatencyHistory
-from hashell.stack.membership.stall_detection import BEAT, BEATS, TICK, Clocks, Stalls
+from hashell.stack.membership.stall_detection import TICK, Clocks, Stalls
 
 
 def test_the_worst_counts_for_an_hour() -> None:
@@ -41,21 +41,30 @@ def test_a_wait_between_two_strokes_is_seen_as_well(late: float, waited: float) 
     assert stalls.lateness.worst(101.0) == pytest.approx(0.040)
 
 
-def test_a_short_stop_is_seen_wherever_it_falls() -> None:
-    """50 ms that end between two ticks, of which the kernel says nothing."""
-    stalls = Stalls()
-    now = 100.0
-    for beat in range(3 * BEATS):
-        now, _ = stalls.beat(now + (0.05 if beat == BEATS + 3 else 0.0))
-    assert stalls.lateness.worst(now) == pytest.approx(0.05)
+@pytest.mark.parametrize("token", [0.15, 0.3, 1.0, 1.65, 30.0])
+@pytest.mark.parametrize("share", [0.1, 0.25, 2.0])
+def test_a_pause_is_measured_to_a_fifteenth_of_the_token_timeout(token: float, share: float) -> None:
+    pause = token * share
+    for offset_ms in range(1, 200, 7):
+        stalls, due, start = Stalls(), 100.0, 100.0 + offset_ms / 1000
+        while due < start:
+            due, _ = stalls.beat(due, token)
+        stalls.beat(max(due, start + pause), token)
+        assert -1e-9 <= pause - stalls.lateness.worst(due) <= min(TICK, token / 15) + 1e-9
 
 
-def test_beats_that_come_in_time_are_not_late_and_every_tenth_is_a_tick() -> None:
+@pytest.mark.parametrize(("token", "interval"), [(0.05, 0.01), (0.15, 0.01), (0.3, 0.02), (1.0, 0.05), (3.0, 0.1)])
+def test_a_longer_token_timeout_needs_fewer_beats(token: float, interval: float) -> None:
+    assert Stalls().beat(100.0, token)[0] == pytest.approx(100.0 + interval)
+
+
+def test_ticks_stay_regular_when_the_token_timeout_changes() -> None:
     stalls = Stalls()
     now, ticks = 100.0, []
-    for _ in range(3 * BEATS):
-        before = now
-        now, tick = stalls.beat(now)
-        ticks.append(tick)
-        assert now == pytest.approx(before + BEAT)
-    assert ticks.count(True) == 3 and stalls.lateness.worst(now) == pytest.approx(0.0, abs=1e-9)
+    for token in [0.15] * 13 + [3.0] * 9 + [0.3] * 6:
+        due, is_tick = stalls.beat(now, token)
+        if is_tick:
+            ticks.append(now)
+        now = due
+    assert ticks == pytest.approx([100.0 + number * TICK for number in range(6)])
+    assert stalls.lateness.worst(now) == 0.0

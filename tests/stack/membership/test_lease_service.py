@@ -9,8 +9,9 @@ from pathlib import Path
 import pytest
 
 from hashell.stack.effects import Effect
-from hashell.stack.lease.clocks import steady_time
+from hashell.stack.lease.clocks import not_after_now, steady_time
 from hashell.stack.lease.filter import OPEN
+from hashell.stack.membership import lease_service
 from hashell.stack.membership.lease_service import FENCED, WANTED, LeaseHolder, find_quorum_obstacle
 from hashell.stack.membership.votequorum.quorum_calculation import DeviceConfig, VoteConfig
 from hashell.stack.wire.corosync.cmap import CmapType
@@ -70,15 +71,33 @@ async def test_addresses_that_an_ended_manager_left_fall_silent_before_the_goodb
     holder._filter = None
 
 
-async def test_addresses_fall_silent_when_the_manager_has_heard_of_its_own_fencing(lab: Lab) -> None:
+async def test_addresses_fall_silent_when_the_manager_has_heard_of_its_own_fencing(
+    lab: Lab, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for interval in ("TICK", "_IDLE_TICK"):
+        monkeypatch.setattr(lease_service, interval, 3600.0)
     await lab.ring(1)
     holder = next(service for service in lab.hosts[1].services if isinstance(service, LeaseHolder))
     holder._filter = left = Left()  # type: ignore[assignment]
     cmap = lab.hosts[1].node.cmap
-    cmap.put_number(FENCED, CmapType.U8, 1)
+    lab.hosts[1].perform(lab.hosts[1].node.call(lambda: cmap.put_number(FENCED, CmapType.U8, 1)))
     await until(lambda: FENCED not in cmap.values)
     assert left.epoch == 1, "once: what the cluster starts here later on may speak"
     holder._filter = None
+
+
+async def test_the_kernel_deadline_approaches_the_end_of_the_lease(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    host = await lab.start(1)
+    holder = LeaseHolder(host)  # not started, so neither tokens nor ticks rewrite the deadline
+    holder._filter = left = Left()  # type: ignore[assignment]
+    kernel_end = time.clock_gettime(time.CLOCK_BOOTTIME) + 1
+    end = not_after_now() + 1
+    holder.ring.lease.closed = True
+    monkeypatch.setattr(holder.ring.lease, "until", lambda: end)
+    holder.until(end)
+    await until(lambda: left.deadline / 1e9 > kernel_end - 0.005)
+    holder._filter = None
+    await holder.close()
 
 
 async def test_a_loss_is_counted_from_the_arrival_of_the_token(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -97,7 +116,10 @@ async def test_a_loss_is_counted_from_the_arrival_of_the_token(lab: Lab, monkeyp
     assert all(raw <= began for raw, began in arrived)
 
 
-async def test_nodes_answer_one_that_wants_a_lease_and_nobody_asks_without(lab: Lab) -> None:
+async def test_nodes_answer_one_that_wants_a_lease_and_nobody_asks_without(
+    lab: Lab, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(lease_service, "_IDLE_TICK", 3600.0)  # events alone must wake the service
     await lab.ring(1, 2, 3)
     cmap = lab.hosts[1].node.cmap
     assert cmap.get("runtime.lease.state").python() == "none"

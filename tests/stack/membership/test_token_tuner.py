@@ -36,9 +36,11 @@ async def test_what_one_node_remembers_holds_for_all_until_the_file_says_otherwi
         return tokens == told and len(told) == 1 and min(tokens) >= 950
 
     await until(agreed)
+    await until(lambda: hosts[0].stalls.interval == 0.01)
     await until(lambda: all((lab.folder / f"ring{n}" / f"token_{n}").exists() for n in (1, 2, 3)))
     lab.write(900, "  token_coefficient: 0\n")
     for host in hosts:
         host.reload()
     await until(lambda: not any(ALARMS in host.node.cmap.values for host in hosts))
     assert {host.node.timing.token for host in hosts} == {0.9}
+    await until(lambda: hosts[0].stalls.interval == 0.05)

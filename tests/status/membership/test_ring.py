@@ -7,6 +7,7 @@ import json
 import pytest
 from lxml import etree
 
+from hashell.stack.membership.stall_detection import TICK
 from hashell.status.membership import output
 from hashell.status.membership.ring_status import LinkView, RingView, view
 from hashell.status.membership.token_tuning import propose
@@ -128,6 +129,12 @@ def test_what_happens_in_most_minutes_asks_for_a_longer_token() -> None:
     assert "hashell corosync set totem.token 500\n" in text and text.endswith("hashell corosync reload")
     slow = {**late(5, 5), LINK + "latency_max": 400_000, "stats.hashell.node2.link0.trip_usual_us": 200_000}
     assert propose(seen(FLAT, **slow)).token == 600
+
+
+@pytest.mark.parametrize("measured", [1, 50, 75, 76, 150, 290])
+def test_a_lowered_token_covers_the_unsampled_part_of_a_pause(measured: int) -> None:
+    proposal = propose(seen({**FLAT, "totem.token": 3000}, **late(1, measured)))
+    assert 1.5 * (measured + 1000 * TICK) <= proposal.token < 3000
 
 
 def test_nothing_is_proposed_before_enough_was_measured() -> None:

@@ -22,7 +22,7 @@ from hashell.stack.internal_errors import internal_error, is_refused
 from hashell.stack.lease.clocks import not_after_now, steady_time
 from hashell.stack.membership import effects as ring
 from hashell.stack.membership.cfg.core import ACTIVATE
-from hashell.stack.membership.clocks import read_clocks
+from hashell.stack.membership.clocks import ClockReader
 from hashell.stack.membership.core import RingNode
 from hashell.stack.membership.effective_config import EffectiveConfig
 from hashell.stack.membership.rejected_packets import Rejections
@@ -85,6 +85,7 @@ class RingHost:
         self._complained: set[tuple[str, str]] = set()
         self.transmitted = [0] * 6  #: packets by type
         self.stalls = Stalls()
+        self._clocks = ClockReader()
         self.least_token: float | None = None  # seconds; set while the token timeout is tuned automatically
         self._watcher: asyncio.TimerHandle | None = None
         self.storage = RingStorage(settings.ring_dir, self.facts.local.nodeid)
@@ -176,6 +177,7 @@ class RingHost:
         for service in self.services:
             await service.close()
         self.transport.close()
+        self._clocks.close()
 
     def stop(self, code: int) -> None:
         self.exit_code = code
@@ -207,7 +209,7 @@ class RingHost:
         self._watcher = self.loop.call_at(due, self._watch)
 
     def _notice_stall(self) -> None:
-        lost = self.stalls.tick(read_clocks(self.now()))
+        lost = self.stalls.tick(self._clocks.read(self.now()))
         if lost:
             log.warning("the membership daemon did not run for %.1f s: %s", lost, self.stalls.cause)
             self.node.totem.record_stall(lost)

@@ -1,12 +1,15 @@
 """Timers that are cheap to restart, for timeouts that every Totem token resets.
 
-A restart costs a dictionary write, not a new event loop timer.
+Most restarts cost a dictionary write. The event loop's timer is replaced only when it would fire late, or so soon that
+it would probably wake the process for nothing. A wakeup costs much more than a replacement.
 """
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+
+_MAX_LEAD = 0.2  # share of a timeout by which the event loop's timer may precede the deadline
 
 
 class LazyTimers:
@@ -24,14 +27,15 @@ class LazyTimers:
         self._handles: dict[str, asyncio.TimerHandle] = {}
 
     def set(self, name: str, seconds: float) -> None:
+        """Start or restart the named timer."""
         deadline = self._loop.time() + seconds
         self._deadlines[name] = deadline
         handle = self._handles.get(name)
-        if handle is None:
-            self._handles[name] = self._loop.call_at(deadline, self._expire, name)
-        elif handle.when() > deadline + self.GRAIN:
+        if handle is not None:
+            if deadline - seconds * _MAX_LEAD <= handle.when() <= deadline + self.GRAIN:
+                return
             handle.cancel()
-            self._handles[name] = self._loop.call_at(deadline, self._expire, name)
+        self._handles[name] = self._loop.call_at(deadline, self._expire, name)
 
     def cancel(self, name: str) -> None:
         self._deadlines.pop(name, None)

@@ -38,6 +38,7 @@ class Crypto:
             aes = algorithms.AES(key[: CIPHERS[cipher]])
             self._blocks = Cipher(aes, modes.ECB()).decryptor()
             self._chain = Cipher(aes, modes.CBC(bytes(BLOCK))).encryptor()
+            self._decryptor = Cipher(aes, modes.CBC(bytes(BLOCK))).decryptor()
             self._last = bytes(BLOCK)  # last ciphertext block, which CBC mixes into the next one
 
     def _signature(self, body: bytes) -> bytes:
@@ -67,7 +68,8 @@ class Crypto:
         size = len(body) - SALT
         if size < BLOCK or size % BLOCK:
             raise KnetError("key", "cannot decrypt the knet packet: invalid length")
-        clear = _xor(self._blocks.update(body[SALT:]), body[:-BLOCK])
+        # CBC uses each block as the IV of the next, so the previous packet affects only the discarded first block.
+        clear = self._decryptor.update(body)[SALT:]
         if not 1 <= clear[-1] <= BLOCK:
             raise KnetError("key", "cannot decrypt the knet packet: invalid padding")
         return clear[: -clear[-1]]

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from hashell.model.text.control_characters import sanitize_stream
 from hashell.shell.global_options import parse_options, usage_error
 from hashell.shell.standalone_subcommands import PROGRAMS, run_program
-from hashell.stack.python_invocation import python_command, sanitize_path
+from hashell.stack.safe_python_launcher import python_command, sanitize_path
 
 if TYPE_CHECKING:
     from hashell.shell.session import Options
@@ -156,7 +156,7 @@ def reexec_as_user(user: str) -> None:
 
 def run_shell(options: Options, script: str, words: list[str]) -> int:
     """Run a script, a single command or the interactive prompt, and return the exit code."""
-    from hashell.client.cluster_source import check_node
+    from hashell.client.cluster_selection import check_node
     from hashell.model.diagnostics import HashellError
     from hashell.shell import batch
     from hashell.shell.session import Session

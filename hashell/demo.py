@@ -27,20 +27,20 @@ from typing import TypeVar
 
 from rich.console import Console
 
-from hashell.authoring.examples import EXAMPLES
-from hashell.client.cluster import Cluster
-from hashell.client.cluster_source import LiveSource
-from hashell.client.connect import open_cluster
+from hashell.authoring.example_configs import EXAMPLES
+from hashell.client.cluster_factory import open_cluster
+from hashell.client.cluster_interface import Cluster
+from hashell.client.cluster_selection import LiveSource
 from hashell.linuxcalls import exit_with_parent
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.ra import bundled_agents
 from hashell.settings import embedded_dir
 from hashell.stack.embedded import EmbeddedCluster
-from hashell.stack.python_invocation import python_command
+from hashell.stack.safe_python_launcher import python_command
 from hashell.stack.supervisor.process_cleanup import NODE_VARIABLE
-from hashell.status.dashboard.build import read_board
 from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.dashboard.status_from_cib import read_board
 from hashell.status.dashboard.status_model import Board
 
 NODES = 3

@@ -17,7 +17,7 @@ from pathlib import Path
 from hashell.settings import NodeSettings
 from hashell.stack.daemon_process_setup import run_daemon
 from hashell.stack.embedded.cluster import EmbeddedCluster
-from hashell.stack.python_invocation import python_command
+from hashell.stack.safe_python_launcher import python_command
 from hashell.stack.supervisor.core import DAEMONS, MEMBERSHIP
 
 _MODULES = {spec.name: spec.module for spec in DAEMONS if spec.name != MEMBERSHIP}

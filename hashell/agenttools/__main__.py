@@ -17,7 +17,7 @@ from hashell.model.exit_codes import ExitCode
 from hashell.ra.bundled_agents import TOOLS
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib.client import CibError
-from hashell.stack.wire.corosync.clients import CorosyncError
+from hashell.stack.wire.corosync.ipc_clients import CorosyncError
 from hashell.stack.wire.crmd.client import CrmdError
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import Denied
@@ -25,9 +25,9 @@ from hashell.stack.wire.pacemaker.client import Denied
 
 def _run(settings: NodeSettings, tool: str, words: list[str]) -> int:
     if tool == "ping_hosts":
-        from hashell.agenttools import echo
+        from hashell.agenttools import icmp_ping
 
-        return echo.run(words)
+        return icmp_ping.run(words)
     if tool == "set_attributes":
         from hashell.agenttools import attrd_updater
 

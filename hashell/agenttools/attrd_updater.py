@@ -6,7 +6,7 @@ import argparse
 import sys
 
 from hashell.agenttools.local_node import own_name
-from hashell.agenttools.nodes import LOCAL_NAMES, attribute_target
+from hashell.agenttools.node_lookup import LOCAL_NAMES, attribute_target
 from hashell.agenttools.options import Options
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from lxml import etree
 
-from hashell.agenttools.nodes import Node
+from hashell.agenttools.node_lookup import Node
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.ids import sanitize_nvpair_id
 

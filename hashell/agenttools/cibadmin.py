@@ -109,8 +109,8 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
 async def _validate(cib: CibAccess, op: str, section: str | None, data: etree._Element | None, options: int) -> None:
     """Raise ToolError if a request would violate the CIB's schema."""
     # Imported late, because agents query far more often than they write.
-    from hashell.agenttools.validation import find_new_violations
-    from hashell.model.request.apply import CibRequest
+    from hashell.agenttools.schema_validation import find_new_violations
+    from hashell.model.cib_requests.request_processing import CibRequest
 
     try:
         current = await query_all(cib)

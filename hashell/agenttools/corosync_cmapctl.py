@@ -7,8 +7,8 @@ import sys
 from hashell.agenttools.options import Options
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
-from hashell.stack.wire.corosync.clients import CmapClient
 from hashell.stack.wire.corosync.cmap import MAP_ICMAP, MAP_STATS, CmapType, CmapValue
+from hashell.stack.wire.corosync.ipc_clients import CmapClient
 from hashell.status.membership.membership_queries import connected
 
 _MAPS = {"icmap": MAP_ICMAP, "stats": MAP_STATS}

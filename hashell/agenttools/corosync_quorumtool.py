@@ -9,7 +9,7 @@ from hashell.agenttools.options import Options
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync import votequorum
-from hashell.stack.wire.corosync.clients import CfgClient, VotequorumClient
+from hashell.stack.wire.corosync.ipc_clients import CfgClient, VotequorumClient
 from hashell.stack.wire.corosync.votequorum import InfoReply, NodelistEvent
 from hashell.status.membership.membership_queries import connected, node_list
 

@@ -11,14 +11,14 @@ from hashell.agenttools.attribute_scope import NODE_SECTIONS, SECTIONS, Scope
 from hashell.agenttools.cib_access import CibAccess, find_all, open_cib, select_source
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.local_node import own_name
-from hashell.agenttools.nodes import agent_meta, attribute_target, query_node
+from hashell.agenttools.node_lookup import agent_meta, attribute_target, query_node
 from hashell.agenttools.options import Options
 from hashell.agenttools.xml_io import print_result
-from hashell.client.cluster_source import LiveSource
+from hashell.client.cluster_selection import LiveSource
 from hashell.model.cib.document import CallOption
 from hashell.model.exit_codes import ExitCode
 from hashell.model.options.cluster import PROPERTIES
-from hashell.model.values import patterns
+from hashell.model.values import regular_expressions
 from hashell.settings import NodeSettings
 from hashell.stack.wire.attrd.client import AttrdClient
 
@@ -130,8 +130,8 @@ def _apply_defaults(given: argparse.Namespace) -> None:
     if given.command != "query" and not (given.name or given.pattern):
         raise ToolError(f"--{given.command} needs --name or --pattern")
     try:
-        given.matcher = patterns.compile_posix(given.pattern) if given.pattern else None
-    except patterns.PatternError as error:
+        given.matcher = regular_expressions.compile_posix(given.pattern) if given.pattern else None
+    except regular_expressions.PatternError as error:
         raise ToolError(f"invalid --pattern: {error}") from None
 
 

@@ -16,8 +16,8 @@ from hashell.agenttools.cib_access import read_cib, select_source
 from hashell.agenttools.crm_mon_sections import SECTIONS, select_sections
 from hashell.agenttools.options import PACEMAKER_VERSION, Options
 from hashell.atomicfile import write_atomically
-from hashell.client.cluster_source import LiveSource
-from hashell.client.connect import open_cluster
+from hashell.client.cluster_factory import open_cluster
+from hashell.client.cluster_selection import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import pretty

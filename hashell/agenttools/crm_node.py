@@ -6,8 +6,8 @@ import sys
 
 from hashell.agenttools.local_node import own_name, own_node
 from hashell.agenttools.options import Options
-from hashell.client.cluster_source import LiveSource
-from hashell.client.connect import open_cluster
+from hashell.client.cluster_factory import open_cluster
+from hashell.client.cluster_selection import LiveSource
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 

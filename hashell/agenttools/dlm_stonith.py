@@ -11,7 +11,7 @@ import time
 
 from hashell.agenttools.cib_access import read_cib
 from hashell.agenttools.errors import ToolError
-from hashell.agenttools.nodes import list_nodes
+from hashell.agenttools.node_lookup import list_nodes
 from hashell.agenttools.options import Options
 from hashell.client.fencing.history import FencingEvent
 from hashell.model.exit_codes import ExitCode

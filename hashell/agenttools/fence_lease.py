@@ -14,15 +14,15 @@ from collections.abc import Collection, Mapping, Sequence
 
 from lxml import etree
 
-from hashell.client.cluster_source import LiveSource
-from hashell.client.connect import open_cluster
+from hashell.client.cluster_factory import open_cluster
+from hashell.client.cluster_selection import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.model.lease_policy.agent_classification import ADDRESSES, Trait, trait_of
 from hashell.model.lease_policy.resource_overrides import Overrides
 from hashell.model.query import Attributes, CibQuery
 from hashell.model.query.agents import read_agent
 from hashell.settings import NodeSettings
-from hashell.stack.wire.corosync.clients import CorosyncError
+from hashell.stack.wire.corosync.ipc_clients import CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.status.membership.membership_queries import node_list, read_map
 

@@ -19,11 +19,11 @@ from hashell.api.results import ACTIONS, DISRUPTIONS, Change, Plan
 from hashell.client.cib_commands import is_acl_filtered
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.fencing.coverage import fencing_gap_warnings
-from hashell.grammar.cib import Cib
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.edit.nodes import find_transient_pairs
 from hashell.model.values.scalars import is_true
-from hashell.status.dashboard.build import build_board
+from hashell.status.dashboard.status_from_cib import build_board
 from hashell.status.simulation.failure_cleanup import without_failures
 
 Element = etree._Element

@@ -7,12 +7,12 @@ from copy import deepcopy
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from hashell.client.cluster import Cluster
+from hashell.client.cluster_interface import Cluster
 from hashell.client.diagnostics import Refused
 from hashell.client.transient_attributes import clear_transient, clear_transient_if_false
-from hashell.client.undo.change import Change, revert_changes
-from hashell.grammar.cib import Cib
-from hashell.grammar.edit import move_and_ban, nodes, nvpairs, roles
+from hashell.client.undo.reversible_config_diff import Change, revert_changes
+from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.edit import meta_attributes, move_and_ban, nodes, nvpairs
 from hashell.model.diagnostics import HashellError
 
 if TYPE_CHECKING:
@@ -42,10 +42,10 @@ def cib_edit_for(action: Action) -> Callable[[Cib], object] | None:
         "move": lambda cib: move_and_ban.prefer(cib, subject, argument),
         "ban": lambda cib: move_and_ban.ban(cib, subject, argument),
         "clear": lambda cib: move_and_ban.clear(cib, subject, argument),
-        "start": lambda cib: roles.set_target_role(cib, subject, "Started", follow=False),
-        "stop": lambda cib: roles.set_target_role(cib, subject, "Stopped"),
-        "promote": lambda cib: roles.set_promotion(cib, subject, "Promoted"),
-        "demote": lambda cib: roles.set_promotion(cib, subject, "Unpromoted"),
+        "start": lambda cib: meta_attributes.set_target_role(cib, subject, "Started", follow=False),
+        "stop": lambda cib: meta_attributes.set_target_role(cib, subject, "Stopped"),
+        "promote": lambda cib: meta_attributes.set_promotion(cib, subject, "Promoted"),
+        "demote": lambda cib: meta_attributes.set_promotion(cib, subject, "Unpromoted"),
         "standby": lambda cib: _set_node_flag(cib, subject, "standby", argument == "on"),
         "maintenance": lambda cib: _set_maintenance(cib, subject, argument == "on"),
     }
@@ -96,7 +96,7 @@ def _set_maintenance(cib: Cib, subject: str, on: bool) -> None:
     elif subject in cib.node_names():
         _set_node_flag(cib, subject, "maintenance", on)
     else:
-        roles.set_meta(cib, subject, "maintenance", value)
+        meta_attributes.set_meta(cib, subject, "maintenance", value)
 
 
 def _set_node_flag(cib: Cib, name: str, attribute: str, on: bool) -> None:

@@ -15,8 +15,8 @@ from hashell.api.proposed_cib import TextRequest, propose
 from hashell.api.result_conversion import convert_board, convert_explanation, convert_report
 from hashell.api.results import Configuration, Event, Explanation, Health, Plan, Result, Status
 from hashell.authoring.cib_working_copy import Workspace
-from hashell.authoring.desired.config_text_editing import compute_revision, render_editable
-from hashell.client.cluster_source import FileSource, Source, find_source
+from hashell.authoring.declarative_config.config_text_editing import compute_revision, render_editable
+from hashell.client.cluster_selection import FileSource, Source, find_source
 from hashell.client.diagnostics import ChangeImpossible, failed
 from hashell.lightclass import replace
 from hashell.model.cib import acl
@@ -97,8 +97,8 @@ class Cluster:
 
     def health(self) -> Health:
         """Check whether a failover would work now. This can take many seconds."""
+        from hashell.health.check_runner import check_health
         from hashell.health.cluster_snapshot import Scope
-        from hashell.health.runner import check_health
 
         connection = self._begin().connection
         return convert_report(

@@ -8,10 +8,10 @@ from lxml import etree
 
 from hashell.api.deletions import refuse_empty_input
 from hashell.api.noninteractive_context import deny
-from hashell.authoring.desired.comparison import Key, identify
-from hashell.authoring.desired.secret_masking import mask_attribute
+from hashell.authoring.declarative_config.comparison import Key, identify
+from hashell.authoring.declarative_config.secret_masking import mask_attribute
 from hashell.client.diagnostics import failed
-from hashell.grammar.edit.defaults import statement_error
+from hashell.grammar.edit.statement_normalization import statement_error
 from hashell.grammar.parse.parser import CrmParser, ParseResult
 from hashell.grammar.syntax_tree import PROPERTY_LIKE, Statement, attributes
 from hashell.model.secrets import is_secret

@@ -21,13 +21,13 @@ from hashell.api.plans import authorize, summarize_changes
 from hashell.api.proposed_cib import Proposal, TextRequest, build_stopping_cib, propose
 from hashell.api.requested_states import Goal, State
 from hashell.api.results import DISRUPTIONS, Plan
-from hashell.authoring.agents import ClusterAgents
-from hashell.authoring.desired.config_text_editing import compute_revision, render_editable
-from hashell.client.cluster_source import LiveSource
+from hashell.authoring.agent_metadata_lookup import ClusterAgents
+from hashell.authoring.declarative_config.config_text_editing import compute_revision, render_editable
+from hashell.client.cluster_selection import LiveSource
 from hashell.client.diagnostics import Conflict, failed
 from hashell.client.transition_progress import DEFAULT_SECONDS
-from hashell.deploy.secrets.changes import ClusterSecrets
-from hashell.grammar.configuration import Configuration
+from hashell.deploy.secrets.secret_updates import ClusterSecrets
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 

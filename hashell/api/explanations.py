@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from hashell.api.session_context import Context
-from hashell.client.cluster_source import LiveSource
+from hashell.client.cluster_selection import LiveSource
 from hashell.client.dc_wait_conditions import read_waits
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.fencing.history import FencingEvent
@@ -35,7 +35,7 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
         raise failed(STARTING, "try again when `status` shows a DC", reason="cluster-starting")
     excluded = _warn_of_absences(context, names, thorough) if is_live else ()
     if thorough and isinstance(source, LiveSource) and not source.settings.embedded:
-        from hashell.health.targeted_host_checks import find_latent_faults
+        from hashell.health.node_or_resource_checks import find_latent_faults
 
         faults = find_latent_faults(context.connection, names[0].partition("@")[0])
         context.tell(*(Warned(message=fault.text) for fault in faults))

@@ -9,7 +9,7 @@ from hashell.api.requested_states import Goal, State
 from hashell.api.session_context import Context
 from hashell.client.diagnostics import failed
 from hashell.deploy.interrupt_handling import uninterrupted
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit import move_and_ban
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode

@@ -14,13 +14,13 @@ from hashell.api.result_conversion import convert_diagnostics
 from hashell.api.results import Plan, Result
 from hashell.api.session_context import Context
 from hashell.client.cib_commands import is_acl_filtered
-from hashell.client.cluster_source import LiveSource, Source
+from hashell.client.cluster_selection import LiveSource, Source
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import NeedsLiveCluster, failed
 from hashell.model.cib import acl
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.stack.wire.pacemaker.users import unix_groups
+from hashell.stack.wire.pacemaker.unix_accounts import unix_groups
 from hashell.status.dashboard.acl_filter import has_history
 
 

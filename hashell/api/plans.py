@@ -11,13 +11,13 @@ from collections.abc import Collection, Iterable, Sequence
 from hashell.api.errors import Refused
 from hashell.api.result_conversion import convert_diagnostics
 from hashell.api.results import Change, Kept, Plan, Step
-from hashell.authoring.desired.comparison import index_objects
-from hashell.authoring.desired.config_text_editing import compute_revision
-from hashell.authoring.desired.reconciliation import Leftovers
-from hashell.authoring.desired.runtime_settings import list_volatile_pairs
-from hashell.authoring.desired.secret_masking import build_masked_copy, mask_attribute
+from hashell.authoring.declarative_config.comparison import index_objects
+from hashell.authoring.declarative_config.config_text_editing import compute_revision
+from hashell.authoring.declarative_config.reconciliation import Leftovers
+from hashell.authoring.declarative_config.runtime_settings import list_volatile_pairs
+from hashell.authoring.declarative_config.secret_masking import build_masked_copy, mask_attribute
 from hashell.client.diagnostics import Warned, failed
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.syntax_tree import keyword_of
 from hashell.model.cib.three_way_merge import are_elements_equal
 from hashell.model.diagnostics import Diagnostic

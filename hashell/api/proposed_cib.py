@@ -21,12 +21,12 @@ from hashell.api.predicted_actions import find_risks, join_transitions, predict_
 from hashell.api.results import Plan, Step
 from hashell.api.secrets import SecretSync, read_secret_directory
 from hashell.authoring.cib_working_copy import Workspace, downgrade_to_warning
+from hashell.authoring.declarative_config.config_text_editing import apply_edited, compute_revision, render_editable
+from hashell.authoring.declarative_config.reconciliation import Leftovers, reconcile
+from hashell.authoring.declarative_config.runtime_settings import find_lost_constraints
 from hashell.authoring.deletion_checks import resources_of
-from hashell.authoring.desired.config_text_editing import apply_edited, compute_revision, render_editable
-from hashell.authoring.desired.reconciliation import Leftovers, reconcile
-from hashell.authoring.desired.runtime_settings import find_lost_constraints
 from hashell.client.diagnostics import Warned, failed
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit.constraint_references import list_references
 from hashell.grammar.edit.nvpairs import set_parameter
 from hashell.grammar.syntax_tree import Statement, substitute
@@ -36,7 +36,7 @@ from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_primitives
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
-from hashell.status.dashboard.build import build_board
+from hashell.status.dashboard.status_from_cib import build_board
 from hashell.status.dashboard.status_model import Board
 from hashell.status.simulation.resulting_cib import cib_after_transition
 

@@ -10,14 +10,14 @@ from lxml import etree
 
 from hashell.api.results import Change
 from hashell.api.session_context import Context
-from hashell.client.cluster_source import LiveSource
+from hashell.client.cluster_selection import LiveSource
 from hashell.client.diagnostics import Note, UnreadableFile, Warned, failed
-from hashell.client.secrets.input import read_value, validate_value
 from hashell.client.secrets.inventory import Inventory, find_holders
-from hashell.client.secrets.nodes import Nodes
+from hashell.client.secrets.node_discovery import Nodes
+from hashell.client.secrets.secret_value_reader import read_value, validate_value
 from hashell.client.secrets.update import Update
-from hashell.deploy.secrets.changes import refuse_fencing_newline
-from hashell.grammar.cib import Cib
+from hashell.deploy.secrets.secret_updates import refuse_fencing_newline
+from hashell.grammar.cib_object_access import Cib
 from hashell.model.cib.secret_references import Secret, find_ban, is_portable, remove_ban, required_secrets
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import HIDDEN, has_secrets

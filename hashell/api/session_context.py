@@ -11,8 +11,8 @@ from hashell.client.diagnostics import Note
 from hashell.model.diagnostics import Diagnostic
 
 if TYPE_CHECKING:
-    from hashell.client.cluster import Cluster
-    from hashell.grammar.cib import Cib
+    from hashell.client.cluster_interface import Cluster
+    from hashell.grammar.cib_object_access import Cib
     from hashell.status.dashboard.status_model import Board
 
 T = TypeVar("T")
@@ -45,13 +45,13 @@ class Context(ABC):
 
     def board(self) -> Board:
         """Return the current cluster status. Raises HashellError."""
-        from hashell.status.dashboard.build import read_board
+        from hashell.status.dashboard.status_from_cib import read_board
 
         return self.connection.result_of(read_board(self.cluster()))
 
     def board_with_membership(self) -> Board:
         """Return the cluster status from the CIB plus live daemon state, such as membership. Raises HashellError."""
-        from hashell.status.dashboard.build import read_with_daemon_state
+        from hashell.status.dashboard.status_from_cib import read_with_daemon_state
 
         return self.connection.result_of(read_with_daemon_state(self.cluster()))
 

@@ -11,23 +11,23 @@ from typing import TYPE_CHECKING, Protocol
 
 from lxml import etree
 
-from hashell.authoring.agents import ClusterAgents
+from hashell.authoring.agent_metadata_lookup import ClusterAgents
 from hashell.authoring.diagnostics import NotCommitted
 from hashell.authoring.resource_revert import revert_resources
 from hashell.client.diagnostics import Conflict, Note
-from hashell.grammar.cib import Cib, object_id
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_access import Cib, object_id
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.diagnostics import CheckError, CheckWarning, OneNodeOnly, OrderCycle, UnknownNode, UnusableValue
 from hashell.grammar.parse.parser import CrmParser
 from hashell.lightclass import dataclass
 from hashell.model.cib.three_way_merge import MergeConflict, are_elements_equal, merge
 from hashell.model.cib.version import CibVersion
-from hashell.model.command_hints import commands_in
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
+from hashell.model.error_hint_commands import commands_in
 from hashell.model.secrets import has_secrets, redact_diff
 
 if TYPE_CHECKING:
-    from hashell.client.cluster import Cluster
+    from hashell.client.cluster_interface import Cluster
     from hashell.client.connection import Connection
     from hashell.grammar.edit.apply import Mode
     from hashell.grammar.syntax_tree import Statement
@@ -276,7 +276,7 @@ class Workspace:
     def keep_order(self, before: Element) -> None:
         """Put the working copy's objects back in the order of the CIB `before`, if they were sorted for editing."""
         if self.config.sort:
-            from hashell.grammar.edit.objects import keep_order
+            from hashell.grammar.edit.deletion_and_renaming import keep_order
 
             keep_order(self.config, before)
 
@@ -324,7 +324,7 @@ class Workspace:
             return [], []
         from hashell.authoring.duplicate_addresses import check_duplicate_addresses
         from hashell.authoring.fencing_warnings import check_fencing_loss
-        from hashell.grammar.checks.files import check_files_exist, check_interfaces_exist
+        from hashell.grammar.checks.missing_files_and_interfaces import check_files_exist, check_interfaces_exist
         from hashell.grammar.checks.schema_rules import find_schema_errors
         from hashell.grammar.checks.semantic import check
         from hashell.grammar.object_selectors import find_changed_objects
@@ -546,7 +546,7 @@ class Workspace:
 
         The check is skipped if no timing setting changes, because reading an sbd disk can be slow.
         """
-        from hashell.client.cluster_source import LiveSource
+        from hashell.client.cluster_selection import LiveSource
         from hashell.model.query import CibQuery
         from hashell.model.timing_checks import TimingSettings, read_settings
 

@@ -11,8 +11,8 @@ from collections.abc import Callable, Mapping
 from typing import Any, Protocol
 
 from hashell.authoring.completion_candidates import Candidate, candidates_from_config, templates
-from hashell.grammar.agents import AgentInfo, Parameter, find_similar_agent, resolve_agent_name
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.agent_metadata import AgentInfo, Parameter, find_similar_agent, resolve_agent_name
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.parse.parser import CrmParser
 from hashell.grammar.tokenizer import Word
 from hashell.lightclass import dataclass

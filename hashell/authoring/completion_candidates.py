@@ -9,9 +9,9 @@ from hashell.lightclass import dataclass
 from hashell.model.cib.node_kinds import NodeKind, remote_nodes
 
 if TYPE_CHECKING:
-    from hashell.grammar.agents import AgentDirectory
-    from hashell.grammar.cib import Cib
-    from hashell.grammar.configuration import Configuration
+    from hashell.grammar.agent_metadata import AgentDirectory
+    from hashell.grammar.cib_object_access import Cib
+    from hashell.grammar.cib_object_rendering import Configuration
 
 
 @dataclass(frozen=True)
@@ -53,7 +53,7 @@ def templates(cib: Cib) -> list[Candidate]:
 
 
 def _objects(cib: Cib, *tags: str) -> list[Candidate]:
-    from hashell.grammar.cib import object_id
+    from hashell.grammar.cib_object_access import object_id
     from hashell.grammar.syntax_tree import keyword_of
 
     return [Candidate(object_id(e), keyword_of(e)) for e in cib.objects() if not tags or e.tag in tags]

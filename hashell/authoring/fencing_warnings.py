@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from hashell.client.fencing.coverage import fencing_gap_warnings_for_edit
-from hashell.grammar.cib import Cib, object_id
+from hashell.grammar.cib_object_access import Cib, object_id
 from hashell.grammar.diagnostics import CheckWarning
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.query.fencing import find_fence_devices, is_fencing_enabled

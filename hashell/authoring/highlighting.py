@@ -10,10 +10,14 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Protocol
 
-from hashell.authoring.partial_input import split_partial_line
-from hashell.grammar.agents import Parameter, is_fencer_parameter
-from hashell.grammar.checks.builtin_attributes import find_rule_errors
-from hashell.grammar.checks.values import find_invalid_attributes, find_invalid_defaults, find_invalid_parameters
+from hashell.authoring.incomplete_line_tokenizer import split_partial_line
+from hashell.grammar.agent_metadata import Parameter, is_fencer_parameter
+from hashell.grammar.checks.attribute_and_parameter_values import (
+    find_invalid_attributes,
+    find_invalid_defaults,
+    find_invalid_parameters,
+)
+from hashell.grammar.checks.builtin_node_attributes import find_rule_errors
 from hashell.grammar.syntax_tree import CHILD_REF, KEYWORDS, PROPERTY_LIKE
 from hashell.grammar.tokenizer import LogicalLine, Word, logical_lines
 from hashell.lightclass import dataclass

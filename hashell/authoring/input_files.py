@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 import sys
 
-from hashell.authoring.examples import readable_path
+from hashell.authoring.example_configs import readable_path
 from hashell.client.diagnostics import UnreadableFile
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.decoding import decode_text, encode_text

@@ -8,8 +8,8 @@ from collections.abc import Mapping
 
 from lxml import etree
 
-from hashell.client.cluster import Cluster
-from hashell.client.cluster_source import FileSource
+from hashell.client.cluster_interface import Cluster
+from hashell.client.cluster_selection import FileSource
 from hashell.client.diagnostics import Conflict, UnreadableCib, UnwritableCib
 from hashell.client.tickets import put_ticket
 from hashell.model.cib.version import CibVersion

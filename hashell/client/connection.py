@@ -13,10 +13,10 @@ from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 if TYPE_CHECKING:
     from lxml import etree
 
-    from hashell.client.cluster import Cluster
-    from hashell.client.cluster_source import Source
+    from hashell.client.cluster_interface import Cluster
+    from hashell.client.cluster_selection import Source
     from hashell.client.event_loop_thread import LoopThread
-    from hashell.grammar.cib import Cib
+    from hashell.grammar.cib_object_access import Cib
 
 T = TypeVar("T")
 
@@ -68,7 +68,7 @@ class Connection:
 
     def place(self) -> Source:
         """Return the live cluster or file that this connection refers to."""
-        from hashell.client.cluster_source import find_source
+        from hashell.client.cluster_selection import find_source
 
         return self._place() if self._place is not None else find_source(self.environ())
 
@@ -87,15 +87,15 @@ class Connection:
     def cluster(self) -> Cluster:
         """Return the asynchronous `Cluster` client, connecting first if necessary."""
         if self.opened is None:
-            from hashell.client.cluster_source import FileSource
+            from hashell.client.cluster_selection import FileSource
 
             place = self.place()
             if isinstance(place, FileSource):
-                from hashell.client.connect import open_file
+                from hashell.client.cluster_factory import open_file
 
                 self.opened = _run_without_loop(open_file(place))
             else:
-                from hashell.client.connect import open_cluster
+                from hashell.client.cluster_factory import open_cluster
 
                 self.opened = self.run(open_cluster(place, self.user))
         self.opened.purpose = self.purpose
@@ -158,7 +158,7 @@ class Connection:
 
     def cib(self) -> Cib:
         """Return the current CIB."""
-        from hashell.grammar.cib import Cib
+        from hashell.grammar.cib_object_access import Cib
 
         return Cib(self.result_of(self.cluster().cib()))
 

@@ -7,7 +7,7 @@ from lxml import etree
 from hashell.atomicfile import write_atomically
 from hashell.client.cib_file import CibFile
 from hashell.client.diagnostics import UnreadableFile, UnwritableCib
-from hashell.grammar.configuration import MANDATORY_SECTIONS, Configuration
+from hashell.grammar.cib_object_rendering import MANDATORY_SECTIONS, Configuration
 from hashell.grammar.edit.apply import Mode, apply_statements
 from hashell.model.cib.limits import COUNTER_LIMIT
 from hashell.model.diagnostics import HashellError

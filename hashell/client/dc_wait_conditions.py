@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
-from hashell.client.cluster_source import LiveSource, Source
+from hashell.client.cluster_selection import LiveSource, Source
 from hashell.model.dc_wait_reasons import Wait
 from hashell.stack.wire.crmd.client import CrmdClient
 from hashell.stack.wire.ipc.client import IpcError

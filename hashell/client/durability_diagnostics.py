@@ -9,7 +9,7 @@ from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.model.exit_codes import ExitCode
 
 if TYPE_CHECKING:
-    from hashell.stack.wire.cib.storage_report import StorageReport
+    from hashell.stack.wire.cib.storage_error_report import StorageReport
 
 
 class ChangeNotStored(Diagnostic):

@@ -19,16 +19,16 @@ import time
 from lxml import etree
 
 from hashell.client import commit_confirm
-from hashell.client.cluster_source import LiveSource
-from hashell.client.connect import open_cluster
+from hashell.client.cluster_factory import open_cluster
+from hashell.client.cluster_selection import LiveSource
 from hashell.client.diagnostics import ChangedSince, failed
-from hashell.client.undo.change import Change, change_between, revert_changes
-from hashell.grammar.cib import Cib
+from hashell.client.undo.reversible_config_diff import Change, change_between, revert_changes
+from hashell.grammar.cib_object_access import Cib
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import parse
 from hashell.settings import NodeSettings
-from hashell.stack.python_invocation import python_command, with_hashell_pythonpath
+from hashell.stack.safe_python_launcher import python_command, with_hashell_pythonpath
 
 Element = etree._Element
 _ARMED, _KEEP = b"armed\n", b"keep\n"

@@ -17,8 +17,9 @@ from typing import TypeVar
 from lxml import etree
 
 from hashell.client.cib_commands import CibCommand, cib_commands, is_acl_filtered
-from hashell.client.cluster import Cluster
-from hashell.client.cluster_source import LiveSource, embedded_dir, embedded_nodes
+from hashell.client.cluster_interface import Cluster
+from hashell.client.cluster_selection import LiveSource, embedded_dir, embedded_nodes
+from hashell.client.connection_failover import wait_for_fencing_result
 from hashell.client.diagnostics import (
     CibInvalid,
     Conflict,
@@ -37,7 +38,6 @@ from hashell.client.durability_diagnostics import (
 )
 from hashell.client.fencing.device_check import FenceTest, probe_device
 from hashell.client.fencing.history import FencingEvent
-from hashell.client.peer_fallback import wait_for_fencing_result
 from hashell.client.pending_operations import describe_pending_operations
 from hashell.client.remote_node_routing import host_of, is_remote
 from hashell.client.resource_history import HistoryPlace, find_cleaned_failures, find_histories, select_deletable
@@ -53,13 +53,13 @@ from hashell.model.text.xml_format import xpath_literal
 from hashell.settings import NodeSettings
 from hashell.stack.watchdog.self_fencing_status import find_watchdog_problem
 from hashell.stack.wire.attrd.client import AttrdClient
-from hashell.stack.wire.cib import storage_report
+from hashell.stack.wire.cib import storage_error_report
 from hashell.stack.wire.cib.client import CibClient, CibError, CibReply
 from hashell.stack.wire.cib.messages import command
 from hashell.stack.wire.crmd.client import CrmdClient, CrmdError
 from hashell.stack.wire.ipc.client import IpcError, UntrustedServerError
 from hashell.stack.wire.pacemaker.client import Denied
-from hashell.stack.wire.pacemaker.users import cluster_ids, user_name
+from hashell.stack.wire.pacemaker.unix_accounts import cluster_ids, user_name
 from hashell.stack.wire.stonithd.client import FencerClient
 
 C = TypeVar("C", FencerClient, CrmdClient, AttrdClient)
@@ -152,7 +152,7 @@ class LiveCluster(Cluster):
 
     async def _commit(self, old: etree._Element, new: etree._Element) -> None:
         if self._cib.user:
-            from hashell.client.acl_guard import may_create_bare_elements
+            from hashell.client.element_creation_acl_check import may_create_bare_elements
 
             if not await may_create_bare_elements(self.settings, self._cib.user, old, new):
                 raise self._error_for_result("the change", Rc.EACCES)
@@ -302,22 +302,24 @@ class LiveCluster(Cluster):
             return not report.is_quorate
         return (await self.cib()).get("have-quorum") == "0"
 
-    async def storage_reports(self) -> list[storage_report.StorageReport]:
+    async def storage_reports(self) -> list[storage_error_report.StorageReport]:
         cib = self._cib.cib if self._cib.cib is not None else await self._query()
         states = filter(is_member, cib.iterfind("status/node_state[@join='member']"))
         hosts = [state.get("uname") for state in states if state.get("remote_node") is None] or [None]
         return [report for report in await asyncio.gather(*map(self._storage_report, hosts)) if report]
 
-    async def _storage_report(self, host: str | None) -> storage_report.StorageReport | None:
+    async def _storage_report(self, host: str | None) -> storage_error_report.StorageReport | None:
         try:
             async with asyncio.timeout(_REPORT_SECONDS):
                 found = await self._cib.call(
-                    "cib_query", section=storage_report.XPATH, options=CallOption.XPATH, host=host
+                    "cib_query", section=storage_error_report.XPATH, options=CallOption.XPATH, host=host
                 )
         except (CibError, IpcError, TimeoutError):
             return None
         return (
-            None if found is None or found.tag != storage_report.TAG else storage_report.StorageReport.from_xml(found)
+            None
+            if found is None or found.tag != storage_error_report.TAG
+            else storage_error_report.StorageReport.from_xml(found)
         )
 
     def on_change(self, callback: Callable[[], None]) -> None:
@@ -525,7 +527,7 @@ class LiveCluster(Cluster):
             return False
 
     async def find_unresponsive_controller(self, seconds: float) -> str | None:
-        from hashell.client.hosts import local_hostname
+        from hashell.client.host_command_runner import local_hostname
 
         silent = self.settings.name or local_hostname()
         client = CrmdClient(self.settings)
@@ -608,12 +610,12 @@ class LiveCluster(Cluster):
                 raise HashellError(NotPermitted(what=f"connecting to {daemon}")) from None
             if error.errno == errno.EAGAIN:  # not ready, or hung for so long that its listen backlog is full
                 raise HashellError(NoAnswer(daemon=daemon, seconds=seconds)) from None
-            from hashell.ra.tool_launchers import is_real_tool
+            from hashell.ra.pacemaker_tool_wrappers import is_real_tool
 
             reason = "" if error.errno == errno.ECONNREFUSED else f"{daemon}: {error.strerror or error}"
             where, installed = str(self.source), not self.settings.embedded and is_real_tool("pacemakerd")
             installed = installed and not _OURS_AT_BOOT.is_symlink()
-            from hashell.client.hosts import in_cluster
+            from hashell.client.host_command_runner import in_cluster
             from hashell.client.voter_detection import nodes_to_ask
 
             ask, member = nodes_to_ask(self.settings), in_cluster(self.settings)

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from lxml import etree
 
-from hashell.client.cluster_source import LiveSource, Source, embedded_nodes
+from hashell.client.cluster_selection import LiveSource, Source, embedded_nodes
 from hashell.client.diagnostics import NotConnected
 from hashell.lightclass import dataclass
 from hashell.model.cib.version import CibVersion

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import time
 
-from hashell.client.cluster import Cluster
+from hashell.client.cluster_interface import Cluster
 from hashell.grammar.edit.nodes import find_transient_pairs
 from hashell.model.values.scalars import is_true
 

@@ -6,7 +6,7 @@ import contextlib
 from collections.abc import Sequence
 from pathlib import Path
 
-from hashell.client.hosts import Host, local_hostname, read_local_conf
+from hashell.client.host_command_runner import Host, local_hostname, read_local_conf
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.supervisor.startup_checks import running_pid

@@ -13,7 +13,7 @@ from functools import partial
 
 from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import (
+from hashell.client.host_command_runner import (
     Host,
     is_local_address,
     last_line,
@@ -23,21 +23,21 @@ from hashell.client.hosts import (
     this_host,
 )
 from hashell.deploy import node_control
+from hashell.deploy.config_file_backups import archive_cib_directory, back_up_file
 from hashell.deploy.corosync import conf_updates
 from hashell.deploy.corosync.conf_validation import validate_conf
 from hashell.deploy.corosync.quorum_device import server_setup_step, strip_login
-from hashell.deploy.local_cluster import LocalCluster, cluster_property
+from hashell.deploy.init_and_join_options import Options
+from hashell.deploy.local_cluster_interface import LocalCluster, cluster_property
 from hashell.deploy.machines import scheduling_latency, ssh_keys
 from hashell.deploy.machines.addresses import address_in_same_subnet, check_address_free, find_local_address
-from hashell.deploy.machines.system_integration import NODE_SECONDS, START, enable_running, prepare
+from hashell.deploy.machines.systemd_and_firewall_setup import NODE_SECONDS, START, enable_running, prepare
 from hashell.deploy.node_control import is_cluster_running
-from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan, Step, note_step
 from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.sbd import rollout
 from hashell.deploy.sbd.host_operations import disable_if_unconfigured
 from hashell.deploy.sbd.setup import Setup
-from hashell.deploy.snapshot import archive_cib_directory, back_up_file
 from hashell.lightclass import replace
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.decoding import encode_text

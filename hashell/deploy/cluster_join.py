@@ -18,7 +18,7 @@ from typing import Any
 
 from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import (
+from hashell.client.host_command_runner import (
     Host,
     is_local_address,
     last_line,
@@ -29,22 +29,22 @@ from hashell.client.hosts import (
     this_host,
 )
 from hashell.deploy import node_control
+from hashell.deploy.config_file_backups import archive_cib_directory, back_up_file
 from hashell.deploy.corosync import certificates, conf_updates
 from hashell.deploy.corosync.conf_validation import validate_conf
-from hashell.deploy.local_cluster import LocalCluster
+from hashell.deploy.init_and_join_options import Options
+from hashell.deploy.local_cluster_interface import LocalCluster
 from hashell.deploy.lock import lock_node_list
 from hashell.deploy.machines import ssh_keys
 from hashell.deploy.machines.addresses import find_local_address, is_reachable
-from hashell.deploy.machines.system_integration import enable_running, prepare
+from hashell.deploy.machines.systemd_and_firewall_setup import enable_running, prepare
 from hashell.deploy.node_control import is_cluster_running
-from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan, Step, execute_plan
 from hashell.deploy.progress_events import ProgressCallback, note
 from hashell.deploy.sbd import host_operations as sbdmachine
 from hashell.deploy.sbd import rollout
 from hashell.deploy.sbd.setup import Setup, setup_for_joining_host
 from hashell.deploy.secrets.provisioning import fetch_cib, plan_provisioning
-from hashell.deploy.snapshot import archive_cib_directory, back_up_file
 from hashell.lightclass import dataclass, replace
 from hashell.model.cib.secret_references import required_secrets
 from hashell.model.diagnostics import HashellError

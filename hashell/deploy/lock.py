@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host
+from hashell.client.host_command_runner import Host
 from hashell.deploy.progress_events import ProgressCallback, note
 
 _LOCK = "/run/hashell-nodes.lock"  # in a directory where only root can create files

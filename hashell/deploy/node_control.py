@@ -9,16 +9,16 @@ import time
 from collections.abc import Collection, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
-from hashell.client.cluster_source import is_running
+from hashell.client.cluster_selection import is_running
 from hashell.client.diagnostics import NO_CLUSTER_HINT, CommandFailed, failed
-from hashell.client.hosts import Host, last_line
-from hashell.deploy.machines.system_integration import UNIT, has_unit, run_hashell_on
+from hashell.client.host_command_runner import Host, last_line
+from hashell.deploy.machines.systemd_and_firewall_setup import UNIT, has_unit, run_hashell_on
 from hashell.deploy.progress_events import ProgressCallback, mark_changed, note
 from hashell.deploy.sbd.host_operations import sbd_delay
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
-from hashell.stack.python_invocation import python_command
+from hashell.stack.safe_python_launcher import python_command
 from hashell.stack.supervisor.startup_checks import running_pid
 
 _STOP_SECONDS = 180.0

@@ -6,15 +6,15 @@ from collections.abc import Callable, Sequence
 from functools import partial
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, local_hostname, parse_ssh_host, read_local_conf, this_host
+from hashell.client.host_command_runner import Host, local_hostname, parse_ssh_host, read_local_conf, this_host
 from hashell.deploy import cluster_init
 from hashell.deploy.corosync.conf_updates import read_cluster_conf
-from hashell.deploy.local_cluster import LocalCluster, configuration
+from hashell.deploy.init_and_join_options import Options
+from hashell.deploy.local_cluster_interface import LocalCluster, configuration
 from hashell.deploy.machines import ssh_keys
 from hashell.deploy.machines.addresses import check_address_free
-from hashell.deploy.machines.system_integration import is_firewall_open, open_firewall
+from hashell.deploy.machines.systemd_and_firewall_setup import is_firewall_open, open_firewall
 from hashell.deploy.node_control import is_cluster_running
-from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan, Step, note_step
 from hashell.deploy.progress_events import ProgressCallback, mark_changed, note
 from hashell.settings import NodeSettings

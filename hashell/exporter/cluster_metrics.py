@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from prometheus_client.core import GaugeMetricFamily
 
 from hashell.model.values.scores import score
-from hashell.status.dashboard.notices import notices_of
+from hashell.status.dashboard.informational_notices import notices_of
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.metrics import Metrics, collect_metrics

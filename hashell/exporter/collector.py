@@ -10,8 +10,8 @@ from typing import Any
 
 from prometheus_client.core import GaugeMetricFamily
 
-from hashell.client.cluster_source import LiveSource, Source
-from hashell.client.connect import open_cluster
+from hashell.client.cluster_factory import open_cluster
+from hashell.client.cluster_selection import LiveSource, Source
 from hashell.exporter import drbd, sbd
 from hashell.exporter.cluster_metrics import PREFIX, corosync_families, pacemaker_families
 from hashell.exporter.storage_tool_runner import find_program

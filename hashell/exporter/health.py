@@ -10,12 +10,12 @@ from contextlib import closing
 
 from prometheus_client.core import GaugeMetricFamily
 
-from hashell.client.cluster_source import Source
+from hashell.client.cluster_selection import Source
 from hashell.client.connection import Connection
 from hashell.exporter.cluster_metrics import PREFIX
+from hashell.health.check_runner import check_health
 from hashell.health.cluster_snapshot import Scope
 from hashell.health.results import Check, Report, State
-from hashell.health.runner import check_health
 from hashell.model.diagnostics import HashellError
 
 #: Seconds between two runs. A result counts as unknown after three intervals.

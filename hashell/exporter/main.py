@@ -8,10 +8,10 @@ import threading
 from pathlib import Path
 from wsgiref.simple_server import WSGIServer
 
-from hashell.client.cluster_source import FileSource, find_source
+from hashell.client.cluster_selection import FileSource, find_source
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.stack.python_invocation import install_command
+from hashell.stack.safe_python_launcher import install_command
 
 #: The port of ha_cluster_exporter.
 PORT = 9664

@@ -11,8 +11,8 @@ from hashell.lightclass import replace
 from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.model.unresponsive_daemons import EXECUTOR
 from hashell.status.dashboard.cib_storage_problems import RECHECK
-from hashell.status.dashboard.controller_delays import PENDING
-from hashell.status.dashboard.notices import notices_of
+from hashell.status.dashboard.dc_wait_messages import PENDING
+from hashell.status.dashboard.informational_notices import notices_of
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.eligible_nodes import find_missing_replicas

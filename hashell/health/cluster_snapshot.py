@@ -7,16 +7,16 @@ import time
 from dataclasses import dataclass
 from functools import cached_property
 
-from hashell.client.cluster_source import LiveSource
+from hashell.client.cluster_selection import LiveSource
 from hashell.client.connection import Connection
-from hashell.client.hosts import Host, local_hostname, map_hosts, read_local_conf
-from hashell.client.secrets.nodes import Nodes
+from hashell.client.host_command_runner import Host, local_hostname, map_hosts, read_local_conf
+from hashell.client.secrets.node_discovery import Nodes
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.text_reader import CorosyncText
-from hashell.status.dashboard.build import read_board, read_full_status, read_with_daemon_state
+from hashell.status.dashboard.status_from_cib import read_board, read_full_status, read_with_daemon_state
 from hashell.status.eligible_nodes import find_eligible_nodes
 from hashell.status.membership.peer_diagnosis import inspect_absent_nodes
 from hashell.status.membership.status_collector import read_ring

@@ -7,9 +7,9 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from shlex import quote
 
-from hashell.client.hosts import Host, last_line, map_hosts
+from hashell.client.host_command_runner import Host, last_line, map_hosts
 from hashell.client.secrets.inventory import OK, Inventory, find_holders
-from hashell.client.secrets.nodes import Nodes
+from hashell.client.secrets.node_discovery import Nodes
 from hashell.deploy.corosync.conf_drift import detect_conf_drift
 from hashell.deploy.migration import version_skew
 from hashell.health.cluster_snapshot import Context

@@ -6,13 +6,13 @@ import time
 from collections.abc import Iterator
 from copy import deepcopy
 
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit.nodes import set_node_attribute
 from hashell.health.cluster_snapshot import Context
 from hashell.health.results import Check, State, conclude
 from hashell.model.values.ids import base_name
+from hashell.stack.pengine.data_model import Resource
 from hashell.stack.pengine.enums import Variant
-from hashell.stack.pengine.state import Resource
 from hashell.status.dashboard.problem import abbreviate_names
 from hashell.status.simulation.fault_tolerance import PROMOTED, FaultSimulator, Outcome
 

@@ -9,11 +9,11 @@ import time
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
-from hashell.client.cluster_source import LiveSource, Source
-from hashell.client.connect import open_cluster
+from hashell.client.cluster_factory import open_cluster
+from hashell.client.cluster_selection import LiveSource, Source
 from hashell.client.fencing.coverage import device_users
 from hashell.client.fencing.devices import FenceDevice, NodeFencing, fencing_of_nodes
-from hashell.client.hosts import Host, last_line
+from hashell.client.host_command_runner import Host, last_line
 from hashell.health.cluster_snapshot import Context
 from hashell.health.results import Check, State, conclude
 from hashell.lightclass import replace

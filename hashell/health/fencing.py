@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from hashell.client.timeout_checks import check_timing
 from hashell.grammar.checks.fence_race import RACE, has_fence_race
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib_object_access import Cib
 from hashell.health.cluster_snapshot import Context
 from hashell.health.results import Check, State, conclude
 from hashell.model.query.fencing import has_fence_device, has_watchdog_fencing

@@ -9,7 +9,7 @@ from shlex import quote
 from typing import TYPE_CHECKING, NamedTuple
 
 from hashell.grammar.checks.addresses import may_have_unknown_interfaces
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib_object_access import Cib
 from hashell.health.drbd import build_handler_test
 from hashell.health.results import Check, State
 from hashell.model.query import CibQuery
@@ -17,8 +17,8 @@ from hashell.model.query.agents import Agent
 from hashell.model.query.fencing import WATCHDOG_AGENT
 from hashell.ra import bundled_agents
 from hashell.ra.fence import candidate_paths
+from hashell.ra.pacemaker_tool_wrappers import SBIN
 from hashell.ra.systemd import unit_name
-from hashell.ra.tool_launchers import SBIN
 from hashell.settings import NodeSettings
 
 if TYPE_CHECKING:

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from hashell.client.cluster_source import LiveSource
+from hashell.client.cluster_selection import LiveSource
 from hashell.client.connection import Connection
-from hashell.client.hosts import read_local_conf
+from hashell.client.host_command_runner import read_local_conf
 from hashell.health.cluster_snapshot import Context
 from hashell.health.results import Check, State, conclude
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.text_reader import is_open
-from hashell.stack.wire.corosync.clients import CorosyncError
+from hashell.stack.wire.corosync.ipc_clients import CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.status.membership.lease import expected_lease
 from hashell.status.membership.membership_queries import quorum, read_excluded_nodes, read_map, read_membership

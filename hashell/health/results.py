@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 
-from hashell.model.command_hints import commands_in
+from hashell.model.error_hint_commands import commands_in
 
 
 class State(StrEnum):

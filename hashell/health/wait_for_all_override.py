@@ -11,14 +11,14 @@ from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 
-from hashell.client.cluster import Cluster
-from hashell.client.cluster_source import LiveSource
+from hashell.client.cluster_interface import Cluster
+from hashell.client.cluster_selection import LiveSource
 from hashell.client.diagnostics import NeedsLiveCluster, failed
 from hashell.client.fencing.devices import fencing_of_nodes
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.values.durations import milliseconds
-from hashell.status.dashboard.build import read_board, read_node_state
+from hashell.status.dashboard.status_from_cib import read_board, read_node_state
 from hashell.status.dashboard.status_model import Board
 from hashell.status.membership.errors import translate_errors
 from hashell.status.membership.membership_queries import cancel_wait_for_all, quorum, read_membership, voters_of

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 from fnmatch import fnmatch
 from typing import TYPE_CHECKING
 
-from hashell.model.values import patterns
+from hashell.model.values import regular_expressions
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -65,7 +65,7 @@ def redact_pair_value(pair: _Element) -> str:
 def redact_url_password(value: str) -> str:
     """Redact the password of any URL in a value."""
     return (
-        patterns.compile_re2(_LOGIN, groups=True).sub(_replace_with_placeholder, value)
+        regular_expressions.compile_re2(_LOGIN, groups=True).sub(_replace_with_placeholder, value)
         if "://" in value and "@" in value
         else value
     )
@@ -92,7 +92,7 @@ def redact_named_values(
     text: str,
     names: Iterable[str] = SECRET_NAMES,
     signs: str = "=:",
-    stars: Callable[[patterns.Match], str] | None = None,
+    stars: Callable[[regular_expressions.Match], str] | None = None,
 ) -> str:
     """Redact URL passwords and the values of the named parameters in a text, preserving its number of lines.
 
@@ -106,7 +106,7 @@ def redact_named_values(
     text = text.encode("utf-8", "replace").decode()  # RE2 cannot take the escapes of undecodable bytes
 
     def hide(pattern: str, text: str) -> str:
-        return patterns.compile_re2(f"(?is){pattern}", groups=True).sub(stars, text)
+        return regular_expressions.compile_re2(f"(?is){pattern}", groups=True).sub(stars, text)
 
     name = f"(?:{'|'.join(map(_name_regex, names))})"
     before = rf"\b{name}[\"']?[ \t]*[{signs}][ \t]*"
@@ -133,12 +133,12 @@ def redact_diff(lines: Iterable[str], *texts: str) -> list[str]:
     return [line[:1] + told.get(line[1:], line[1:]) for line in lines]
 
 
-def _replace_with_placeholder(found: patterns.Match) -> str:
+def _replace_with_placeholder(found: regular_expressions.Match) -> str:
     before, value, after = (part or "" for part in found.groups())
     return f"{before}{HIDDEN}{chr(10) * value.count(chr(10))}{after}"
 
 
-def _replace_each_character(found: patterns.Match) -> str:
+def _replace_each_character(found: regular_expressions.Match) -> str:
     import unicodedata  # slow to import and rarely needed
 
     before, value, after = (part or "" for part in found.groups())

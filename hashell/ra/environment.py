@@ -7,8 +7,8 @@ from pathlib import Path
 
 from hashell.ra.agent import AgentJob
 from hashell.ra.bundled_agents import SHELL_FUNCTIONS, TOOLS
+from hashell.ra.pacemaker_tool_wrappers import is_real_tool
 from hashell.ra.results import EXIT_REASON_PREFIX
-from hashell.ra.tool_launchers import is_real_tool
 from hashell.settings import NodeSettings
 
 #: Passed on verbatim instead of as OCF_RESKEY_…

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.diagnostics import HashellError
-from hashell.model.text.output_excerpts import extract_excerpt, summarize
+from hashell.model.text.error_output_excerpts import extract_excerpt, summarize
 from hashell.model.values.durations import readable_interval
 from hashell.ra import bundled_agents
 from hashell.ra.agent import AgentId, FenceResult
@@ -137,7 +137,7 @@ class FenceAgents:
         The result's `stderr` is an excerpt, with passwords and `secrets` redacted. Raises only CancelledError, after
         killing the agent's process group.
         """
-        from hashell.ra.process import RunningProcess
+        from hashell.ra.subprocess_runner import RunningProcess
 
         path = self.path(name)
         if path is None:

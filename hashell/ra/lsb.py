@@ -110,7 +110,7 @@ class LsbClass:
         return _metadata(agent.type, parse_init_info(text))
 
     async def run(self, job: AgentJob) -> OperationResult:
-        from hashell.ra.process import RunningProcess
+        from hashell.ra.subprocess_runner import RunningProcess
 
         status = job.action in ("monitor", "status")
         path = self.path(job.agent)

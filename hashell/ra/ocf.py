@@ -23,7 +23,7 @@ from hashell.settings import NodeSettings
 if TYPE_CHECKING:
     from hashell.ra.address.virtual_ip_action_dispatch import AddressDispatcher
     from hashell.ra.orphaned_processes import AgentRecord
-    from hashell.ra.process import RunningProcess
+    from hashell.ra.subprocess_runner import RunningProcess
 
 METADATA_TIMEOUT = 30.0
 _METADATA_LIMIT = 4 * 1024 * 1024
@@ -150,7 +150,7 @@ class OcfClass:
         return outcome
 
     async def _start(self, path: Path, job: AgentJob, limit: int = 65536) -> RunningProcess:
-        from hashell.ra.process import RunningProcess
+        from hashell.ra.subprocess_runner import RunningProcess
 
         env = ocf_environment(self._env, job, str(self._root))
         argv = [*bundled_agents.command(path, self._python), job.action]

@@ -24,7 +24,7 @@ from hashell.ra.fence import FenceAgents
 from hashell.ra.lsb import LsbClass
 from hashell.ra.ocf import OcfClass
 from hashell.ra.secrets import SecretMissing, resolve, secrets_folder
-from hashell.ra.service import ServiceClass
+from hashell.ra.service_agent_class import ServiceClass
 from hashell.ra.stonith import StonithClass
 from hashell.ra.systemd import SystemdClass
 from hashell.settings import NodeSettings

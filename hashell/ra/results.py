@@ -13,7 +13,7 @@ from hashell.ra.agent import AgentId
 from hashell.ra.exec_errors import explain_exec_error
 
 if TYPE_CHECKING:
-    from hashell.ra.process import ProcessResult
+    from hashell.ra.subprocess_runner import ProcessResult
 
 EXIT_REASON_PREFIX = "ocf-exit-reason:"
 _EXIT_REASON_LIMIT = 128

@@ -7,7 +7,7 @@ import os
 from dataclasses import dataclass
 from pathlib import Path
 
-from hashell.ra.process import RunningProcess
+from hashell.ra.subprocess_runner import RunningProcess
 
 #: Recovery waits for the journal, so both limits are short. Seconds.
 _SYNC_TIMEOUT, _READ_TIMEOUT = 0.5, 1.5

@@ -7,13 +7,13 @@ import contextlib
 import time
 from collections.abc import Iterator
 
-from hashell.client.cluster_source import LiveSource
+from hashell.client.cluster_selection import LiveSource
 from hashell.client.live_cluster import LiveCluster
-from hashell.server.clock import read_clock
+from hashell.server.acl_filtered_status import ClusterState, View, ViewBuilder, find_restriction
+from hashell.server.monotonic_clock import read_clock
+from hashell.server.resource_role_polling import DAEMON_ERRORS
 from hashell.server.responses import HttpError
-from hashell.server.role_monitor import DAEMON_ERRORS
-from hashell.server.user_views import ClusterState, View, ViewBuilder, find_restriction
-from hashell.stack.wire.corosync.clients import VotequorumClient
+from hashell.stack.wire.corosync.ipc_clients import VotequorumClient
 from hashell.status.dashboard.daemon_state import DaemonState, query_daemon_state
 from hashell.status.membership.membership_queries import connected
 

@@ -10,13 +10,13 @@ import sys
 import time
 from collections.abc import Sequence
 
-from hashell.client.cluster_source import LiveSource, find_source
+from hashell.client.cluster_selection import LiveSource, find_source
 from hashell.client.diagnostics import failed
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.server.options import build_parser, build_token_parsers
 from hashell.server.tokens import Token, TokenStore, default_token_file
-from hashell.stack.python_invocation import install_command
+from hashell.stack.safe_python_launcher import install_command
 
 _LIBRARIES = ("aiohttp", "prometheus_client")
 _SWITCH_SECONDS = 0.0005
@@ -59,7 +59,7 @@ def _run_server(options: argparse.Namespace, source: LiveSource, store: TokenSto
         commands = " && ".join(map(install_command, missing))
         print(f"error: the server needs {' and '.join(missing)}; install with: {commands}", file=sys.stderr)
         return int(ExitCode.NOT_INSTALLED)
-    from hashell.server.service import serve
+    from hashell.server.startup_and_shutdown import serve
 
     logging.basicConfig(format="%(asctime)s %(levelname)s %(message)s")
     logging.getLogger("hashell.server").setLevel(logging.INFO)

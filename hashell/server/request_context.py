@@ -14,15 +14,15 @@ from typing import TypeVar
 from aiohttp import web
 
 from hashell import api
-from hashell.client.cluster_source import LiveSource
-from hashell.client.hosts import read_local_node_name
+from hashell.client.cluster_selection import LiveSource
+from hashell.client.host_command_runner import read_local_node_name
 from hashell.server import limits
+from hashell.server.acl_filtered_status import View, refuse_without_acls
 from hashell.server.authentication import Authenticator, Caller, is_same_secret, require_login
 from hashell.server.cluster_watcher import Watcher
 from hashell.server.load_balancer_checks import RoleGate
 from hashell.server.responses import HttpError, convert_error
 from hashell.server.tokens import WRITE
-from hashell.server.user_views import View, refuse_without_acls
 
 T = TypeVar("T")
 

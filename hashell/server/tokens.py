@@ -20,7 +20,7 @@ from hashell.client.diagnostics import failed
 from hashell.model.cib.acl import SUPERUSERS
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.wire.pacemaker.users import cluster_ids
+from hashell.stack.wire.pacemaker.unix_accounts import cluster_ids
 
 SYSTEM_TOKEN_FILE = Path("/etc/hashell/tokens.json")
 #: Levels of access. Each includes the ones before it.

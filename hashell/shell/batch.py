@@ -9,7 +9,7 @@ from hashell.grammar.diagnostics import diagnose_error_limit
 from hashell.grammar.tokenizer import LogicalLine, iter_lines, logical_lines, words_as_line
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.input_limits import MAX_ERRORS
-from hashell.shell.bulk_definitions import apply_definitions
+from hashell.shell.config_statement_batching import apply_definitions
 from hashell.shell.execute import leave_all, run_line, run_reporting_errors
 from hashell.shell.session import Session
 

@@ -9,9 +9,9 @@ import json
 import sys
 from dataclasses import asdict
 
-from hashell.model.command_traits import CommandTraits
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.model.shell_command_side_effects import CommandTraits
 from hashell.shell.command_options import CONFIRM, find_form
 from hashell.shell.command_types import Command, Level
 from hashell.shell.execute import HELP, find_child, is_navigation

@@ -6,7 +6,7 @@ import importlib
 from collections.abc import Iterator, Sequence
 
 from hashell.authoring.completion_candidates import Candidate, Source
-from hashell.authoring.partial_input import split_partial
+from hashell.authoring.incomplete_line_tokenizer import split_partial
 from hashell.shell.command_options import (
     FORM,
     Arguments,

@@ -11,14 +11,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from hashell.authoring.completion_candidates import Candidate, candidates_from_config, templates
-from hashell.authoring.examples import EXAMPLES
+from hashell.authoring.example_configs import EXAMPLES
 from hashell.client.saved_cib import read_member_cib
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib_object_access import Cib
 from hashell.model.diagnostics import HashellError
 
 if TYPE_CHECKING:
-    from hashell.authoring.agents import ClusterAgents
-    from hashell.grammar.configuration import Configuration
+    from hashell.authoring.agent_metadata_lookup import ClusterAgents
+    from hashell.grammar.cib_object_rendering import Configuration
     from hashell.shell.session import Session
 
 

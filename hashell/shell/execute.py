@@ -19,12 +19,12 @@ from hashell.grammar.tokenizer import LogicalLine, Word, split_words
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.model.text.spelling import closest_match
+from hashell.model.text.spelling_suggestions import closest_match
 from hashell.shell.command_options import FORM, find_form
 from hashell.shell.command_results import Work, report_change, report_errors, run_and_wait
+from hashell.shell.command_suggestions import find_at_other_levels
 from hashell.shell.command_types import Command, Level, iter_unique_levels, load_handler
 from hashell.shell.diagnostics import AmbiguousCommand, BadOption, UnknownCommand, WrongArguments
-from hashell.shell.hints import find_at_other_levels
 from hashell.shell.output import format_table
 from hashell.shell.session import Session
 from hashell.shell.standalone_subcommands import format_program_help

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.client.cluster_source import Source, find_source
+from hashell.client.cluster_selection import Source, find_source
 from hashell.shell.session import Session
 
 if TYPE_CHECKING:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.client.hosts import local_hostname
+from hashell.client.host_command_runner import local_hostname
 from hashell.model.query import CibQuery
 from hashell.ra.agent import AgentId, AgentJob
 from hashell.status.time_formats import host_now

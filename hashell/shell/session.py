@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from hashell.api.requested_states import Goal
     from hashell.authoring.cib_working_copy import Workspace, WorkspaceOptions
     from hashell.status.history.history_files import Records
-    from hashell.status.simulation.editable_status import TrialStatus
+    from hashell.status.simulation.simulated_cib_status import TrialStatus
 
 
 @dataclass
@@ -156,7 +156,7 @@ class Session(Context):
 
         The right form depends on the current shell level, such as `configure`, and on whether the shell is interactive.
         """
-        from hashell.shell.hints import adapt_hint_to_batch, adapt_hint_to_level
+        from hashell.shell.command_suggestions import adapt_hint_to_batch, adapt_hint_to_level
 
         hint = hint if self.interactive else adapt_hint_to_batch(hint)
         return adapt_hint_to_level(hint, self.root, self.standing, outside=self.one_line)

@@ -15,7 +15,7 @@ from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_fence_device
 from hashell.model.text.input_limits import MAX_XML_BYTES, read_stream
 from hashell.model.values.scalars import boolean
-from hashell.shell.simulate_analysis import add_analysis_options, print_analysis, wants_analysis
+from hashell.shell.simulate_analysis_options import add_analysis_options, print_analysis, wants_analysis
 from hashell.stack.size_limited_reads import read_file
 
 if TYPE_CHECKING:
@@ -23,9 +23,9 @@ if TYPE_CHECKING:
 
     from lxml.etree import _Element
 
-    from hashell.client.cluster_source import Source
+    from hashell.client.cluster_selection import Source
     from hashell.model.values.dates import DateTime
-    from hashell.status.simulation.run import Request, Simulation
+    from hashell.status.simulation.simulator import Request, Simulation
 
 _NO_VALIDATION = (
     'Schema validation of configuration is disabled (support for validate-with set to "none" is deprecated and '
@@ -180,15 +180,15 @@ def _read_input(options: argparse.Namespace) -> _Element:
 
 
 def _find_crm_file(name: str) -> Path | None:
-    from hashell.authoring.examples import readable_path
-    from hashell.client.cluster_source import is_crm_file
+    from hashell.authoring.example_configs import readable_path
+    from hashell.client.cluster_selection import is_crm_file
 
     return path if is_crm_file(path := readable_path(name)) else None
 
 
 def _load_crm_file(path: Path) -> _Element:
     """Return the CIB for a .crm file, with all nodes online and all resources started."""
-    from hashell.client.cluster_source import FileSource
+    from hashell.client.cluster_selection import FileSource
     from hashell.client.crm_file import CrmFile
     from hashell.status.simulation.hypothetical_cluster import as_if_started
 
@@ -206,8 +206,8 @@ def _live_cib(source: Source | None) -> _Element:
     """
     import asyncio
 
-    from hashell.client.cluster_source import find_source
-    from hashell.client.connect import open_cluster
+    from hashell.client.cluster_factory import open_cluster
+    from hashell.client.cluster_selection import find_source
 
     async def fetch() -> _Element:
         cluster = await open_cluster(source or find_source())
@@ -226,7 +226,7 @@ def _predict_expired_nodes(cib: _Element, lost: Sequence[str], source: Source | 
     """
     import asyncio
 
-    from hashell.client.cluster_source import LiveSource, find_source
+    from hashell.client.cluster_selection import LiveSource, find_source
     from hashell.status.membership.lease import expected_lease
 
     source = source or find_source()
@@ -238,8 +238,8 @@ def _predict_expired_nodes(cib: _Element, lost: Sequence[str], source: Source | 
 
 def _build_request(options: argparse.Namespace, now: DateTime) -> Request:
     from hashell.model.values.dates import parse_date
-    from hashell.status.simulation.events import Injections, parse_failure, parse_injection
-    from hashell.status.simulation.run import Request
+    from hashell.status.simulation.injectable_events import Injections, parse_failure, parse_injection
+    from hashell.status.simulation.simulator import Request
 
     date = None
     if options.set_datetime is not None:
@@ -314,7 +314,7 @@ def _run(options: argparse.Namespace) -> ExitCode:
         request.silent = _predict_expired_nodes(cib, options.node_fail, options.source)
 
     from hashell.model.text.xml_format import pretty
-    from hashell.status.simulation.run import Simulation
+    from hashell.status.simulation.simulator import Simulation
 
     if cib.get("validate-with") == "none":
         print(_NO_VALIDATION, file=sys.stderr, flush=True)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 
-from hashell.client.cluster_source import LiveSource
+from hashell.client.cluster_selection import LiveSource
 from hashell.client.timeout_checks import TimingReport, check_timing
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery

@@ -22,7 +22,8 @@ from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.daemon_process_setup import log_level
-from hashell.stack.effects import (
+from hashell.stack.internal_errors import guard_core
+from hashell.stack.io_effects import (
     AckClient,
     CancelTimer,
     Effect,
@@ -33,12 +34,11 @@ from hashell.stack.effects import (
     SendPeer,
     SetTimer,
 )
-from hashell.stack.internal_errors import guard_core
 from hashell.stack.wire.access.permission_rules import Verdict
 from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
-from hashell.stack.wire.pacemaker.users import create_user_quotas
+from hashell.stack.wire.pacemaker.unix_accounts import create_user_quotas
 
 if TYPE_CHECKING:
     from hashell.stack.wire.cib.client import CibClient

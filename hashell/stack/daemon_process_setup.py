@@ -20,7 +20,7 @@ from typing import Any
 
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
-from hashell.stack import journal
+from hashell.stack import systemd_journal
 from hashell.stack.duplicate_log_filter import RepeatFilter
 from hashell.stack.internal_errors import BLAMED, blocklist_keys
 from hashell.stack.log_file import LineFormatter, LogFile
@@ -56,7 +56,7 @@ def setup_logging(settings: NodeSettings, daemon: str) -> logging.Logger:
     if not settings.user:  # otherwise the supervisor creates it for the cluster user
         settings.log_dir.mkdir(parents=True, exist_ok=True)
     is_service = "JOURNAL_STREAM" in os.environ and not settings.embedded
-    mirror = partial(journal.send_record, journal.SOCKET, daemon) if is_service else None
+    mirror = partial(systemd_journal.send_record, systemd_journal.SOCKET, daemon) if is_service else None
     handler = LogFile(settings.log_dir / "hashell.log", mirror)
     node = settings.name or socket.gethostname()
     handler.setFormatter(LineFormatter(f"%(asctime)s {node} {daemon}[%(process)d] %(levelname)s: %(message)s"))

@@ -21,14 +21,14 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.release import VERSION
 from hashell.settings import NodeSettings
 from hashell.stack.log_file import open_log
-from hashell.stack.python_invocation import python_command, sanitize_path, with_hashell_pythonpath
+from hashell.stack.safe_python_launcher import python_command, sanitize_path, with_hashell_pythonpath
 from hashell.stack.supervisor import startup_checks
 from hashell.stack.supervisor.core import DAEMONS, MEMBERSHIP, QDEVICE, DaemonSpec
 from hashell.stack.supervisor.directories import make_node_directories
+from hashell.stack.supervisor.module_preloading import import_daemons
 from hashell.stack.supervisor.pid_file_lock import SUPERVISOR, NodeLock
-from hashell.stack.supervisor.preload import import_daemons
 from hashell.stack.supervisor.settings_file import read_settings
-from hashell.stack.supervisor.subprocess_check_runner import run_forked
+from hashell.stack.supervisor.startup_check_subprocess import run_forked
 from hashell.stack.wire.ipc.connection_files import remove_stale_dirs
 
 if TYPE_CHECKING:
@@ -250,7 +250,7 @@ def _query_conf(settings: NodeSettings, question: Callable[[Conf, ConfNode], boo
 
     def check() -> list[Diagnostic]:
         from hashell.stack.membership.daemon import local_node, read_conf
-        from hashell.stack.membership.resolver import NameResolver
+        from hashell.stack.membership.hostname_resolver import NameResolver
 
         conf = read_conf(settings)
         if not question(conf, local_node(settings, conf, NameResolver())):

@@ -12,7 +12,7 @@ from hashell.stack.pengine.enums import INF, Role, Variant
 from hashell.stack.pengine.unpack.constraints.location import unpack_location
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Resource
+    from hashell.stack.pengine.data_model import Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 

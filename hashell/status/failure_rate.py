@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
-from hashell.status.dashboard.build import build_board
+from hashell.status.dashboard.status_from_cib import build_board
 from hashell.status.dashboard.status_model import Board, FailureView
 
 if TYPE_CHECKING:
-    from hashell.client.cluster_source import Source
+    from hashell.client.cluster_selection import Source
 
 # Length of the observation window, in seconds.
 PERIOD = 600.0

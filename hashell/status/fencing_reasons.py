@@ -11,7 +11,7 @@ from collections.abc import AsyncIterator, Collection, Iterable
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
-from hashell.client.connect import open_cluster
+from hashell.client.cluster_factory import open_cluster
 from hashell.client.diagnostics import failed
 from hashell.lightclass import replace
 from hashell.model.agent_result_codes import describe_agent_result
@@ -21,14 +21,14 @@ from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of
 from hashell.stack.pengine.enums import OnFail
 from hashell.stack.pengine.operations.op_config import find_op, op_meta, parse_on_fail
-from hashell.status.dashboard.build import read_status
+from hashell.status.dashboard.status_from_cib import read_status
 from hashell.status.dashboard.status_model import failure_text
 
 if TYPE_CHECKING:
     from lxml import etree
 
-    from hashell.client.cluster import Cluster
-    from hashell.client.cluster_source import Source
+    from hashell.client.cluster_interface import Cluster
+    from hashell.client.cluster_selection import Source
     from hashell.client.fencing.history import FencingEvent
 
 # Maximum seconds between a failure and the fencing attributed to it.

@@ -10,9 +10,9 @@ from lxml import etree
 from hashell.model.lease_policy.unclean_nodes import is_member
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of
+from hashell.stack.pengine.data_model import Node, Resource
 from hashell.stack.pengine.enums import Role, Variant
-from hashell.stack.pengine.state import Node, Resource
-from hashell.status.dashboard.build import read_full_status
+from hashell.status.dashboard.status_from_cib import read_full_status
 from hashell.status.listing.resource_line import shown_role
 
 ACTIVE, PROMOTED, UNPROMOTED = "active", "promoted", "unpromoted"

@@ -15,7 +15,7 @@ from hashell.status.listing.failures import node_histories
 from hashell.status.listing.resource_line import is_lost, pending_word, shown_role
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Resource
+    from hashell.stack.pengine.data_model import Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 

@@ -8,7 +8,7 @@ from hashell.stack.pengine.enums import INF
 from hashell.stack.pengine.unpack.health import health_score
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Node
+    from hashell.stack.pengine.data_model import Node
     from hashell.stack.pengine.working_set import WorkingSet
 
 

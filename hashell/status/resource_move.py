@@ -14,15 +14,15 @@ from lxml import etree
 
 from hashell.client.diagnostics import Note, Warned, failed
 from hashell.client.fencing.coverage import fencing_gap_warnings_for_edit
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit import move_and_ban
 from hashell.model.cib.three_way_merge import are_elements_equal
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.status.dashboard.build import read_board
+from hashell.status.dashboard.status_from_cib import read_board
 from hashell.status.simulation.transition_preview import plan_of
 
 if TYPE_CHECKING:
-    from hashell.client.cluster import Cluster
+    from hashell.client.cluster_interface import Cluster
 
 Element = etree._Element
 # Timeout for a move, in seconds.

@@ -19,7 +19,7 @@ from textual.screen import ModalScreen, Screen
 from textual.theme import Theme
 from textual.widgets import Input, Static, TabbedContent, TabPane
 
-from hashell.client.cluster_source import LiveSource
+from hashell.client.cluster_selection import LiveSource
 from hashell.model.query.agents import is_fence_agent
 from hashell.model.text.control_characters import strip_controls
 from hashell.status.dashboard.pending_starts import group_pending_starts
@@ -27,6 +27,8 @@ from hashell.status.dashboard.snapshot import Snapshot
 from hashell.tui.actions.navigation_actions import NavigationActions
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.connection_failover import EndpointSelector
+from hashell.tui.data_sources.monitored_clusters import MonitorTarget
+from hashell.tui.data_sources.status_update_loop import Feed
 from hashell.tui.keys import COMMANDS, TABS, commands_for_tab
 from hashell.tui.panes.detail_pane import Beside, DetailRequest
 from hashell.tui.panes.header import cluster_summary_text, footer_text, header_text, problems_text
@@ -34,8 +36,6 @@ from hashell.tui.panes.tabs import COLUMNS, rows_of
 from hashell.tui.rows.status_table_rows import board_columns, board_rows
 from hashell.tui.screens.cluster_list import urgency
 from hashell.tui.screens.object_details import StoryView
-from hashell.tui.sources.snapshot_feed import Feed
-from hashell.tui.sources.targets import MonitorTarget
 from hashell.tui.themes import THEMES, NoColourFilter, palette, stale_palette, themes_for
 from hashell.tui.widgets.grid import Grid
 

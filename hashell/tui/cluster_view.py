@@ -6,17 +6,17 @@ import time
 from collections.abc import Iterable
 
 from hashell.authoring.draft.command_log import LoggedCommand, format_script, redact_command
-from hashell.client.cluster_source import LiveSource
-from hashell.model.events import Event
-from hashell.status.dashboard.notices import attribute_to_author, merge_by_urgency, notices_of
+from hashell.client.cluster_selection import LiveSource
+from hashell.model.cluster_log_events import Event
+from hashell.status.dashboard.informational_notices import attribute_to_author, merge_by_urgency, notices_of
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.history.operation_statistics import OperationLog
+from hashell.status.live.cluster_event_detection import add_start_times, events_of
 from hashell.status.live.event_log import ObservedEvents
-from hashell.status.live.events import add_start_times, events_of
+from hashell.tui.data_sources.monitored_clusters import MonitorTarget
 from hashell.tui.rows.status_table_rows import Folds, RowCache
-from hashell.tui.sources.targets import MonitorTarget
 
 
 class ClusterView:

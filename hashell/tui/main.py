@@ -13,7 +13,7 @@ import termios
 from collections.abc import Iterator
 from pathlib import Path
 
-from hashell.client.cluster_source import CRM_SUFFIX, FileSource, Source, find_source
+from hashell.client.cluster_selection import CRM_SUFFIX, FileSource, Source, find_source
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.status.crm_mon.options import add_options
@@ -174,15 +174,15 @@ def main(argv: list[str]) -> int:
     try:
         source = _source(options)
         if options.once:
-            from hashell.tui.one_shot import print_once
+            from hashell.tui.one_shot_status import print_once
 
             return print_once(source, options, " ".join(["hashell monitor", *argv]))
         if options.stream:
-            from hashell.tui.stream import stream
+            from hashell.tui.stdout_status_stream import stream
 
             return stream(source)
         if options.web:
-            from hashell.tui.web import serve
+            from hashell.tui.web_server import serve
 
             return serve(options, argv, source)
         in_browser = options.in_browser
@@ -190,7 +190,7 @@ def main(argv: list[str]) -> int:
             print("error: the monitor needs a terminal (to print the status: hashell monitor --once)", file=sys.stderr)
             return int(ExitCode.USAGE)
         if in_browser or sys.stdin.isatty():
-            from hashell.tui.hangup import exit_on_hangup
+            from hashell.tui.terminal_hangup import exit_on_hangup
 
             exit_on_hangup(sys.stdin.fileno(), signal.SIGTERM if in_browser else signal.SIGHUP)
         on_screen = not (options.plain or in_browser)

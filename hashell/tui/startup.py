@@ -7,11 +7,16 @@ import asyncio
 from collections.abc import Callable
 from pathlib import Path
 
-from hashell.client.cluster_source import Source
+from hashell.client.cluster_selection import Source
 from hashell.tui.app import Monitor
 from hashell.tui.connection_failover import check_reachable
+from hashell.tui.data_sources.monitored_clusters import (
+    MonitorTarget,
+    parse_target,
+    target_for_directory,
+    target_for_source,
+)
 from hashell.tui.plain.session import run_plain_monitor
-from hashell.tui.sources.targets import MonitorTarget, parse_target, target_for_directory, target_for_source
 
 
 def targets_from_options(options: argparse.Namespace, source: Source) -> list[MonitorTarget]:

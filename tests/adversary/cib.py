@@ -14,7 +14,7 @@ from functools import cache, partial
 from lxml import etree
 
 from hashell.grammar.checks.semantic import META_ATTRIBUTES
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.parse.parser import CrmParser
 from hashell.model.cib import acl
 from hashell.model.cib.alerts import read_alerts

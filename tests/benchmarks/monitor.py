@@ -20,7 +20,7 @@ from rich.table import Table
 from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.live.snapshot_reader import Reader
 from hashell.tui.app import Monitor
-from hashell.tui.sources.targets import MonitorTarget
+from hashell.tui.data_sources.monitored_clusters import MonitorTarget
 
 NODES, INSTANCES, UPDATES = 32, 2_000, 50
 SECONDS = 20.0

@@ -20,12 +20,12 @@ from lxml import etree
 
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.operation import OperationResult
-from hashell.stack.effects import CancelTimer, Effect, KillRun, ReplyClient, RunAgent, SendEvent, SetTimer
+from hashell.stack.io_effects import CancelTimer, Effect, KillRun, ReplyClient, RunAgent, SendEvent, SetTimer
 from hashell.stack.lrmd.core import Executor
+from hashell.stack.wire.remote.connection import RemoteStream, make_server_factory
 from hashell.stack.wire.remote.credentials import Credentials
 from hashell.stack.wire.remote.gnutls import Tls
 from hashell.stack.wire.remote.messages import NOTIFY, PROXY, REPLY, number_of, with_remote_header
-from hashell.stack.wire.remote.stream import RemoteStream, make_server_factory
 
 _OK, _NOT_RUNNING = 0, 7
 

@@ -9,7 +9,7 @@ from lxml import etree
 
 from hashell.client.cib_commands import CibCommand, cib_commands, is_acl_filtered
 from hashell.model.cib.document import CallOption
-from hashell.model.request.apply import CibRequest, RequestContext, perform
+from hashell.model.cib_requests.request_processing import CibRequest, RequestContext, perform
 from hashell.model.text.xml_format import compact, parse
 from tests.model.randomcib import BASE, mutate
 from tests.status.clusters import cluster

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.client.cluster_source import FileSource
-from hashell.client.connect import open_cluster
-from hashell.grammar.cib import Cib
+from hashell.client.cluster_factory import open_cluster
+from hashell.client.cluster_selection import FileSource
+from hashell.grammar.cib_object_access import Cib
 from hashell.model.diagnostics import HashellError
 
 CIB = (

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from hashell.client.cluster_source import FileSource
-from hashell.client.connect import open_cluster
-from hashell.grammar.cib import Cib
-from hashell.grammar.edit import objects
+from hashell.client.cluster_factory import open_cluster
+from hashell.client.cluster_selection import FileSource
+from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.edit import deletion_and_renaming
 from hashell.model.cib.limits import find_limit_violation
 from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
@@ -35,7 +35,7 @@ async def test_a_change_is_written_as_text(tmp_path: Path) -> None:
     path = tmp_path / "lab.crm"
     path.write_text(TEXT + "primitive old ocf:pacemaker:Dummy\n")
     drawn = await open_cluster(FileSource(path))
-    await drawn.change(lambda cib: objects.delete(cib, ["old"]))
+    await drawn.change(lambda cib: deletion_and_renaming.delete(cib, ["old"]))
     assert path.read_text() == TEXT
 
 

@@ -12,7 +12,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from hashell.client.cluster_source import LiveSource
+from hashell.client.cluster_selection import LiveSource
 from hashell.client.durability_diagnostics import ChangeNotStored, find_storage_failure
 from hashell.client.live_cluster import LiveCluster
 from hashell.grammar.tokenizer import logical_lines
@@ -22,10 +22,10 @@ from hashell.model.text.xml_format import parse
 from hashell.shell.execute import run_line, run_reporting_errors
 from hashell.shell.session import Session
 from hashell.stack.cib.storage import CibDirectory
-from hashell.stack.wire.cib.storage_report import StorageReport
-from hashell.status.dashboard.build import build_board
+from hashell.stack.wire.cib.storage_error_report import StorageReport
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.dashboard.status_from_cib import build_board
 from tests.patience import DEADLINE
 from tests.stack.cib.test_daemon import DUMMY, Stack, connected, stack  # noqa: F401
 

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from hashell.client import live_cluster as client_live_cluster
-from hashell.client.cluster import Cluster
-from hashell.client.cluster_source import LiveSource
-from hashell.client.connect import open_cluster
+from hashell.client.cluster_factory import open_cluster
+from hashell.client.cluster_interface import Cluster
+from hashell.client.cluster_selection import LiveSource
 from hashell.model.cib.document import Rc
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.client.cluster_source import LiveSource
-from hashell.client.connect import open_cluster
+from hashell.client.cluster_factory import open_cluster
+from hashell.client.cluster_selection import LiveSource
 from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
 from tests.client.manager import Manager
 

@@ -21,15 +21,15 @@ from lxml import etree
 
 from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import new_working_set, schedule
+from hashell.stack.pengine.data_model import Node, Resource
 from hashell.stack.pengine.enums import INF, Role, Variant
-from hashell.stack.pengine.state import Node, Resource
 from hashell.stack.pengine.unpack import unpack_cluster
 from hashell.stack.pengine.unpack.constraints.ticket import unpack_ticket
 from hashell.stack.pengine.unpack.health import health_score
 from hashell.stack.pengine.unpack.schema_upgrade import upgrade
 from hashell.stack.pengine.working_set import WorkingSet
-from hashell.status.dashboard.build import build_board
 from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.dashboard.status_from_cib import build_board
 from hashell.status.dashboard.status_model import Board
 from hashell.tui.rows.status_table_rows import Folds, board_columns, board_rows
 from tests.conformance.scheduler_runner import cases_dir, load

@@ -10,14 +10,14 @@ from typing import cast
 import pytest
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, is_local_address
+from hashell.client.host_command_runner import Host, is_local_address
 from hashell.deploy import cluster_init, cluster_join, node_control
 from hashell.deploy.cluster_init import conf_text, ensure_authkey
 from hashell.deploy.cluster_join import JoinTarget
 from hashell.deploy.corosync.conf_validation import validate_conf
-from hashell.deploy.local_cluster import LocalCluster
+from hashell.deploy.init_and_join_options import Options
+from hashell.deploy.local_cluster_interface import LocalCluster
 from hashell.deploy.machines.addresses import check_address_free
-from hashell.deploy.options import Options
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.shell.commands.cluster.setup_options import parse_options
@@ -26,7 +26,7 @@ from hashell.stack.corosyncconf.template import generate_corosync_conf
 from hashell.stack.corosyncconf.text_reader import CorosyncText, parse_configured_cluster
 from hashell.status.membership.output import status_json
 from hashell.status.membership.ring_status import RingView, Votes
-from tests.deploy.machines.test_system_integration import Machine
+from tests.deploy.machines.test_systemd_and_firewall_setup import Machine
 from tests.hashellcommand import parse_words
 
 TWO = {"node1": "192.0.2.11", "node2": "192.0.2.12"}

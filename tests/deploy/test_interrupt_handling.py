@@ -15,17 +15,17 @@ import pytest
 
 from hashell.api import moves
 from hashell.client.diagnostics import CommandFailed, HostChanged
-from hashell.client.hosts import Host
-from hashell.deploy import cluster_join, cluster_remove, lock, node_control, peer_cib, snapshot
+from hashell.client.host_command_runner import Host
+from hashell.deploy import cluster_join, cluster_remove, config_file_backups, lock, node_control, peer_cib_download
 from hashell.deploy.cluster_join import JoinTarget
+from hashell.deploy.config_file_backups import Snapshot
 from hashell.deploy.corosync import certificates, conf_updates, quorum_device
+from hashell.deploy.init_and_join_options import Options
 from hashell.deploy.interrupt_handling import all_or_nothing, uninterrupted
-from hashell.deploy.local_cluster import LocalCluster
+from hashell.deploy.local_cluster_interface import LocalCluster
 from hashell.deploy.lock import lock_node_list
-from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan, Step, execute_plan
 from hashell.deploy.sbd import fencing, rollout
-from hashell.deploy.snapshot import Snapshot
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.settings import NodeSettings
 from hashell.shell.commands.cluster import corosync_conf
@@ -79,7 +79,7 @@ def ends() -> Iterator[list[int]]:
 @pytest.fixture(autouse=True)
 def bundle(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Where the certificate of a quorum device is."""
-    for module in (certificates, snapshot, cluster_remove):
+    for module in (certificates, config_file_backups, cluster_remove):
         monkeypatch.setattr(module, "BUNDLE_PATH", tmp_path / "bundle")
     return tmp_path / "bundle"
 
@@ -151,7 +151,7 @@ class Disk(Host):
 
 
 def test_a_node_that_does_not_stop_is_not_called_taken_back(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(snapshot, "replace", lambda host, **_: host)
+    monkeypatch.setattr(config_file_backups, "replace", lambda host, **_: host)
     told, done = Told(), list[str]()
     host = Disk(tmp_path, "node1", fails="cluster stop")
     Snapshot([host]).restore(told, [host], lambda: done.append("further"))
@@ -301,7 +301,7 @@ def _answers_on(monkeypatch: pytest.MonkeyPatch, serving: Disk, *, online: bool 
         said = cib.replace(status, "") if "configure" in words else status * (host is serving)
         return subprocess.CompletedProcess([], int(not said), said.encode())
 
-    monkeypatch.setattr(peer_cib, "run_hashell_on", elsewhere)
+    monkeypatch.setattr(peer_cib_download, "run_hashell_on", elsewhere)
     monkeypatch.setattr(cluster_remove, "run_hashell_on", lambda host, words: host.run(f"hashell cluster {words}"))
 
 

@@ -10,10 +10,10 @@ from typing import cast
 import pytest
 
 from hashell.client.diagnostics import HostChanged, Note, failed
-from hashell.client.hosts import Host
+from hashell.client.host_command_runner import Host
 from hashell.deploy import cluster_init, cluster_remove
-from hashell.deploy.local_cluster import LocalCluster
-from hashell.deploy.options import Options
+from hashell.deploy.init_and_join_options import Options
+from hashell.deploy.local_cluster_interface import LocalCluster
 from hashell.deploy.plan import Plan, Step, execute_plan
 from hashell.deploy.progress_events import ProgressCallback, note
 from hashell.model.diagnostics import Diagnostic, HashellError

@@ -11,10 +11,10 @@ import pytest
 from prometheus_client import CollectorRegistry
 from prometheus_client.parser import text_string_to_metric_families
 
-from hashell.client.cluster_source import FileSource
+from hashell.client.cluster_selection import FileSource
 from hashell.exporter.collector import ClusterCollector
 from hashell.exporter.main import main, serve
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit.nvpairs import set_option
 from hashell.model.text.xml_format import pretty
 from tests.status.clusters import cluster

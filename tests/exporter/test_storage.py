@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.client.cluster_source import LiveSource
+from hashell.client.cluster_selection import LiveSource
 from hashell.exporter import drbd, sbd, storage_tool_runner
 from hashell.exporter.collector import ClusterCollector
 from hashell.settings import NodeSettings

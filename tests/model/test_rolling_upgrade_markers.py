@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.deploy.migration import standby_and_maintenance
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib_object_access import Cib
 from hashell.model.rolling_upgrade_markers import RollingMarker, find_rolling_markers, in_maintenance, in_standby
 from tests.deploy.migration.world import World
 

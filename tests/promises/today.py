@@ -19,7 +19,7 @@ from prometheus_client import CollectorRegistry
 
 from hashell import api
 from hashell.cli import main
-from hashell.client.cluster_source import FileSource
+from hashell.client.cluster_selection import FileSource
 from hashell.exporter import health
 from hashell.exporter.cluster_metrics import corosync_families
 from hashell.exporter.collector import ClusterCollector

@@ -14,11 +14,11 @@ import pytest
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.diagnostics import HashellError
 from hashell.model.operation import OperationResult
-from hashell.ra import process
+from hashell.ra import subprocess_runner
 from hashell.ra.agent import AgentId, AgentJob
-from hashell.ra.process import LimitedText
 from hashell.ra.registry import AgentRegistry
 from hashell.ra.results import exit_reason
+from hashell.ra.subprocess_runner import LimitedText
 from hashell.settings import NodeSettings
 
 
@@ -80,7 +80,7 @@ async def test_an_agent_waits_for_a_process_to_be_had(settings: NodeSettings, mo
             raise OSError(refused[-1], os.strerror(refused.pop()))
         return whole(*args, **options)  # type: ignore[call-overload]
 
-    monkeypatch.setattr(process.subprocess, "Popen", scarce)
+    monkeypatch.setattr(subprocess_runner.subprocess, "Popen", scarce)
     result = await run(settings, "chatty", "monitor")
     assert result.reason == "too much to say" and not refused
     refused += [errno.ENOENT, errno.EACCES]
@@ -91,7 +91,7 @@ async def test_an_agent_waits_for_a_process_to_be_had(settings: NodeSettings, mo
 async def test_what_an_agent_starts_does_not_come_before_others_as_its_executor_does(tmp_path: Path) -> None:
     os.setpriority(os.PRIO_PROCESS, 0, -5)
     try:
-        running = await process.RunningProcess.begin(["nice"], env=os.environ, cwd=tmp_path)
+        running = await subprocess_runner.RunningProcess.begin(["nice"], env=os.environ, cwd=tmp_path)
         assert (await running.wait(20)).stdout == "0\n"
         assert os.getpriority(os.PRIO_PROCESS, 0) == -5
         assert subprocess.run(["nice"], capture_output=True, text=True, check=True).stdout == "-5\n"

@@ -9,7 +9,7 @@ import subprocess
 from pathlib import Path
 
 from hashell.ra.orphaned_processes import AgentRecord
-from hashell.ra.process import RunningProcess
+from hashell.ra.subprocess_runner import RunningProcess
 from hashell.settings import NodeSettings
 from hashell.stack.lrmd.daemon import ExecutorDaemon
 

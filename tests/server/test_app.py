@@ -7,7 +7,7 @@ import time
 import aiohttp
 import pytest
 
-from hashell.client.cluster_source import LiveSource
+from hashell.client.cluster_selection import LiveSource
 from hashell.server import limits
 from hashell.server.app import create_app, create_checks_app
 from hashell.server.authentication import Authenticator

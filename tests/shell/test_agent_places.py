@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from hashell.authoring import agents
-from hashell.ra import tool_launchers
+from hashell.authoring import agent_metadata_lookup
+from hashell.ra import pacemaker_tool_wrappers
 from hashell.settings import NodeSettings
 from hashell.stack.embedded import EmbeddedCluster
-from hashell.stack.embedded.layout import own_agents
+from hashell.stack.embedded.node_paths_and_config import own_agents
 
 
 @pytest.mark.parametrize("installed", [True, False])
@@ -21,10 +21,12 @@ def test_ours_are_not_for_a_pacemaker_that_is_stopped(
     program = tmp_path / "pacemakerd"
     if installed:
         program.touch()
-    monkeypatch.setattr(tool_launchers, "is_real_tool", partial(tool_launchers.is_real_tool, directory=program.parent))
+    monkeypatch.setattr(
+        pacemaker_tool_wrappers, "is_real_tool", partial(pacemaker_tool_wrappers.is_real_tool, directory=program.parent)
+    )
     nobody = NodeSettings(ipc_prefix=f"nobody-{tmp_path.name[-12:]}-")
-    assert agents._has_bundled_agents(nobody) is not installed
-    assert agents._has_bundled_agents(NodeSettings(ipc_prefix=nobody.ipc_prefix, embedded=True))
+    assert agent_metadata_lookup._has_bundled_agents(nobody) is not installed
+    assert agent_metadata_lookup._has_bundled_agents(NodeSettings(ipc_prefix=nobody.ipc_prefix, embedded=True))
 
 
 def test_agents_of_an_embedded_cluster_are_there_before_it_runs(

@@ -6,7 +6,7 @@ import shlex
 
 import pytest
 
-from hashell.model.command_traits import CommandTraits
+from hashell.model.shell_command_side_effects import CommandTraits
 from hashell.shell.command_classification import classify_command
 from hashell.shell.command_types import iter_unique_levels
 from hashell.shell.commandtable.root import root_level

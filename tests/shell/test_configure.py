@@ -143,7 +143,7 @@ def test_edit_takes_the_text_over(
 def test_somebody_at_a_terminal_is_told_what_a_file_has_changed(
     hashell: Hashell, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    from hashell.shell.commands.configure.loading import load
+    from hashell.shell.commands.configure.load_command import load
     from hashell.shell.session import Session
 
     (tmp_path / "two.crm").write_text("primitive a Dummy\nprimitive b Dummy\n")

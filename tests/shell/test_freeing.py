@@ -11,13 +11,13 @@ from typing import cast
 import pytest
 from lxml import etree
 
-from hashell.grammar.cib import Cib
-from hashell.grammar.edit import nodes, nvpairs, roles
+from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.edit import meta_attributes, nodes, nvpairs
 from hashell.model.diagnostics import HashellError
-from hashell.shell.commands.confirmations.maintenance_end import confirm_edit
+from hashell.shell.commands.confirmations.maintenance_mode_exit import confirm_edit
 from hashell.shell.session import Session
-from hashell.status.simulation.change_effects import effects
 from hashell.status.simulation.outage_prediction import check_leaves_nothing, describe_stop_risk, find_fenced_by_stop
+from hashell.status.simulation.resource_impact_text import effects
 from tests.hashellcommand import Hashell
 from tests.shell.runningcib import let_run
 
@@ -55,7 +55,7 @@ def lose_node2(cib: etree._Element) -> None:
     "edit",
     [
         lambda cib: nvpairs.delete_parameter(cib, "web", "maintenance", tag="meta_attributes"),
-        lambda cib: roles.set_meta(cib, "web", "maintenance", "false", follow=True),
+        lambda cib: meta_attributes.set_meta(cib, "web", "maintenance", "false", follow=True),
     ],
 )
 def test_however_it_ends(cib: etree._Element, edit: Callable[[Cib], object]) -> None:
@@ -67,7 +67,7 @@ def test_however_it_ends(cib: etree._Element, edit: Callable[[Cib], object]) -> 
 def test_another_change_is_not_asked_about(cib: etree._Element) -> None:
     lose_node2(cib)
     cib.set("have-quorum", "0")
-    assert questions(cib, lambda cib: roles.set_target_role(cib, "db", "Stopped", follow=True)) == []
+    assert questions(cib, lambda cib: meta_attributes.set_target_role(cib, "db", "Stopped", follow=True)) == []
 
 
 def test_a_node_is_not_forgotten_with_what_would_go_on_running_there(cib: etree._Element) -> None:
@@ -91,7 +91,7 @@ def test_also_by_leaving_a_group(cib: etree._Element) -> None:
 def test_what_follows_when_the_quorum_is_back_is_asked_now(cib: etree._Element) -> None:
     lose_node2(cib)
     cib.set("have-quorum", "0")
-    asked = questions(cib, lambda cib: roles.set_meta(cib, "web", "maintenance", "false", follow=True))
+    asked = questions(cib, lambda cib: meta_attributes.set_meta(cib, "web", "maintenance", "false", follow=True))
     assert [one.partition(",")[0] for one in asked] == ["web would be started once there is quorum"]
 
 
@@ -146,7 +146,7 @@ def _ban_everywhere(cib: Cib) -> None:
 @pytest.mark.parametrize(
     "edit",
     [
-        lambda cib: roles.set_target_role(cib, "edge", "Stopped", follow=True),
+        lambda cib: meta_attributes.set_target_role(cib, "edge", "Stopped", follow=True),
         _ban_everywhere,
         lambda cib: cib.section("resources").remove(cib.resource("edge")),
     ],
@@ -159,7 +159,7 @@ def test_however_the_connection_of_a_remote_node_stops(
     (asked,) = questions(with_remote, edit)
     assert asked.startswith(harm)
     assert any(said.startswith(harm) for said in effects(with_remote, _edited(with_remote, edit)))
-    assert questions(with_remote, lambda cib: roles.set_target_role(cib, "far", "Stopped", follow=True)) == []
+    assert questions(with_remote, lambda cib: meta_attributes.set_target_role(cib, "far", "Stopped", follow=True)) == []
     nodes.set_transient(with_remote, "edge", "maintenance", None)
     assert questions(with_remote, edit) == []
 

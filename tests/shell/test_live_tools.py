@@ -397,19 +397,19 @@ def test_changes_of_others_are_kept_when_they_do_not_overlap() -> None:
 
 
 def test_an_order_is_no_conflict_with_other_changes() -> None:
-    from hashell.grammar.cib import Cib
-    from hashell.grammar.edit import roles
+    from hashell.grammar.cib_object_access import Cib
+    from hashell.grammar.edit import meta_attributes
 
-    own, calls = roles.set_target_role, []
+    own, calls = meta_attributes.set_target_role, []
 
     def slowly(cib: Cib, name: str, role: str, **options: bool) -> None:
         calls.append(name)
         if len(calls) == 1:
-            with patch.object(roles, "set_target_role", own):
+            with patch.object(meta_attributes, "set_target_role", own):
                 assert run("configure", "property", "batch-limit=9").code == 0
         own(cib, name, role, **options)
 
-    with patch.object(roles, "set_target_role", slowly):
+    with patch.object(meta_attributes, "set_target_role", slowly):
         stopped = run("resource", "stop", "q")
     assert stopped.code == 0 and len(calls) == 2, stopped.err
     shown = run("configure", "show").out

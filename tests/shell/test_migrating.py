@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.client.hosts import Host
+from hashell.client.host_command_runner import Host
 from hashell.deploy.migration.resume_state import RollingJob
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings

@@ -10,7 +10,7 @@ import pytest
 from hashell.cli import main
 from hashell.deploy import node_control
 from hashell.model.exit_codes import ExitCode
-from hashell.stack.wire.corosync.clients import CmapClient
+from hashell.stack.wire.corosync.ipc_clients import CmapClient
 from hashell.stack.wire.ipc.client import IpcError
 
 

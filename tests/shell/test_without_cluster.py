@@ -8,7 +8,7 @@ import pytest
 
 from hashell.settings import NodeSettings
 from hashell.stack.embedded import EmbeddedCluster
-from hashell.stack.embedded.layout import Plan, node_settings
+from hashell.stack.embedded.node_paths_and_config import Plan, node_settings
 from tests.hashellcommand import CIB, Hashell
 
 
@@ -149,7 +149,11 @@ def test_a_machine_in_no_cluster_is_told_how_to_begin(
 ) -> None:
     """`cluster start` would lead nowhere there, and says so, too."""
     own = NodeSettings(corosync_conf=tmp_path / "corosync.conf", run_dir=tmp_path, ipc_prefix="hnone-")
-    for module in ("hashell.client.cluster_source", "hashell.client.hosts", "hashell.deploy.node_control"):
+    for module in (
+        "hashell.client.cluster_selection",
+        "hashell.client.host_command_runner",
+        "hashell.deploy.node_control",
+    ):
         monkeypatch.setattr(f"{module}.NodeSettings", lambda: own)
     for words in ("status", "cluster start", "cluster run true"):
         said = alone(*words.split()).err

@@ -14,8 +14,8 @@ import sys
 from collections import Counter
 from collections.abc import Callable
 
-from hashell.stack.effects import Effect
-from hashell.stack.membership.effects import SendPacket
+from hashell.stack.io_effects import Effect
+from hashell.stack.membership.io_effects import SendPacket
 from hashell.stack.membership.totem.packets import PacketError
 from hashell.stack.membership.transport.knet.config import KnetConfig, LinkConfig
 from hashell.stack.membership.transport.knet.core import KnetCore

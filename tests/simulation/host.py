@@ -15,9 +15,9 @@ from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.cib.document import CallOption
 from hashell.model.operation import Operation, OperationResult
 from hashell.ra.agent import AgentId
-from hashell.stack.crmd import effects as fx
+from hashell.stack.crmd import io_effects as fx
 from hashell.stack.crmd.core import Controller
-from hashell.stack.effects import (
+from hashell.stack.io_effects import (
     AskCib,
     CancelTimer,
     Effect,

@@ -8,7 +8,7 @@ from functools import partial
 
 from hashell.stack.corosyncconf.timing import MIN_PING_TIMEOUT_MS
 from hashell.stack.membership.core import RingConfig
-from hashell.stack.membership.effects import SendPacket
+from hashell.stack.membership.io_effects import SendPacket
 from hashell.stack.membership.totem.config import NET_MTU_OVERHEAD, TotemConfig
 from hashell.stack.membership.totem.packets import MCAST
 from hashell.stack.membership.transport.knet.core import KnetCore

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any
 
-from hashell.stack.effects import CancelTimer, Effect, Exit, LogLine, SetTimer
+from hashell.stack.io_effects import CancelTimer, Effect, Exit, LogLine, SetTimer
 from hashell.stack.supervisor import core
 from hashell.stack.supervisor.core import Kill, Panic, ReportState, Spawn, Supervisor, Terminate
 from tests.simulation.daemons.attributes import AttributeManager

@@ -9,10 +9,10 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption, empty_cib
 from hashell.model.cib.version import CibVersion
-from hashell.model.request.apply import CibRequest as Request
-from hashell.model.request.apply import RequestContext, operation_kind, perform, perform_query
-from hashell.stack.crmd.state_tables import State
-from hashell.stack.effects import AskCib
+from hashell.model.cib_requests.request_processing import CibRequest as Request
+from hashell.model.cib_requests.request_processing import RequestContext, operation_kind, perform, perform_query
+from hashell.stack.crmd.state_machine_tables import State
+from hashell.stack.io_effects import AskCib
 from tests.simulation.host import ControllerHost, Machine
 from tests.simulation.remotes import RemoteMachines
 from tests.simulation.scheduler import compute

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.stack.effects import Effect
-from hashell.stack.membership.autotoken.core import CommonToken
+from hashell.stack.io_effects import Effect
+from hashell.stack.membership.auto_token_timeout.core import CommonToken
 from hashell.stack.membership.core import RingConfig
 from hashell.stack.membership.totem.config import TotemConfig
 from hashell.stack.membership.votequorum.quorum_calculation import VoteConfig

@@ -8,13 +8,13 @@ from dataclasses import replace
 import pytest
 from lxml import etree
 
-from hashell.client.cluster_source import LiveSource
+from hashell.client.cluster_selection import LiveSource
 from hashell.client.fencing.history import FencingEvent
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.status.fencing_reasons import FencingReasons, fail_on_fencing
 from tests.status.clusters import cluster
-from tests.tui.sources.test_targets import FailingFencer
+from tests.tui.data_sources.test_monitored_clusters import FailingFencer
 
 STOP = '<lrm_rsc_op operation="stop" operation_key="www_stop_0" rc-code="1" op-status="0" exit-reason="will not die"/>'
 

@@ -6,9 +6,9 @@ import pytest
 from lxml import etree
 
 from hashell.model.values.dates import from_epoch
-from hashell.status.dashboard.build import build_board
-from hashell.status.dashboard.notices import notices_of
+from hashell.status.dashboard.informational_notices import notices_of
 from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.dashboard.status_from_cib import build_board
 from hashell.status.time_formats import format_clock
 from hashell.status.why.explain import explain_resource
 from tests.stack.pengine.cibs import NOW, cib, clone, group, options, primitive, state

@@ -14,13 +14,13 @@ from textual.screen import Screen
 from textual.widgets import Label, OptionList
 from textual.worker import WorkerFailed
 
-from hashell.client.cluster_source import FileSource
+from hashell.client.cluster_selection import FileSource
 from hashell.model.text.xml_format import pretty
-from hashell.status.why.resource_node_event_views import DetailReport
-from hashell.tui.actions import view_actions
+from hashell.status.why.detail_reports import DetailReport
+from hashell.tui.actions import read_only_actions
 from hashell.tui.app import Monitor
+from hashell.tui.data_sources.monitored_clusters import parse_target
 from hashell.tui.screens.object_details import StoryView
-from hashell.tui.sources.targets import parse_target
 from hashell.tui.startup import build
 from hashell.tui.widgets.grid import Grid
 from hashell.tui.widgets.wrapped_text import Prose
@@ -59,7 +59,7 @@ async def test_a_lost_connection_is_said_at_once_and_its_return_too() -> None:
 
 
 async def test_a_frozen_daemon_is_stale_until_it_answers(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("hashell.tui.sources.snapshot_feed.SILENCE_SECONDS", DEADLINE)
+    monkeypatch.setattr("hashell.tui.data_sources.status_update_loop.SILENCE_SECONDS", DEADLINE)
     stage = Stage()
     async with stage.open() as (app, pilot):
         stage.frozen = True
@@ -132,13 +132,13 @@ async def test_the_first_row_offers_what_the_problems_above_it_need() -> None:
 
 
 async def test_a_story_that_comes_late_opens_over_nothing_else(monkeypatch: pytest.MonkeyPatch) -> None:
-    go_on, read = threading.Event(), view_actions.explain_row
+    go_on, read = threading.Event(), read_only_actions.explain_row
 
     def slow(*about: Any) -> DetailReport:
         go_on.wait(30)
         return read(*about)
 
-    monkeypatch.setattr(view_actions, "explain_row", slow)
+    monkeypatch.setattr(read_only_actions, "explain_row", slow)
     async with Stage().open() as (app, pilot):
         for away in ("escape", "2"):
             go_on.clear()
@@ -249,7 +249,7 @@ async def test_slow_computations_do_not_block_the_screen(monkeypatch: pytest.Mon
     def slowly(*_: object) -> None:
         asyncio.run_coroutine_threadsafe(gate.wait(), loop).result()
 
-    monkeypatch.setattr("hashell.tui.actions.view_actions.lose_node", slowly)
+    monkeypatch.setattr("hashell.tui.actions.read_only_actions.lose_node", slowly)
     async with stage.open() as (app, pilot):
         app.grid().go_to("(nodes)", "node1")
         await press(pilot, "w", "down")

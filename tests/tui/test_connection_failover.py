@@ -13,9 +13,9 @@ from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.tui import connection_failover
 from hashell.tui.app import Monitor
 from hashell.tui.connection_failover import check_reachable
-from hashell.tui.sources import snapshot_feed
-from hashell.tui.sources.snapshot_feed import SnapshotSource
-from hashell.tui.sources.targets import MonitorTarget
+from hashell.tui.data_sources import status_update_loop
+from hashell.tui.data_sources.monitored_clusters import MonitorTarget
+from hashell.tui.data_sources.status_update_loop import SnapshotSource
 from tests.status.clusters import cluster
 from tests.tui.stage import Stage, header, press, rows, text_of, until
 
@@ -23,7 +23,7 @@ from tests.tui.stage import Stage, header, press, rows, text_of, until
 @pytest.fixture(autouse=True)
 def hasty(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     monkeypatch.setattr(connection_failover, "RETURN_SECONDS", 0.01)
-    monkeypatch.setattr(snapshot_feed, "RETRY_SECONDS", 0.01)
+    monkeypatch.setattr(status_update_loop, "RETRY_SECONDS", 0.01)
     yield
 
 
@@ -137,9 +137,9 @@ async def test_it_refuses_where_no_node_answers_or_the_user_is_not_let_in(fault:
 
 
 async def test_a_silent_node_is_given_up(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(snapshot_feed, "REPLY_TIMEOUT_SECONDS", 0.01)
-    monkeypatch.setattr(snapshot_feed, "PULSE_SECONDS", 0.01)
-    monkeypatch.setattr(snapshot_feed, "SILENCE_SECONDS", 0.05)
+    monkeypatch.setattr(status_update_loop, "REPLY_TIMEOUT_SECONDS", 0.01)
+    monkeypatch.setattr(status_update_loop, "PULSE_SECONDS", 0.01)
+    monkeypatch.setattr(status_update_loop, "SILENCE_SECONDS", 0.05)
     first, second, app = pair()
     async with app.run_test(size=(120, 34)) as pilot:
         await until(pilot, lambda: not app.view.trouble)

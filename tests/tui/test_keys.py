@@ -16,7 +16,7 @@ from hashell.model.text.xml_format import pretty
 from hashell.status.history.history_files import stored_records
 from hashell.status.history.replay import Replay
 from hashell.tui.app import Monitor
-from hashell.tui.changes.progress import ProgressCallback
+from hashell.tui.cluster_changes.action_completion_wait import ProgressCallback
 from hashell.tui.editor.graph_and_fencing_screens import FencingScreen
 from hashell.tui.editor.screen import Studio
 from hashell.tui.history.history_screen import PastView

@@ -12,16 +12,16 @@ from pathlib import Path
 import pytest
 
 from hashell.api.cib_edits_for_actions import Action
-from hashell.client.cluster_source import LiveSource
-from hashell.client.connect import open_cluster
+from hashell.client.cluster_factory import open_cluster
+from hashell.client.cluster_selection import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.stack.embedded.cluster import EmbeddedCluster
-from hashell.stack.embedded.layout import own_agents
+from hashell.stack.embedded.node_paths_and_config import own_agents
 from hashell.stack.supervisor.process_cleanup import marked_processes
-from hashell.status.dashboard.build import read_board
+from hashell.status.dashboard.status_from_cib import read_board
 from hashell.tui.app import Monitor
-from hashell.tui.changes.executor import ClusterChangeExecutor
-from hashell.tui.sources.targets import target_for_source
+from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
+from hashell.tui.data_sources.monitored_clusters import target_for_source
 from tests.tui.stage import header, press, rows, until
 
 pytestmark = pytest.mark.timeout(600)

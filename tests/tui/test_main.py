@@ -13,14 +13,14 @@ import pytest
 from lxml import etree
 
 from hashell.api.cib_edits_for_actions import Action
-from hashell.client.cluster_source import FileSource
+from hashell.client.cluster_selection import FileSource
 from hashell.client.diagnostics import Refused
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import parse, pretty
-from hashell.tui.changes.executor import ClusterChangeExecutor
+from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
 from hashell.tui.main import disable_flow_control, main
-from hashell.tui.web import monitor_command
+from hashell.tui.web_server import monitor_command
 from tests.status.clusters import cluster
 
 

@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from hashell.tui.web import PAGE
+from hashell.tui.web_server import PAGE
 
 textual_serve = pytest.importorskip("textual_serve")
 

@@ -9,9 +9,9 @@ import pytest
 from textual.pilot import Pilot
 
 from hashell.tui.app import Monitor
+from hashell.tui.data_sources.status_update_loop import Feed
 from hashell.tui.panes.detail_pane import Beside, Lines
 from hashell.tui.screens.object_details import StoryView
-from hashell.tui.sources.snapshot_feed import Feed
 from tests.status.clusters import cluster
 from tests.tui.stage import Stage, until
 

@@ -7,14 +7,14 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.client.cluster_source import FileSource
+from hashell.client.cluster_selection import FileSource
 from hashell.status.dashboard.pending_starts import GRACE, group_pending_starts
 from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.live.snapshot_reader import Reader
 from hashell.tui.app import Monitor
+from hashell.tui.data_sources.monitored_clusters import target_for_source
 from hashell.tui.panes.detail_pane import Beside
 from hashell.tui.panes.header import problems_text
-from hashell.tui.sources.targets import target_for_source
 from tests.stack.pengine.cibs import cib as made
 from tests.stack.pengine.cibs import primitive
 from tests.status.clusters import cluster
@@ -175,7 +175,7 @@ async def test_a_start_that_does_not_come_becomes_a_problem_by_itself(monkeypatc
         return shot
 
     monkeypatch.setattr("tests.tui.stage.Source.snapshot", look)
-    monkeypatch.setattr("hashell.tui.sources.snapshot_feed.GRACE", -1)
+    monkeypatch.setattr("hashell.tui.data_sources.status_update_loop.GRACE", -1)
     stage = Stage(cib)
     async with stage.open() as (app, pilot):
         await until(pilot, lambda: "vip is not running" in text_of(app, "#problems-line"))

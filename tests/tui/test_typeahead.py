@@ -10,8 +10,8 @@ from textual import events
 
 from hashell.tui import typeahead
 from hashell.tui.app import Monitor
+from hashell.tui.editor.commit_review_screen import Review
 from hashell.tui.editor.form_view import FormView
-from hashell.tui.editor.review import Review
 from hashell.tui.editor.screen import Studio
 from hashell.tui.screens.dialogs import Confirm, TypeName
 from tests.tui.editor.desk import cib_file, monitor, shown, studio

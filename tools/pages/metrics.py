@@ -7,7 +7,7 @@ from pathlib import Path
 
 from prometheus_client.core import GaugeMetricFamily
 
-from hashell.client.cluster_source import FileSource
+from hashell.client.cluster_selection import FileSource
 from hashell.exporter import drbd, health, sbd
 from hashell.exporter.cluster_metrics import corosync_families
 from hashell.exporter.collector import COLLECTOR_TIMEOUT, ClusterCollector

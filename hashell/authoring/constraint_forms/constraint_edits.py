@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from hashell.grammar.constraint_text.conditions import DATE, build_condition_prefix, list_condition_prefixes
 from hashell.grammar.constraint_text.constraint_descriptions import (
     is_pair,
     list_resource_prefixes,
@@ -24,6 +23,7 @@ from hashell.grammar.constraint_text.constraint_fields import (
     PREFERS,
     WITH,
 )
+from hashell.grammar.constraint_text.rule_expressions import DATE, build_condition_prefix, list_condition_prefixes
 from hashell.grammar.constraint_text.sentence_fragments import Values, key
 
 # The statement keyword for each relation.

@@ -8,7 +8,7 @@ from itertools import takewhile
 from lxml import etree
 
 from hashell.authoring.draft.differences import GONE
-from hashell.grammar.cib import Cib, object_id
+from hashell.grammar.cib_object_access import Cib, object_id
 from hashell.grammar.syntax_tree import CONTAINERS, keyword_of
 from hashell.lightclass import dataclass
 from hashell.model.query import CibQuery

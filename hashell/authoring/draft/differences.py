@@ -6,7 +6,7 @@ import copy
 
 from lxml import etree
 
-from hashell.grammar.cib import Cib, object_id
+from hashell.grammar.cib_object_access import Cib, object_id
 from hashell.grammar.syntax_tree import CONTAINERS, RESOURCES, attributes
 from hashell.model.text.xml_format import canonical
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from hashell.grammar.cib import object_error, object_id
-from hashell.grammar.configuration import Configuration
-from hashell.grammar.edit import objects
+from hashell.grammar.cib_object_access import object_error, object_id
+from hashell.grammar.cib_object_rendering import Configuration
+from hashell.grammar.edit import deletion_and_renaming
 from hashell.grammar.edit.apply import Mode, apply_statements
 from hashell.grammar.edit.legacy_syntax_conversion import preserve_stored
 from hashell.grammar.syntax_tree import Statement, keyword_of
@@ -32,10 +32,10 @@ def put_statements(config: Configuration, statements: Sequence[Statement], inste
         heir = next((s for s in statements if s.keyword == keyword_of(old)), None)
         replaced = instead in names or "" in names
         if not replaced and heir is not None and old.tag != "node":
-            objects.rename(config, instead, heir.id)
+            deletion_and_renaming.rename(config, instead, heir.id)
         apply_statements(config, statements, Mode.EDIT)
         if not replaced and (heir is None or old.tag == "node"):
-            objects.delete(config, [instead])
+            deletion_and_renaming.delete(config, [instead])
         return not replaced and heir is not None
 
 

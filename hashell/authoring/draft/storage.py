@@ -16,9 +16,8 @@ from lxml import etree
 
 from hashell.atomicfile import write_atomically
 from hashell.authoring.draft.differences import differences
-from hashell.client.cluster_source import Source
+from hashell.client.cluster_selection import Source
 from hashell.client.diagnostics import failed
-from hashell.client.undo.change import change_between
 from hashell.client.undo.history_file import (
     change_from_xml,
     change_to_xml,
@@ -26,8 +25,9 @@ from hashell.client.undo.history_file import (
     record_directory,
     record_name,
 )
+from hashell.client.undo.reversible_config_diff import change_between
 from hashell.client.user_identity import describe_user
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib_object_access import Cib
 from hashell.lightclass import dataclass, replace
 from hashell.model.cib.three_way_merge import merge
 from hashell.model.text.xml_format import compact, parse

@@ -7,15 +7,15 @@ from copy import deepcopy
 from typing import TYPE_CHECKING
 
 from hashell.grammar.checks.start_order import ids_with_ancestors
-from hashell.grammar.cib import Cib, object_id
-from hashell.grammar.constraint_text.dependencies import links_in
+from hashell.grammar.cib_object_access import Cib, object_id
+from hashell.grammar.constraint_text.resource_dependencies import links_in
 from hashell.grammar.diagnostics import AbsentAgent, AbsentFile, NoNetwork
 from hashell.grammar.edit.nvpairs import set_parameter
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.authoring.draft.draft import Finding
+    from hashell.authoring.draft.uncommitted_config import Finding
 
 
 def find_unstartable(findings: Iterable[Finding], cib: Cib) -> dict[str, str]:

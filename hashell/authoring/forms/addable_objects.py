@@ -7,10 +7,10 @@ import re
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 
-from hashell.authoring.forms.factory import WIZARD
+from hashell.authoring.forms.form_selection import WIZARD
 from hashell.authoring.wizards import Wizard, load_wizard, wizard_names
-from hashell.grammar.cib import object_id
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_access import object_id
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.model.query.agents import is_fence_agent, read_agent

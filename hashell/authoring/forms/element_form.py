@@ -14,8 +14,8 @@ from lxml import etree
 from hashell.authoring.forms.field import Field
 from hashell.authoring.forms.field_xml_bindings import Attribute, FieldBinding
 from hashell.authoring.forms.form import require_valid_values
-from hashell.grammar.cib import object_error, object_id
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_access import object_error, object_id
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.ids import IdStore, assign
 from hashell.grammar.render.clauses import Style
 from hashell.grammar.syntax_tree import SECTIONS

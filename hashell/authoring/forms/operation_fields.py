@@ -9,7 +9,7 @@ from lxml import etree
 from hashell.authoring.forms.element_form import Slot
 from hashell.authoring.forms.field_xml_bindings import Operation
 from hashell.authoring.forms.option_fields import option_field
-from hashell.grammar.agents import Action, AgentInfo
+from hashell.grammar.agent_metadata import Action, AgentInfo
 from hashell.lightclass import replace
 from hashell.model.options.resources import OPERATION_OPTIONS
 from hashell.model.values.durations import parse_interval

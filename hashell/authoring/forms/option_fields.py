@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable
 from hashell.authoring.forms.element_form import Slot
 from hashell.authoring.forms.field import Choice, Field
 from hashell.authoring.forms.field_xml_bindings import OtherPairs, Pair
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.lightclass import replace
 from hashell.model.options.cluster import Option
 from hashell.model.options.resources import RESOURCE_OPTIONS

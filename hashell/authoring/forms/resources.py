@@ -11,11 +11,11 @@ from hashell.authoring.forms.field import Choice, Field
 from hashell.authoring.forms.field_xml_bindings import Pair, own_sets
 from hashell.authoring.forms.operation_fields import advised_operations, operation_slots
 from hashell.authoring.forms.option_fields import FLAGS, option_field, option_slots, pairs_slot, resource_options
-from hashell.grammar.agents import AgentDirectory, AgentInfo, Parameter, resolve_agent_name
+from hashell.grammar.agent_metadata import AgentDirectory, AgentInfo, Parameter, resolve_agent_name
 from hashell.grammar.checks.addresses import find_virtual_ips, get_listen_parameter
-from hashell.grammar.checks.values import kind_of
-from hashell.grammar.cib import object_error, object_id
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.checks.attribute_and_parameter_values import kind_of
+from hashell.grammar.cib_object_access import object_error, object_id
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.syntax_tree import keyword_of
 from hashell.lightclass import replace
 from hashell.model.options.fencing import FENCE_OPTIONS

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from hashell.authoring.graph.resource_vertices import Box, port_of
-from hashell.grammar.constraint_text.dependencies import Link
+from hashell.grammar.constraint_text.resource_dependencies import Link
 from hashell.lightclass import dataclass, field
 
 

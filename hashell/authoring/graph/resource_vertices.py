@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 from lxml import etree
 from rich.cells import cell_len
 
-from hashell.grammar.constraint_text.dependencies import Link, Note
+from hashell.grammar.constraint_text.resource_dependencies import Link, Note
 from hashell.grammar.syntax_tree import CONTAINERS, RESOURCES, keyword_of
 from hashell.lightclass import dataclass, field
 

@@ -10,11 +10,11 @@ from collections.abc import Callable, Mapping, Sequence
 
 from lxml import etree
 
-from hashell.client.cluster_source import LiveSource
+from hashell.client.cluster_selection import LiveSource
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.secrets.inventory import OK, Inventory, find_holders
-from hashell.client.secrets.nodes import Nodes
+from hashell.client.secrets.node_discovery import Nodes
 from hashell.client.secrets.update import Update
 from hashell.lightclass import replace
 from hashell.model.cib.secret_references import Secret, add_ban, find_ban, find_owner, is_online, required_secrets

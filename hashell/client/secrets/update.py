@@ -10,7 +10,7 @@ from contextlib import suppress
 
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import Warned
-from hashell.client.hosts import map_hosts
+from hashell.client.host_command_runner import map_hosts
 from hashell.client.secrets.files import Copy, read_copies, write_copies
 from hashell.client.secrets.inventory import Inventory
 from hashell.model.cib.secret_references import Secret, find_ban, required_secrets

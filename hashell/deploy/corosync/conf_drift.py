@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from hashell.client.diagnostics import Warned
-from hashell.client.hosts import Host, local_or_first, map_hosts
+from hashell.client.host_command_runner import Host, local_or_first, map_hosts
 from hashell.deploy.corosync.conf_updates import read_cluster_conf
 from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.text_reader import CorosyncText

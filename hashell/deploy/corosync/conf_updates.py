@@ -7,9 +7,9 @@ import os
 import shlex
 from collections.abc import Callable, Collection, Sequence
 
-from hashell.client.cluster_source import is_running
+from hashell.client.cluster_selection import is_running
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, last_line, local_or_first, map_hosts
+from hashell.client.host_command_runner import Host, last_line, local_or_first, map_hosts
 from hashell.deploy.corosync.conf_validation import (
     addresses_in,
     check_machines,
@@ -18,8 +18,8 @@ from hashell.deploy.corosync.conf_validation import (
     runs_bundled,
     validate_conf,
 )
-from hashell.deploy.local_cluster import LocalCluster
-from hashell.deploy.options import check_name
+from hashell.deploy.init_and_join_options import check_name
+from hashell.deploy.local_cluster_interface import LocalCluster
 from hashell.deploy.plan import Plan, Step, note_step
 from hashell.deploy.progress_events import ProgressCallback, mark_changed, warn
 from hashell.lightclass import replace

@@ -12,7 +12,7 @@ import socket
 from collections.abc import Collection, Iterator, Sequence
 
 from hashell.client.diagnostics import CommandFailed, Warned
-from hashell.client.hosts import Host, local_hostname, map_hosts
+from hashell.client.host_command_runner import Host, local_hostname, map_hosts
 from hashell.deploy.progress_events import ProgressCallback, warn
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.settings import NodeSettings

@@ -7,11 +7,11 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, last_line, local_or_first, parse_ssh_host
+from hashell.client.host_command_runner import Host, last_line, local_or_first, parse_ssh_host
 from hashell.deploy.corosync import certificates, conf_updates
 from hashell.deploy.corosync.conf_validation import hosts_in_conf, validate_conf
 from hashell.deploy.interrupt_handling import uninterrupted
-from hashell.deploy.local_cluster import LocalCluster
+from hashell.deploy.local_cluster_interface import LocalCluster
 from hashell.deploy.lock import lock_node_list
 from hashell.deploy.machines.addresses import is_port_open
 from hashell.deploy.node_control import control_nodes

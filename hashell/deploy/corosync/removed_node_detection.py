@@ -6,7 +6,7 @@ import os
 from collections.abc import Sequence
 
 from hashell.client.diagnostics import Warned
-from hashell.client.hosts import Host, all_hosts, map_hosts
+from hashell.client.host_command_runner import Host, all_hosts, map_hosts
 from hashell.deploy.corosync.conf_updates import read_cluster_conf
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError

@@ -12,7 +12,7 @@ from ipaddress import IPv4Address, IPv4Network, ip_address, ip_interface
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, is_local_address, this_host
+from hashell.client.host_command_runner import Host, is_local_address, this_host
 
 _ANSWER_SECONDS = 3.0
 _SSH = 22

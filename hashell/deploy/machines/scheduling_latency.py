@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-from hashell.client.hosts import Host, map_hosts
+from hashell.client.host_command_runner import Host, map_hosts
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.timing import FAST_TOKEN_MS, SAFE_TOKEN_MS

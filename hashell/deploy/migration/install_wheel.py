@@ -14,11 +14,11 @@ import zipfile
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, last_line
+from hashell.client.host_command_runner import Host, last_line
 from hashell.deploy.migration import stack_control
 from hashell.deploy.migration.stack_control import HASHELL, Stack
 from hashell.deploy.progress_events import ProgressCallback, note
-from hashell.stack.python_invocation import python_command
+from hashell.stack.safe_python_launcher import python_command
 
 _SECONDS = 600.0
 FILES = "find hashell -name '*.py' | LC_ALL=C sort | xargs sha256sum"

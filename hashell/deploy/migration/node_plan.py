@@ -9,7 +9,7 @@ from __future__ import annotations
 from functools import partial
 from typing import Protocol
 
-from hashell.client.hosts import Host
+from hashell.client.host_command_runner import Host
 from hashell.deploy.migration import stack_control, standby_and_maintenance
 from hashell.deploy.migration.health_checks import MonitoredCluster, wait_drained, wait_online
 from hashell.deploy.migration.resume_state import RollingJob

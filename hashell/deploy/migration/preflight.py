@@ -12,7 +12,7 @@ from hashell.client.diagnostics import CommandFailed, Note, Warned
 from hashell.deploy.corosync.conf_validation import conf_warnings, validate_conf
 from hashell.deploy.migration.host_facts import Facts
 from hashell.deploy.migration.stack_control import HASHELL, Stack
-from hashell.grammar.cib import Cib, object_id
+from hashell.grammar.cib_object_access import Cib, object_id
 from hashell.model.cib.feature_set import effective_feature_set
 from hashell.model.cib.node_kinds import remote_nodes
 from hashell.model.cib.version import compare_feature_sets

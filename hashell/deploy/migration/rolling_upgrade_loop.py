@@ -9,8 +9,8 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from functools import partial
 
-from hashell.client.cluster import Cluster
-from hashell.client.hosts import Host, local_or_first, map_hosts
+from hashell.client.cluster_interface import Cluster
+from hashell.client.host_command_runner import Host, local_or_first, map_hosts
 from hashell.deploy.lock import lock_node_list
 from hashell.deploy.migration import resume_state, stack_control, standby_and_maintenance
 from hashell.deploy.migration.health_checks import MonitoredCluster, wait_healthy
@@ -18,7 +18,7 @@ from hashell.deploy.migration.node_plan import NodeOperation, plan
 from hashell.deploy.migration.resume_state import RollingJob
 from hashell.deploy.plan import execute_plan
 from hashell.deploy.progress_events import ProgressCallback, note, warn
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib_object_access import Cib
 from hashell.lightclass import replace
 from hashell.model import rolling_upgrade_markers
 from hashell.model.diagnostics import HashellError

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from hashell.client.hosts import Host
-from hashell.deploy.machines.system_integration import prepare
+from hashell.client.host_command_runner import Host
+from hashell.deploy.machines.systemd_and_firewall_setup import prepare
 from hashell.deploy.migration import stack_control
 from hashell.deploy.migration.stack_control import HASHELL, Stack, other_than
 from hashell.deploy.progress_events import ProgressCallback

@@ -11,20 +11,20 @@ from functools import partial
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, parse_ssh_host
+from hashell.client.host_command_runner import Host, parse_ssh_host
 from hashell.deploy.corosync.conf_updates import read_cluster_conf
-from hashell.deploy.local_cluster import LocalCluster, configuration
+from hashell.deploy.local_cluster_interface import LocalCluster, configuration
 from hashell.deploy.machines import ssh_keys
 from hashell.deploy.machines.addresses import is_port_open, resolve_address
-from hashell.deploy.machines.system_integration import open_firewall
+from hashell.deploy.machines.systemd_and_firewall_setup import open_firewall
 from hashell.deploy.plan import Plan, Step
 from hashell.deploy.progress_events import ProgressCallback, note, warn
-from hashell.deploy.remotes import connection, credentials, fencing, remote_host
+from hashell.deploy.remotes import connection_resource, credentials, fencing, remote_host
 from hashell.deploy.remotes.credentials import Credentials
 from hashell.deploy.remotes.remote_host import RemoteHost
 from hashell.deploy.remotes.settings import PORT, Settings
 from hashell.deploy.secrets.provisioning import plan_provisioning
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib_object_access import Cib
 from hashell.lightclass import dataclass, field
 from hashell.model.cib.node_kinds import DEFAULT_PORT, NodeKind, RemoteNode, remote_nodes
 from hashell.model.cib.secret_references import can_run_remotely, required_secrets
@@ -191,12 +191,12 @@ def plan(running: LocalCluster, adding: RemoteCandidate) -> Plan:
             )
         )
     if not adding.known:
-        statement = connection.statement(name, adding.address, adding.port)
+        statement = connection_resource.statement(name, adding.address, adding.port)
         steps.append(
             Step(
                 f"define the resource {name} (ocf:pacemaker:remote), which connects the cluster to it",
                 lambda _: running.configure(statement),
-                lambda: connection.roll_back(running, name),
+                lambda: connection_resource.roll_back(running, name),
             )
         )
     else:
@@ -248,7 +248,7 @@ def _retry_connection(running: LocalCluster, name: str, _tell: ProgressCallback)
 
 
 def _wait_and_report(running: LocalCluster, adding: RemoteCandidate, tell: ProgressCallback) -> None:
-    connection.wait_online(running, adding.name)
+    connection_resource.wait_online(running, adding.name)
     note(tell, f"remote node {adding.name} is online")
     if not adding.fenced.sure:
         warn(tell, adding.fenced.text, adding.fenced.remedy)

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, local_or_first, map_hosts
+from hashell.client.host_command_runner import Host, local_or_first, map_hosts
 from hashell.deploy.remotes.remote_host import RemoteHost, locate_settings
 from hashell.deploy.remotes.settings import Settings
 from hashell.lightclass import dataclass, field

@@ -5,7 +5,7 @@ If a node that cannot be fenced fails, its resources are not recovered until an 
 
 from __future__ import annotations
 
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit.node_references import fenced_nodes
 from hashell.lightclass import dataclass
 from hashell.model.query.fencing import find_fence_devices, is_fencing_enabled

@@ -6,8 +6,8 @@ import shlex
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, last_line
-from hashell.deploy.machines.system_integration import write_unit
+from hashell.client.host_command_runner import Host, last_line
+from hashell.deploy.machines.systemd_and_firewall_setup import write_unit
 from hashell.deploy.remotes.settings import Settings
 from hashell.lightclass import dataclass
 from hashell.model.text.decoding import decode_text

@@ -7,12 +7,12 @@ from collections.abc import Sequence
 from functools import partial
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, last_line, parse_ssh_host
-from hashell.deploy.local_cluster import LocalCluster, configuration
+from hashell.client.host_command_runner import Host, last_line, parse_ssh_host
+from hashell.deploy.local_cluster_interface import LocalCluster, configuration
 from hashell.deploy.machines.addresses import is_port_open, resolve_address
 from hashell.deploy.plan import Plan, Step
 from hashell.deploy.progress_events import ProgressCallback, note, warn
-from hashell.deploy.remotes import connection, fencing, remote_host
+from hashell.deploy.remotes import connection_resource, fencing, remote_host
 from hashell.deploy.remotes.remote_host import RemoteHost
 from hashell.model.cib.node_kinds import NodeKind, RemoteNode, remote_nodes
 from hashell.model.diagnostics import HashellError
@@ -94,8 +94,8 @@ def plan(
     named = f": {' '.join(services)}" if services else ""
     stop = Step(
         f"stop the services of {name}, or move them away{named}",
-        lambda _: connection.stop(running, name),
-        lambda: connection.start(running, name),
+        lambda _: connection_resource.stop(running, name),
+        lambda: connection_resource.start(running, name),
     )
     endings = [
         Step(
@@ -111,7 +111,7 @@ def plan(
 
 
 def _delete_node(running: LocalCluster, name: str, tell: ProgressCallback) -> None:
-    gone = connection.delete_all(running, name)
+    gone = connection_resource.delete_all(running, name)
     note(tell, f"remote node {name} was removed from the cluster" + (f", along with {' '.join(gone)}" if gone else ""))
 
 

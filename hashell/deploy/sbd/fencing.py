@@ -6,12 +6,12 @@ from collections.abc import Sequence
 
 from lxml import etree
 
-from hashell.deploy.local_cluster import LocalCluster, cluster_property
+from hashell.deploy.local_cluster_interface import LocalCluster, cluster_property
 from hashell.deploy.progress_events import ProgressCallback, warn
 from hashell.deploy.sbd.settings import RACE_SECONDS, Timeouts, stonith_timeout
-from hashell.grammar.cib import Cib
-from hashell.grammar.configuration import Configuration
-from hashell.grammar.edit import nvpairs, objects
+from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.cib_object_rendering import Configuration
+from hashell.grammar.edit import deletion_and_renaming, nvpairs
 from hashell.grammar.syntax_tree import detach
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_primitives, has_fencing_method
@@ -115,7 +115,7 @@ def delete_devices(tell: ProgressCallback, running: LocalCluster) -> None:
     def work(cib: Cib) -> None:
         config = Configuration(cib.root)
         names = [e.get("id", "") for e in fencing_devices(config.configuration)]
-        objects.delete(config, names)
+        deletion_and_renaming.delete(config, names)
         for pair in config.configuration.findall(f"crm_config//nvpair[@name='{_TIMEOUT}']"):
             detach(pair)
         last[:] = [not has_fencing_method(config.query)]

@@ -9,8 +9,8 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, last_line
-from hashell.deploy.machines.system_integration import UNIT
+from hashell.client.host_command_runner import Host, last_line
+from hashell.deploy.machines.systemd_and_firewall_setup import UNIT
 from hashell.deploy.progress_events import ProgressCallback, note
 from hashell.deploy.sbd.settings import Header, Timeouts, read_dump, unit_seconds
 from hashell.lightclass import dataclass

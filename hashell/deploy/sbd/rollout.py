@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 
-from hashell.client.hosts import Host, map_hosts
+from hashell.client.host_command_runner import Host, map_hosts
 from hashell.deploy.interrupt_handling import all_or_nothing
-from hashell.deploy.local_cluster import LocalCluster
+from hashell.deploy.local_cluster_interface import LocalCluster
 from hashell.deploy.plan import Plan, Step, note_step
 from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.sbd import fencing, host_operations

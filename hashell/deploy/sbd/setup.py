@@ -6,7 +6,7 @@ import shlex
 from collections.abc import Mapping, Sequence
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host
+from hashell.client.host_command_runner import Host
 from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.sbd import host_operations
 from hashell.deploy.sbd.settings import MAX_DEVICES, QDEVICE_TIMEOUTS, TIMEOUTS, Timeouts, parse_devices

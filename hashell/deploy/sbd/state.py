@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from lxml import etree
 
 from hashell.client.diagnostics import Warned
-from hashell.client.hosts import Host, map_hosts
+from hashell.client.host_command_runner import Host, map_hosts
 from hashell.deploy.sbd import host_operations
 from hashell.deploy.sbd.fencing import fencing_devices
 from hashell.deploy.sbd.host_operations import Disk

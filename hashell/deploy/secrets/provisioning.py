@@ -8,10 +8,10 @@ from collections.abc import Collection
 from lxml import etree
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, last_line
+from hashell.client.host_command_runner import Host, last_line
 from hashell.client.secrets.files import Copy, read_copies, write_copies
 from hashell.client.secrets.inventory import Inventory
-from hashell.client.secrets.nodes import Nodes
+from hashell.client.secrets.node_discovery import Nodes
 from hashell.deploy.plan import Step
 from hashell.deploy.progress_events import ProgressCallback, warn
 from hashell.model.cib.secret_references import Secret

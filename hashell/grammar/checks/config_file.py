@@ -11,11 +11,11 @@ from typing import ClassVar
 
 from lxml import etree
 
-from hashell.grammar.agents import AgentDirectory
+from hashell.grammar.agent_metadata import AgentDirectory
 from hashell.grammar.checks.schema_rules import find_schema_errors
 from hashell.grammar.checks.semantic import check
-from hashell.grammar.cib import Cib, object_id
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_access import Cib, object_id
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.diagnostics import CheckError, WordedFault, diagnose_error_limit
 from hashell.grammar.edit.apply import Mode, apply_statements
 from hashell.grammar.object_selectors import find_changed_objects
@@ -25,7 +25,7 @@ from hashell.grammar.tokenizer import Word
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.schema import BadId, DuplicateId
 from hashell.model.text.input_limits import MAX_ERRORS
-from hashell.model.text.spelling import closest_match
+from hashell.model.text.spelling_suggestions import closest_match
 
 _QUOTED = re.compile(r"[\"']([^\"']+)[\"']")
 _ELSEWHERE = re.compile(

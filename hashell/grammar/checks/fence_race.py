@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib_object_access import Cib
 from hashell.model.query.fencing import find_fence_devices, is_fencing_enabled
 from hashell.model.values.durations import milliseconds
 from hashell.model.values.fence_hosts import parse_host_map

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 from lxml import etree
 
-from hashell.grammar.cib import Cib, object_id
+from hashell.grammar.cib_object_access import Cib, object_id
 from hashell.grammar.diagnostics import CheckWarning
 
 Element = etree._Element

@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from lxml import etree
 
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.diagnostics import OrderCycle
 from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.values.scalars import boolean

@@ -9,8 +9,8 @@ from collections.abc import Iterator
 
 from lxml import etree
 
-from hashell.grammar.cib import object_id
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_access import object_id
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.diagnostics import CheckError
 from hashell.grammar.syntax_tree import keyword_of
 from hashell.model.diagnostics import Diagnostic, Severity

@@ -12,7 +12,7 @@ from functools import cache
 
 from lxml import etree
 
-from hashell.grammar.agents import AgentInfo, Parameter, is_fencer_parameter, package_of
+from hashell.grammar.agent_metadata import AgentInfo, Parameter, is_fencer_parameter, package_of
 from hashell.grammar.checks.addresses import (
     check_netmasks,
     check_node_address_conflicts,
@@ -20,7 +20,14 @@ from hashell.grammar.checks.addresses import (
     check_server_reachability,
     check_subnets,
 )
-from hashell.grammar.checks.builtin_attributes import find_rule_errors
+from hashell.grammar.checks.attribute_and_parameter_values import (
+    META,
+    OPERATION,
+    find_invalid_attributes,
+    find_invalid_defaults,
+    find_invalid_parameters,
+)
+from hashell.grammar.checks.builtin_node_attributes import find_rule_errors
 from hashell.grammar.checks.clones import check_unsafe_clones
 from hashell.grammar.checks.constraints import check_contradictions, check_ineffective_orders
 from hashell.grammar.checks.fencing import (
@@ -36,15 +43,8 @@ from hashell.grammar.checks.order_cycles import find_order_cycles
 from hashell.grammar.checks.pacemaker_escaping_bug import check_old_pacemaker_values
 from hashell.grammar.checks.remote_nodes import check_remote_conflicts
 from hashell.grammar.checks.storage_order import check_storage_order
-from hashell.grammar.checks.values import (
-    META,
-    OPERATION,
-    find_invalid_attributes,
-    find_invalid_defaults,
-    find_invalid_parameters,
-)
-from hashell.grammar.cib import object_id
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_access import object_id
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.diagnostics import AbsentAgent, CheckError, CheckWarning, UnknownNode, UnusableValue
 from hashell.grammar.syntax_tree import keyword_of
 from hashell.model.diagnostics import Diagnostic
@@ -52,8 +52,8 @@ from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
 from hashell.model.query import Agent
 from hashell.model.secrets import is_redacted_value
 from hashell.model.text.node_names import suggest_node
-from hashell.model.text.spelling import closest_match
-from hashell.model.values import patterns
+from hashell.model.text.spelling_suggestions import closest_match
+from hashell.model.values import regular_expressions
 from hashell.model.values.durations import milliseconds, parse_interval
 from hashell.model.values.scalars import boolean
 
@@ -397,8 +397,8 @@ def _check_constraint(
     pattern = element.get("rsc-pattern")
     if pattern is not None:
         try:
-            patterns.compile_posix(pattern.removeprefix("!"))
-        except patterns.PatternError as error:
+            regular_expressions.compile_posix(pattern.removeprefix("!"))
+        except regular_expressions.PatternError as error:
             yield _error(element, f"'{pattern}' is not a valid regular expression ({error})")
     yield from check_constraint_nodes(config, element, list_nodes)
     if not config.has_legacy_roles:

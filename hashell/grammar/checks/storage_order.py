@@ -8,8 +8,8 @@ from collections.abc import Iterator
 from lxml import etree
 
 from hashell.grammar.checks.start_order import ids_with_ancestors, starts_before
-from hashell.grammar.configuration import Configuration
-from hashell.grammar.constraint_text.dependencies import links_in
+from hashell.grammar.cib_object_rendering import Configuration
+from hashell.grammar.constraint_text.resource_dependencies import links_in
 from hashell.grammar.diagnostics import CheckWarning
 
 Element = etree._Element

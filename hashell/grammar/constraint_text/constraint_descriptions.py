@@ -6,7 +6,6 @@ from collections.abc import Callable, Iterator
 
 from lxml import etree
 
-from hashell.grammar.constraint_text.conditions import condition_pieces, has_only_dates
 from hashell.grammar.constraint_text.constraint_fields import (
     AFTER,
     APART,
@@ -22,6 +21,7 @@ from hashell.grammar.constraint_text.constraint_fields import (
     clause_prefixes,
     read_constraint_fields,
 )
+from hashell.grammar.constraint_text.rule_expressions import condition_pieces, has_only_dates
 from hashell.grammar.constraint_text.sentence_fragments import Piece, Values, join_pieces, join_with_and, key
 
 # Wording of each relation after a singular subject.

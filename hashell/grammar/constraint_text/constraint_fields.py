@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.grammar.constraint_text.conditions import read_conditions
+from hashell.grammar.constraint_text.rule_expressions import read_conditions
 from hashell.grammar.constraint_text.sentence_fragments import Values, key
 from hashell.grammar.render.constraints import resource_words
 from hashell.grammar.syntax_tree import attributes, keyword_of

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection
 
-from hashell.grammar.constraint_text.conditions import render_conditions
 from hashell.grammar.constraint_text.constraint_descriptions import is_pair, list_resource_prefixes, names_in
 from hashell.grammar.constraint_text.constraint_fields import BY_RULE, INFINITY, NODES_WHERE, clause_prefixes, score_of
+from hashell.grammar.constraint_text.rule_expressions import render_conditions
 from hashell.grammar.constraint_text.sentence_fragments import Values, key
 from hashell.grammar.render.clauses import score_text
 

@@ -12,14 +12,19 @@ from functools import cached_property
 
 from lxml import etree
 
-from hashell.grammar.cib import object_id
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_access import object_id
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.diagnostics import BrokenReference, CheckWarning, DuplicateObject, UnusableMember
 from hashell.grammar.edit.constraint_references import list_references, merge_references, replace_references
-from hashell.grammar.edit.defaults import add_clone_defaults, fill_defaults, normalize_parameter_names, statement_error
 from hashell.grammar.edit.group_change_warnings import check_group_conflict, warn_of_lost_settings
 from hashell.grammar.edit.legacy_syntax_conversion import convert_legacy
 from hashell.grammar.edit.operations import add_monitor
+from hashell.grammar.edit.statement_normalization import (
+    add_clone_defaults,
+    fill_defaults,
+    normalize_parameter_names,
+    statement_error,
+)
 from hashell.grammar.ids import assign
 from hashell.grammar.syntax_tree import (
     CHILD_REF,

@@ -12,7 +12,7 @@ from itertools import combinations
 
 from lxml import etree
 
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.diagnostics import CheckWarning
 from hashell.grammar.edit.constraint_references import list_references
 from hashell.grammar.syntax_tree import CONSTRAINTS, CONTAINERS

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.grammar.agents import AgentDirectory
-from hashell.grammar.cib import Cib, object_error
+from hashell.grammar.agent_metadata import AgentDirectory
+from hashell.grammar.cib_object_access import Cib, object_error
 from hashell.grammar.ids import IdStore
 from hashell.model.values.durations import is_same_duration
 

@@ -6,10 +6,10 @@ from copy import deepcopy
 
 from lxml import etree
 
-from hashell.grammar.cib import Cib, object_error
+from hashell.grammar.cib_object_access import Cib, object_error
+from hashell.grammar.edit.meta_attributes import enclosing_clone
 from hashell.grammar.edit.nvpairs import delete_pair, set_pair
 from hashell.grammar.edit.operations import own_operations
-from hashell.grammar.edit.roles import enclosing_clone
 from hashell.grammar.syntax_tree import detach
 from hashell.model.values.durations import is_same_duration
 

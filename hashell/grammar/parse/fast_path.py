@@ -10,7 +10,7 @@ from __future__ import annotations
 import re
 from typing import Any
 
-from hashell.grammar.agents import agent_attributes
+from hashell.grammar.agent_metadata import agent_attributes
 from hashell.grammar.syntax_tree import CHILD_REF, Elem
 from hashell.model.query.agents import is_fence_agent
 

@@ -36,7 +36,7 @@ from hashell.grammar.tokenizer import LogicalLine, Word, check_length, iter_line
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.text.input_limits import MAX_ERRORS
-from hashell.model.text.spelling import closest_match
+from hashell.model.text.spelling_suggestions import closest_match
 
 _MINIMUM = {"primitive": 2, "rsc_template": 2, "group": 2, "clone": 2, "ms": 2, "location": 2, "colocation": 2,
             "rsc_ticket": 2, "order": 2, "tag": 2, "alert": 2, "acl_target": 2, "acl_group": 2, "user": 2,
@@ -156,7 +156,7 @@ class CrmParser:
             return plain
         import pyparsing as pp
 
-        from hashell.grammar.parse.terminals import SEP
+        from hashell.grammar.parse.terminal_symbols import SEP
 
         texts = [w.text.replace(SEP, "") or '""' for w in rest]
         joined = SEP.join(texts)

@@ -9,7 +9,7 @@ from hashell.lightclass import dataclass, field
 from hashell.model.cib.node_kinds import NodeKind, remote_nodes
 from hashell.model.lease_policy.agent_classification import Trait, trait_of
 from hashell.model.lease_policy.dependency_chains import Chains
-from hashell.model.lease_policy.preconditions import allows_leases
+from hashell.model.lease_policy.required_settings import allows_leases
 from hashell.model.lease_policy.resource_overrides import Overrides
 from hashell.model.query import CibQuery
 

@@ -13,6 +13,6 @@ Only code that edits, renders or validates the XML as it is written reads elemen
 
 from hashell.model.query.agents import Agent
 from hashell.model.query.attributes import Attributes
-from hashell.model.query.configuration import CibQuery
+from hashell.model.query.effective_config import CibQuery
 
 __all__ = ["Agent", "Attributes", "CibQuery"]

@@ -11,7 +11,7 @@ from hashell.model.values.fence_hosts import parse_host_list
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.model.query.configuration import CibQuery
+    from hashell.model.query.effective_config import CibQuery
 
 WATCHDOG_AGENT = "fence_watchdog"
 #: The device that the fencer registers by itself when watchdog fencing is on.

@@ -10,7 +10,7 @@ import re
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from hashell.model.values import patterns
+from hashell.model.values import regular_expressions
 from hashell.model.values.dates import DateTime, add_units, parse_date
 from hashell.model.values.durations import parse_interval
 from hashell.model.values.scalars import fits_64_bits, integer, scan_integer
@@ -37,7 +37,7 @@ class Context:
         operation: tuple[str, int] | None = None,
         params: Mapping[str, str] | None = None,
         meta: Mapping[str, str] | None = None,
-        match: patterns.Match | None = None,
+        match: regular_expressions.Match | None = None,
     ) -> None:
         self.now = now
         self.node_attrs = node_attrs
@@ -65,7 +65,7 @@ def resolve(element: _Element) -> _Element | None:
     return found[0] if len(found) == 1 else None
 
 
-def substitute(text: str, match: patterns.Match | None) -> str:
+def substitute(text: str, match: regular_expressions.Match | None) -> str:
     """Replace `%0` to `%9` in a text with the groups of a regular expression match, if one is given."""
     if match is None or "%" not in text:
         return text

@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 
 from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.operation import OperationResult
-from hashell.ra.address.announcement import Announcer
+from hashell.ra.address.arp_ndp_announcements import Announcer
 from hashell.ra.address.blocking_call_worker import KernelCalls
 from hashell.ra.address.interface_selection import choose_assignment
 from hashell.ra.address.netlink import (

@@ -11,10 +11,10 @@ from dataclasses import dataclass
 from aiohttp import web
 
 from hashell.server import limits
+from hashell.server.acl_filtered_status import View
 from hashell.server.request_bodies import refuse_request
 from hashell.server.request_context import SERVICES, authenticate
 from hashell.server.responses import HttpError, encode_json
-from hashell.server.user_views import View
 
 HEARTBEAT_SECONDS = 2.0
 

@@ -6,9 +6,9 @@ from collections.abc import Coroutine, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from hashell.client.cluster_source import LiveSource, find_source
+from hashell.client.cluster_selection import LiveSource, find_source
 from hashell.client.diagnostics import NeedsLiveCluster, UnreadableFile, Warned, failed
-from hashell.client.hosts import Host, all_hosts
+from hashell.client.host_command_runner import Host, all_hosts
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode

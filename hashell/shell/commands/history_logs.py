@@ -11,18 +11,18 @@ from pathlib import Path
 
 from lxml import etree
 
-from hashell.client.cluster_source import Source, find_source
+from hashell.client.cluster_selection import Source, find_source
 from hashell.client.diagnostics import Warned, failed
 from hashell.lightclass import replace
+from hashell.model.cluster_log_events import Event, EventId
 from hashell.model.diagnostics import HashellError
-from hashell.model.events import Event, EventId
 from hashell.model.secrets import redact_configuration
-from hashell.model.text.output_excerpts import find_further_lines
-from hashell.model.values import patterns
+from hashell.model.text.error_output_excerpts import find_further_lines
+from hashell.model.values import regular_expressions
 from hashell.model.values.dates import format_local_time
 from hashell.ra.redaction import redact_assignments
+from hashell.shell.quorum_only_nodes import servers_by_id, voters_by_id
 from hashell.shell.session import Session
-from hashell.shell.voters import servers_by_id, voters_by_id
 from hashell.status.history import legacy_log_parser
 from hashell.status.history.cib_name_lookup import Names
 from hashell.status.history.fetcher import FetchResult, Progress
@@ -183,10 +183,10 @@ def exclude(session: Session, words: list[str]) -> None:
     session.out("\n".join(found.exclude) or "nothing is excluded")
 
 
-def _pattern(text: str) -> patterns.Pattern:
+def _pattern(text: str) -> regular_expressions.Pattern:
     try:
-        return patterns.compile_re2(text)
-    except patterns.PatternError as error:
+        return regular_expressions.compile_re2(text)
+    except regular_expressions.PatternError as error:
         raise failed(f"'{text}' is not a regular expression: {error}", reason="invalid-pattern") from None
 
 

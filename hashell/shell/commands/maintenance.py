@@ -7,13 +7,13 @@ import shlex
 from lxml import etree
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import all_hosts
+from hashell.client.host_command_runner import all_hosts
+from hashell.grammar.edit.meta_attributes import in_maintenance
 from hashell.grammar.edit.nvpairs import set_option
-from hashell.grammar.edit.roles import in_maintenance
 from hashell.model.exit_codes import ExitCode
 from hashell.shell.commands.resource.control import apply_edit, set_meta
 from hashell.shell.session import Session
-from hashell.stack.python_invocation import python_command
+from hashell.stack.safe_python_launcher import python_command
 
 
 def _set_maintenance(session: Session, words: list[str], value: str) -> None:
@@ -72,7 +72,7 @@ def action(session: Session, words: list[str]) -> ExitCode:
 
 def _run_on_active_nodes(session: Session, name: str, what: str) -> ExitCode:
     """Run an agent action on every node where the resource is active."""
-    from hashell.shell.commands.cluster.run_copy_diff import run
+    from hashell.shell.commands.cluster.multi_node_commands import run
     from hashell.shell.commands.resource.control import active_nodes
 
     nodes = active_nodes(session, name)

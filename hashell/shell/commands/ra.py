@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.authoring.agents import ClusterAgents
+from hashell.authoring.agent_metadata_lookup import ClusterAgents
 from hashell.client.diagnostics import failed
-from hashell.grammar.agents import resolve_agent_name
+from hashell.grammar.agent_metadata import resolve_agent_name
 from hashell.model.agent_metadata import AgentMetadata
 from hashell.model.exit_codes import ExitCode
 from hashell.shell.output import format_table

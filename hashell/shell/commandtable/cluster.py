@@ -80,18 +80,19 @@ def _setup_commands() -> tuple[Command, ...]:
 def _operation_commands() -> tuple[Command, ...]:
     nodes = Argument("NODE", "nodes", optional=True, repeat=True)
     return (
-        Command("run", "cluster.run_copy_diff:run", "run a shell command on all nodes", (Argument("COMMAND"), nodes),
+        Command("run", "cluster.multi_node_commands:run", "run a shell command on all nodes",
+                (Argument("COMMAND"), nodes),
                 "run COMMAND [NODE…]\n\nUses SSH. In an embedded cluster, the command runs locally with the node's "
                 "name in HASHELL_TALK_TO.",
                 example="run \"uptime\"", needs="cluster", crmsh="same", changes_hosts=True),
-        Command("copy", "cluster.run_copy_diff:copy", "copy a file to the same path on other nodes",
+        Command("copy", "cluster.multi_node_commands:copy", "copy a file to the same path on other nodes",
                 (Argument("FILE", "files"), nodes), "copy FILE [NODE…]", example="copy /etc/motd", needs="machine",
                 crmsh="same", changes_hosts=True),
-        Command("diff", "cluster.run_copy_diff:diff", "compare a file on all nodes",
+        Command("diff", "cluster.multi_node_commands:diff", "compare a file on all nodes",
                 (Argument("FILE", "files"), nodes),
                 "diff FILE [--checksum] [NODE…]", example="diff /etc/hosts --checksum", needs="cluster", crmsh="same",
                 options=(options.CHECKSUM,)),
-        Command("install-tools", "cluster.tool_installation:install_tools",
+        Command("install-tools", "cluster.pacemaker_tool_installation:install_tools",
                 "install hashell's cibadmin, crm_mon and similar tools in /usr/sbin", (),
                 "install-tools [--remove]\n\nInstalls hashell's replacements for the Pacemaker and Corosync tools on "
                 "this host, for callers such\nas DRBD's fence-peer handler and fence_scsi. Existing programs are never "

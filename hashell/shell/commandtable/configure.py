@@ -27,7 +27,7 @@ def _statement(
     words = Argument(form, completer, optional=True, repeat=True)
     return Command(
         name,
-        "configure.statements:define",
+        "configure.object_creation:define",
         summary,
         (words,),
         help_,
@@ -179,7 +179,7 @@ def _other_statements() -> tuple[Command, ...]:
         _statement("monitor", "add a monitor operation to a resource", "RESOURCE[:ROLE] INTERVAL[:TIMEOUT]",
                    "monitor RESOURCE[:role] interval[:timeout]", "monitor",
                    example="monitor cache 15s:20s", crmsh="same"),
-        Command("ms", "configure.statements:define", "", (Argument("WORDS", optional=True, repeat=True),),
+        Command("ms", "configure.object_creation:define", "", (Argument("WORDS", optional=True, repeat=True),),
                 aliases=("master",), hidden=True, statement=True, edits=True, crmsh="same"),
     )  # fmt: skip
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 
 from lxml import etree
 
-from hashell.model.values import patterns
+from hashell.model.values import regular_expressions
 from hashell.model.values.durations import milliseconds
 from hashell.model.values.scalars import integer, is_true
 from hashell.model.values.scores import add_scores, score
@@ -102,8 +102,8 @@ class AttributeTable:
         The daemons' reserved attributes never match.
         """
         try:
-            expression = patterns.compile_posix(pattern)
-        except patterns.PatternError:
+            expression = regular_expressions.compile_posix(pattern)
+        except regular_expressions.PatternError:
             return []
         return [found for found in self if found.name not in RESERVED and expression.search(found.name)]
 

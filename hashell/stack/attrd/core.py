@@ -41,9 +41,9 @@ from hashell.stack.attrd.attributes import Attribute, AttributeTable, Value, fai
 from hashell.stack.attrd.cib_writes import CibWrites
 from hashell.stack.attrd.sync_point_waiters import Waitlist
 from hashell.stack.attrd.updates import expand_update
-from hashell.stack.effects import AckClient, CancelTimer, Effect, LogLine, ReplyClient, SendPeer, SetTimer
 from hashell.stack.election.core import TIMER as ELECTION_TIMER
 from hashell.stack.election.core import Age, Election, ElectionOutcome, ElectionState, Outcome
+from hashell.stack.io_effects import AckClient, CancelTimer, Effect, LogLine, ReplyClient, SendPeer, SetTimer
 from hashell.stack.wire.attrd.messages import FEATURE_SET_ATTRIBUTE, query_reply
 
 _RETRY_SECONDS = 2.0

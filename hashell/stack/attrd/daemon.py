@@ -13,7 +13,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.attrd import restart_recovery
 from hashell.stack.attrd.core import AttrdCore
 from hashell.stack.daemon_base import Daemon, cpu_time
-from hashell.stack.effects import AskCib, SendAlert
+from hashell.stack.io_effects import AskCib, SendAlert
 from hashell.stack.wire.access.permission_rules import Verdict
 from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.attrd.messages import PROTOCOL

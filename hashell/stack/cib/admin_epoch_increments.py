@@ -10,8 +10,8 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption
 from hashell.model.cib.version import CibVersion
-from hashell.model.request.apply import CibRequest
-from hashell.stack.cib.replication_receipts import compute_fingerprint
+from hashell.model.cib_requests.request_processing import CibRequest
+from hashell.stack.cib.replication_acks import compute_fingerprint
 from hashell.stack.wire.cib import messages
 
 #: A term is raised by one, and only once a majority has stored it. An absent node can therefore be one term ahead of

@@ -5,7 +5,7 @@ Design (docs/reference/daemons.md 2):
 - A modifying request is broadcast as it is and applied by every node, the sender too, when it comes back in the
   group's total order. So all copies stay equal down to attribute order, and no diff ever travels between nodes.
 - The client's own node replies from its own processing of the broadcast. The reply to a change of the
-  configuration or of a ticket waits until the change is safe (`commits.py`).
+  configuration or of a ticket waits until the change is safe (`durable_commit_wait.py`).
 - The primary (set by the local controller) requests all digests five seconds after the last change and sends
   its whole CIB to a node that differs. It does not order the writes: the group does.
 - `self.document` belongs to the core, which changes its status section in place: take a `snapshot()` to keep it.
@@ -39,12 +39,7 @@ from hashell.model.cib.document import CallOption, Rc, copy_tree, rc_text
 from hashell.model.cib.feature_set import newest_schema
 from hashell.model.cib.limits import find_message_violation
 from hashell.model.cib.version import CibVersion, counter
-from hashell.model.diagnostics import quote_for_log
-from hashell.model.exit_codes import ExitCode
-from hashell.model.options.self_fencing import read_watchdog_option_ms
-from hashell.model.query import CibQuery
-from hashell.model.query.fencing import has_watchdog_fencing
-from hashell.model.request.apply import (
+from hashell.model.cib_requests.request_processing import (
     CibOutcome,
     CibRequest,
     OperationKind,
@@ -53,24 +48,29 @@ from hashell.model.request.apply import (
     perform,
     perform_query,
 )
-from hashell.model.request.status_fast_path import execute_request
+from hashell.model.cib_requests.status_fast_path import execute_request
+from hashell.model.diagnostics import quote_for_log
+from hashell.model.exit_codes import ExitCode
+from hashell.model.options.self_fencing import read_watchdog_option_ms
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import has_watchdog_fencing
 from hashell.model.schema import upgrade_target
 from hashell.model.values.scalars import integer
 from hashell.stack.cib import (
     admin_epoch_increments,
-    modify_request_compat,
+    cib_modify_epoch_workaround,
     patchset_checks,
-    replication_receipts,
-    split_transactions,
+    replication_acks,
+    transaction_splitting,
 )
-from hashell.stack.cib.clients import LocalClient, group_subscribers
-from hashell.stack.cib.commits import SETTLE_TIMER, TICK_TIMER, Commits, HeldChange
-from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, WriteDisk
+from hashell.stack.cib.durable_commit_wait import SETTLE_TIMER, TICK_TIMER, Commits, HeldChange
 from hashell.stack.cib.full_cib_transfers import Transfers
+from hashell.stack.cib.io_effects import KeepDiscarded, NotifyClients, WriteDisk
+from hashell.stack.cib.notification_subscribers import LocalClient, group_subscribers
 from hashell.stack.cib.outdated_peer_resync import LegacyResyncs
 from hashell.stack.cib.peer_versions import PeerVersions
-from hashell.stack.effects import AckClient, CancelTimer, Effect, Exit, LogLine, ReplyClient, SendPeer, SetTimer
-from hashell.stack.wire.cib import messages, storage_report
+from hashell.stack.io_effects import AckClient, CancelTimer, Effect, Exit, LogLine, ReplyClient, SendPeer, SetTimer
+from hashell.stack.wire.cib import messages, storage_error_report
 from hashell.stack.wire.crmd.client_names import CONTROLLER_NAMES
 
 DIGEST_TIMER, EXIT_TIMER = "digest", "exit"
@@ -129,7 +129,7 @@ class CibCore:
         self._renewals = LegacyResyncs()
         self._transfers = Transfers(node)
         self._commits = Commits(node, self._release)
-        self._issuer = replication_receipts.ReceiptIssuer()
+        self._issuer = replication_acks.ReceiptIssuer()
         self._is_provisional = is_provisional
         self._adoption_digests: dict[str, str | None] | None = None  #: by member, while that ping is unanswered
         self._list_discarded = list_discarded
@@ -195,12 +195,12 @@ class CibCore:
         if kind.modifies and enables_watchdog_fencing(element, self.document) and (reason := self._unguarded()):
             log = LogLine("error", f"refused {op} from {client.name or client_id}: {reason}")
             return [log, *self._answer(element, Rc.EOPNOTSUPP, None)]
-        if split_transactions.needs_splitting(self.document, element):
+        if transaction_splitting.needs_splitting(self.document, element):
             return self._commit_split_transaction(element)
         host = element.get("cib_host")
         if not kind.local and (kind.modifies or (host and not self._is_us(host))):
             element.set("cib_delegated_from", self.node)
-            modify_request_compat.wrap_in_section(self.document, element)
+            cib_modify_epoch_workaround.wrap_in_section(self.document, element)
             admin_epoch_increments.update_saved_term(element, CibVersion.of(self.document), self._user_admin_epoch)
             return [SendPeer(element, host)]
         return self._process_local(client, kind, element, now)
@@ -213,7 +213,7 @@ class CibCore:
         """
         request, context = CibRequest.of(element), RequestContext(primary=self.primary, groups=self._groups)
         rc = execute_request(copy_tree(self.document), request, context).rc
-        parts = split_transactions.extract_commands(element)
+        parts = transaction_splitting.extract_commands(element)
         if rc or not parts or request.options & CallOption.DRYRUN:
             return self._answer(element, rc, None)
         for part in parts:
@@ -310,11 +310,7 @@ class CibCore:
             return self._process_peer(sender, kind, element, answered or element.get("cib_delegated_from"), now)
         if op == "noop" and element.get(messages.COPY_NUMBER) is not None:
             return self._transfers.handle_announcement(sender, element, self.document, self.meetings.behind)
-        if (
-            op == "ping"
-            and "cib_clientid" not in element.attrib
-            and (label := replication_receipts.read_label(element))
-        ):
+        if op == "ping" and "cib_clientid" not in element.attrib and (label := replication_acks.read_label(element)):
             return self._receipt_message(sender, label, element)
         if op == "ping" and for_us:
             return self._ping_reply(sender, element)
@@ -392,8 +388,8 @@ class CibCore:
         op = element.get("cib_op", "")
         if self.status and op != "cib_schemas":
             return self.status, None, []
-        if op == "cib_query" and element.get("cib_section") == storage_report.XPATH:
-            report = storage_report.StorageReport(
+        if op == "cib_query" and element.get("cib_section") == storage_error_report.XPATH:
+            report = storage_error_report.StorageReport(
                 self.node,
                 self._issuer.error,
                 tuple(self._list_discarded()),
@@ -566,7 +562,7 @@ class CibCore:
         if requester is None:
             return [self._issuer.issue(sender, label, self.document, self._commits.partition.base_term)]
         return (
-            self._commits.receive(sender, label, replication_receipts.read_receipt(element))
+            self._commits.receive(sender, label, replication_acks.read_receipt(element))
             if self._is_us(requester)
             else []
         )
@@ -608,9 +604,9 @@ class CibCore:
             effects.append(SendPeer(messages.ping(_ADOPTION_PING), None))
         elif is_replaced or self._commits.partition.has_majority:
             self._is_provisional = False
-        if previous is not self.document and replication_receipts.compute_fingerprint(
+        if previous is not self.document and replication_acks.compute_fingerprint(
             previous
-        ) != replication_receipts.compute_fingerprint(self.document):
+        ) != replication_acks.compute_fingerprint(self.document):
             self._commits.partition.base_term = CibVersion.of(self.document).admin_epoch
             effects += self._commits.recheck(self.document)
         return effects

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.request.edit import find_matching_child, matches_of
+from hashell.model.cib_requests.xml_operations import find_matching_child, matches_of
 
 _TICKETS = "/cib/status/tickets"
 

@@ -1,7 +1,8 @@
 """The cluster controller of one node, as a state machine without I/O (docs/reference/daemons.md 3).
 
 Every node runs a controller, and one of them, the DC, makes the decisions. Messages, membership changes, CIB replies,
-results and timers become inputs of the state machine (`state_tables.py`). `state_machine.py` runs their actions, using:
+results and timers become inputs of the state machine (`state_machine_tables.py`). `state_machine.py` runs their
+actions, using:
 
 - `membership/`, `election.py`, `dc_role.py`, `node_state.py`: the nodes, the DC and their entries in the CIB
 - `join/`: integrating nodes and merging their CIBs
@@ -27,18 +28,18 @@ from hashell.model.operation import Operation
 from hashell.model.operation.failure_records import find_new_failures, read_failure
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent import AgentId
-from hashell.stack.crmd.compat.inherited_resources import INHERITANCE_TIMER
 from hashell.stack.crmd.compat.rejoin_after_fencing import REJOIN_TIMER
+from hashell.stack.crmd.compat.shutdown_delay_after_crash import INHERITANCE_TIMER
 from hashell.stack.crmd.dc_role import QUORUM_TIMER
-from hashell.stack.crmd.effects import AttrdRefresh
 from hashell.stack.crmd.election import Member
-from hashell.stack.crmd.executor.start_guard import REFUSAL_TIMER
+from hashell.stack.crmd.executor.start_dependency_check import REFUSAL_TIMER
 from hashell.stack.crmd.failover.lease_recovery import HELD, MUTED
 from hashell.stack.crmd.failover.lease_recovery import TIMER as LEASE_RECOVERY_TIMER
 from hashell.stack.crmd.failover.on_demand_planner import BELATED_TIMER
 from hashell.stack.crmd.failover.planner import QUIET_TIMER
 from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.crmd.fencing.requests import RECORD_TIMER
+from hashell.stack.crmd.io_effects import AttrdRefresh
 from hashell.stack.crmd.join.client import ANNOUNCE_TIMER
 from hashell.stack.crmd.join.dc import HISTORY_REPLACED, JOIN_RETRY_TIMER
 from hashell.stack.crmd.membership.peers import JoinPhase
@@ -48,7 +49,7 @@ from hashell.stack.crmd.remote.connection import Connection
 from hashell.stack.crmd.scheduler.invocation import RETRY_TIMER
 from hashell.stack.crmd.shared_controller_state import CIB_TIMER, CibCallback
 from hashell.stack.crmd.state_machine import SHUTDOWN_REQUEST_TIMER, StateMachine
-from hashell.stack.crmd.state_tables import State
+from hashell.stack.crmd.state_machine_tables import State
 from hashell.stack.crmd.transition.abort_detection import (
     analyze_diff,
     creates_attributes,
@@ -58,11 +59,11 @@ from hashell.stack.crmd.transition.abort_detection import (
     wipes_attributes,
 )
 from hashell.stack.crmd.transition.engine import ACTION_TIMER, RECHECK_TIMER
-from hashell.stack.crmd.transition.remote_batching import TIMER as REMOTE_BATCH_TIMER
+from hashell.stack.crmd.transition.remote_connection_batching import TIMER as REMOTE_BATCH_TIMER
 from hashell.stack.crmd.transition.slow_remote_connections import TIMER as SLOW_REMOTES_TIMER
 from hashell.stack.crmd.transition.throttle import Mode, NodeLoad
-from hashell.stack.effects import Effect, Exit
 from hashell.stack.election.core import TIMER as ELECTION_TIMER
+from hashell.stack.io_effects import Effect, Exit
 from hashell.stack.wire.crmd.client_names import CONTROLLER_NAMES
 from hashell.stack.wire.pacemaker.envelope import is_envelope
 

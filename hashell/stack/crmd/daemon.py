@@ -22,7 +22,7 @@ from hashell.model.cib.acl import SUPERUSERS
 from hashell.model.exit_codes import ExitCode
 from hashell.model.release import HASHELL_MARKER
 from hashell.settings import NodeSettings
-from hashell.stack.crmd import effects as fx
+from hashell.stack.crmd import io_effects as fx
 from hashell.stack.crmd.connections.attributes import AttributesConnection
 from hashell.stack.crmd.connections.cib import CibConnection
 from hashell.stack.crmd.connections.executor import ExecutorConnection, add_start_timestamp
@@ -36,7 +36,7 @@ from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.crmd.pause_detector import PauseDetector
 from hashell.stack.crmd.transition.throttle import load_mode
 from hashell.stack.daemon_base import Daemon, cpu_time
-from hashell.stack.effects import AskCib, Effect, FetchMetadata, SendAlert
+from hashell.stack.io_effects import AskCib, Effect, FetchMetadata, SendAlert
 from hashell.stack.watchdog import self_fencing_status
 from hashell.stack.wire.access import permission_rules as access
 from hashell.stack.wire.access.permission_rules import Verdict

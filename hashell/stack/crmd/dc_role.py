@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from lxml import etree
 
 from hashell.model.cib.document import CallOption
-from hashell.model.events import EventId
+from hashell.model.cluster_log_events import EventId
 from hashell.model.options.self_fencing import read_watchdog_option_ms
 from hashell.stack.crmd.fencing.requests import Fencing
 from hashell.stack.crmd.join.dc import DcJoin
@@ -15,7 +15,7 @@ from hashell.stack.crmd.membership.peers import OURS, JoinPhase
 from hashell.stack.crmd.scheduler.invocation import Scheduling
 from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.transition.engine import TransitionEngine
-from hashell.stack.effects import CancelTimer
+from hashell.stack.io_effects import CancelTimer
 
 QUORUM_TIMER = "quorum-gained"
 _WATCHDOG = "have-watchdog"

@@ -11,7 +11,7 @@ from lxml import etree
 
 from hashell.model.cib.alerts import NODE, AlertEvent
 from hashell.model.cib.feature_set import PURGED_BY_ATTRD, is_feature_set_at_least
-from hashell.model.events import EventId
+from hashell.model.cluster_log_events import EventId
 from hashell.model.values.scores import INFINITY
 from hashell.stack.crmd.compat import election_priority
 from hashell.stack.crmd.dc_role import QUORUM_TIMER
@@ -20,10 +20,10 @@ from hashell.stack.crmd.join.dc import DcJoin
 from hashell.stack.crmd.membership.peers import OURS, JoinPhase, Peer, set_phase
 from hashell.stack.crmd.node_state import NodeStates
 from hashell.stack.crmd.shared_controller_state import Context, can_join_dc
-from hashell.stack.crmd.state_tables import State
+from hashell.stack.crmd.state_machine_tables import State
 from hashell.stack.crmd.transition.graph import Completion
-from hashell.stack.effects import CancelTimer, Effect, SendAlert, SetTimer
 from hashell.stack.election.core import Age, Election, ElectionOutcome, Outcome
+from hashell.stack.io_effects import CancelTimer, Effect, SendAlert, SetTimer
 from hashell.stack.wire.access.permission_rules import SHUTDOWN
 
 _QUORUM_SETTLES = 5.0

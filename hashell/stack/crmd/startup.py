@@ -5,15 +5,15 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.model.cib.document import CallOption
-from hashell.model.lease_policy.preconditions import allows_leases, has_unmanaged_setting, ignores_quorum
+from hashell.model.lease_policy.required_settings import allows_leases, has_unmanaged_setting, ignores_quorum
 from hashell.model.operation.history import was_active
 from hashell.model.text.xml_format import xpath_literal
-from hashell.stack.crmd.effects import OpenIpc, WantLease
+from hashell.stack.crmd.io_effects import OpenIpc, WantLease
 from hashell.stack.crmd.options import Options
 from hashell.stack.crmd.shared_controller_state import Context
-from hashell.stack.crmd.state_tables import State
-from hashell.stack.effects import SetTimer
+from hashell.stack.crmd.state_machine_tables import State
 from hashell.stack.election.core import Election
+from hashell.stack.io_effects import SetTimer
 
 _NO_SUCH_SECTION = -6
 # Attributes that can make a resource or node unmanaged, anywhere in the CIB.

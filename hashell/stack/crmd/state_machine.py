@@ -1,6 +1,7 @@
 """The controller's components and the actions of its state machine (docs/reference/daemons.md 3).
 
-An input is an event such as the loss of the DC. The tables in `state_tables.py` give its next state and actions.
+An input is an event such as the loss of the DC. The tables in `state_machine_tables.py` give its next state and
+actions.
 """
 
 from __future__ import annotations
@@ -12,8 +13,8 @@ from typing import Any
 from lxml import etree
 
 from hashell.model.cib.document import CallOption, Rc
+from hashell.model.cluster_log_events import EventId
 from hashell.model.dc_wait_reasons import Wait
-from hashell.model.events import EventId
 from hashell.model.text.xml_format import xpath_literal
 from hashell.stack.crmd.compat.rejoin_after_fencing import RejoinAfterFencing
 from hashell.stack.crmd.dc_role import DcRole
@@ -21,8 +22,8 @@ from hashell.stack.crmd.election import Member, Membership
 from hashell.stack.crmd.executor.local import LocalExecutor
 from hashell.stack.crmd.failover.lease_recovery import LeaseRecovery
 from hashell.stack.crmd.failover.on_demand_planner import LatePlanner
+from hashell.stack.crmd.failover.plan_execution import FailoverRunner
 from hashell.stack.crmd.failover.planner import FailoverPlanner
-from hashell.stack.crmd.failover.runner import FailoverRunner
 from hashell.stack.crmd.fencing.requests import Fencing
 from hashell.stack.crmd.fencing.watchdog import MissingWatchdogReporter
 from hashell.stack.crmd.join.client import Joiner
@@ -34,13 +35,13 @@ from hashell.stack.crmd.remote.core import RemoteNodeManager
 from hashell.stack.crmd.scheduler.invocation import Decision, Scheduling
 from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.startup import Startup
-from hashell.stack.crmd.state_tables import STARTUP_ACTIONS, State, step
+from hashell.stack.crmd.state_machine_tables import STARTUP_ACTIONS, State, step
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.operation_results import Results
 from hashell.stack.crmd.transition.throttle import LoadReporter
 from hashell.stack.crmd.wait_reasons import list_waits
-from hashell.stack.effects import CancelTimer, Effect, Exit, SetTimer
 from hashell.stack.election.core import Age, Election, ElectionState
+from hashell.stack.io_effects import CancelTimer, Effect, Exit, SetTimer
 
 # Seconds to wait for a join offer when all configured nodes are present. An election aborts the join round of a DC that
 # is merely slow, so the wait doubles after each timeout.

@@ -15,7 +15,7 @@ from hashell.model.values.ids import base_name
 from hashell.stack.crmd.membership.peers import JoinPhase, PeerTable
 from hashell.stack.crmd.scheduler.invocation import Scheduling
 from hashell.stack.crmd.shared_controller_state import Context, Period
-from hashell.stack.crmd.state_tables import State
+from hashell.stack.crmd.state_machine_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import Action, Completion, Transition
 from hashell.stack.crmd.transition.in_flight_actions import FencingRequest, SentAction

@@ -18,8 +18,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from hashell.ra.address.fencing_lease_guard import NotCovered
-from hashell.stack.lease.filter import OPEN, Filter, address_key, is_filter_pinned, pin_directory
 from hashell.stack.lease.interfaces import list_addresses, list_interfaces
+from hashell.stack.lease.packet_filter import OPEN, Filter, address_key, is_filter_pinned, pin_directory
 
 # Seconds to wait for the membership daemon to restore removed pins, and the polling interval.
 _REPIN_TIMEOUT, _PAUSE = 2.0, 0.05

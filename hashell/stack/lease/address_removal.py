@@ -17,7 +17,7 @@ from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of
 from hashell.settings import NodeSettings
 from hashell.stack.lease.address_registration import read_note
-from hashell.stack.lease.filter import Filter, address_key, pin_directory
+from hashell.stack.lease.packet_filter import Filter, address_key, pin_directory
 from hashell.stack.wire.cib.client import CibClient, CibError
 from hashell.stack.wire.ipc.client import IpcError
 

@@ -11,8 +11,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
 
-from hashell.stack.lease.filter import Filter, address_from_key, address_key
 from hashell.stack.lease.interfaces import list_addresses
+from hashell.stack.lease.packet_filter import Filter, address_from_key, address_key
 
 
 class AddressTracker:

@@ -6,8 +6,8 @@ address may also be active on another node, and only the filter prevents a confl
 
 from __future__ import annotations
 
-from hashell.stack.lease.filter import Filter, pin_directory
 from hashell.stack.lease.interfaces import list_addresses
+from hashell.stack.lease.packet_filter import Filter, pin_directory
 
 
 def remove_if_unused(found: Filter) -> list[str]:

@@ -19,7 +19,6 @@ from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.lease.address_registration import adopt
 from hashell.stack.lease.address_tracker import AddressTracker
 from hashell.stack.lease.duplicate_addresses import DuplicateAddresses
-from hashell.stack.lease.filter import HOME, Filter
 from hashell.stack.lease.interfaces import (
     list_addresses,
     list_interfaces,
@@ -27,6 +26,7 @@ from hashell.stack.lease.interfaces import (
     watch_interfaces,
     watch_queues,
 )
+from hashell.stack.lease.packet_filter import HOME, Filter
 
 # Seconds until a failed attachment is retried. Meanwhile the node has no lease.
 RETRY_SECONDS = 1.0

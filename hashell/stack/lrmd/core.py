@@ -19,8 +19,8 @@ from hashell.model.operation import Operation, OperationResult
 from hashell.model.text.xml_format import replace_invalid_xml
 from hashell.model.values.scalars import integer
 from hashell.ra.agent import AgentId
-from hashell.stack.effects import Effect, FetchMetadata, LogLine, ReplyClient, SendEvent
-from hashell.stack.lrmd.effects import RunAlert
+from hashell.stack.io_effects import Effect, FetchMetadata, LogLine, ReplyClient, SendEvent
+from hashell.stack.lrmd.io_effects import RunAlert
 from hashell.stack.lrmd.operation import Phase, QueuedOperation, Resource
 from hashell.stack.lrmd.operation_queues import Queues
 from hashell.stack.wire.lrmd import messages

@@ -16,11 +16,11 @@ from hashell.ra.registry import AgentRegistry, standard_classes
 from hashell.ra.secrets import secrets_folder
 from hashell.settings import NodeSettings
 from hashell.stack.daemon_base import Daemon
-from hashell.stack.effects import FetchMetadata, KillRun, RunAgent
-from hashell.stack.lrmd.agents import AgentRuns
+from hashell.stack.io_effects import FetchMetadata, KillRun, RunAgent
+from hashell.stack.lrmd.agenttools_socket_activation import serve_tools
 from hashell.stack.lrmd.core import Executor
-from hashell.stack.lrmd.effects import RunAlert
-from hashell.stack.lrmd.tool_server_activation import serve_tools
+from hashell.stack.lrmd.io_effects import RunAlert
+from hashell.stack.lrmd.running_agents import AgentRuns
 from hashell.stack.wire.access.permission_rules import Verdict
 from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.pacemaker.server import Client, Request

@@ -10,13 +10,13 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, Protocol
 
-from hashell.model.events import EventId
-from hashell.stack.effects import Effect, LogLine, SetTimer
+from hashell.model.cluster_log_events import EventId
+from hashell.stack.io_effects import Effect, LogLine, SetTimer
 from hashell.stack.membership import idle_token_hold
 from hashell.stack.membership.cfg.core import Cfg
 from hashell.stack.membership.cmap.core import Cmap
 from hashell.stack.membership.cpg.core import Cpg
-from hashell.stack.membership.effects import Refused, SyncState
+from hashell.stack.membership.io_effects import Refused, SyncState
 from hashell.stack.membership.quorum.core import Quorum
 from hashell.stack.membership.sync.core import Sync, SyncService
 from hashell.stack.membership.totem.config import TotemConfig
@@ -86,7 +86,7 @@ class RingNode:
     Effects: SendPacket(dest, data) with dest 0 = every configured node (this one included), SetTimer, CancelTimer,
     StoreRingId(seq), FlushSockets, LogLine, SyncState, and towards clients DeliverCpg, CpgConfchg,
     CpgTotemConfchg, NodelistChanged, QuorumChanged, VotesNodelist, VotesChanged, ExpectedVotesChanged, KeyChanged,
-    ReloadConfig, AskShutdown, ShutdownReply, Die (all in effects.py).
+    ReloadConfig, AskShutdown, ShutdownReply, Die (all in io_effects.py).
 
     A SendPacket to this node itself (dest == its id, or 0) must come back to it through packet(): no ring forms
     otherwise. After a crash build a new RingNode with the last StoreRingId's seq as `ring_seq`.

@@ -12,10 +12,10 @@ import time
 
 from hashell.model.node_loss_timeouts import CONSENSUS_KEY, TOKEN_KEY
 from hashell.stack.background_tasks import BackgroundTasks
-from hashell.stack.effects import Effect
-from hashell.stack.membership.autotoken.core import CommonToken
-from hashell.stack.membership.autotoken.estimator import LEAST, TokenEstimator
-from hashell.stack.membership.ring_runtime import RingHost
+from hashell.stack.io_effects import Effect
+from hashell.stack.membership.auto_token_timeout.core import CommonToken
+from hashell.stack.membership.auto_token_timeout.estimator import LEAST, TokenEstimator
+from hashell.stack.membership.socket_and_timer_io import RingHost
 from hashell.stack.wire.corosync.cmap import CmapType
 
 AUTO_TOKEN_KEY = "totem.hashell_token"

@@ -5,11 +5,11 @@ and imports only from the rows above it in this table:
 
 | module | subject |
 | --- | --- |
-| `enums`, `state`, `working_set` | enumerations, model objects, and the data of one run |
-| `decision_log`, `messages` | causes of decisions, and configuration errors and warnings |
-| `nodes`, `queries` | node comparison, and the roles and locations of resources |
+| `enums`, `data_model`, `working_set` | enumerations, model objects, and the data of one run |
+| `decision_log`, `config_diagnostics` | causes of decisions, and configuration errors and warnings |
+| `node_ranking`, `resource_queries` | node comparison, and the roles and locations of resources |
 | `operations/` | operation settings, parameters and digests |
-| `create/` | the constructors of actions, orderings and colocations |
+| `constructors/` | the constructors of actions, orderings and colocations |
 | `unpack/` | parsing of options, nodes, resources, history and constraints; initial node scores |
 | `assign/` | resource placement |
 | `actions/` | action creation: probes, operations, notifications, fencing, shutdown |
@@ -107,6 +107,6 @@ def run(ws: WorkingSet, *, transition_id: int = 1) -> Schedule:
 def schedule(
     cib: _Element, *, now: DateTime, output_scores: bool = False, show_utilization: bool = False, transition_id: int = 1
 ) -> Schedule:
-    """Run the scheduler on a CIB that is already in the newest schema series (see `unpack.upgrade.upgrade`)."""
+    """Run the scheduler on a CIB that is already in the newest schema series (see `unpack.schema_upgrade`)."""
     ws = new_working_set(cib, now=now, output_scores=output_scores, show_utilization=show_utilization)
     return run(ws, transition_id=transition_id)

@@ -13,7 +13,7 @@ from hashell.stack.pengine.enums import INF
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from hashell.stack.pengine.state import Action, Colocation, Location, Node, Ordering, Resource, ScoredNode
+    from hashell.stack.pengine.data_model import Action, Colocation, Location, Node, Ordering, Resource, ScoredNode
 
 
 class Kind:

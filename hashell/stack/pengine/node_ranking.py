@@ -11,12 +11,12 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from hashell.model.values.scalars import INT_MAX, integer
+from hashell.stack.pengine.data_model import ScoredNode
 from hashell.stack.pengine.enums import INF
 from hashell.stack.pengine.merge_sorting import merge_sort
-from hashell.stack.pengine.state import ScoredNode
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Node
+    from hashell.stack.pengine.data_model import Node
     from hashell.stack.pengine.working_set import WorkingSet
 
 _DIGITS = re.compile(r"(\d+)")

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from hashell.stack.pengine.enums import Role, Variant
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.data_model import Node, Resource
 
 ACTIVE = 1
 ASSIGNED = 2

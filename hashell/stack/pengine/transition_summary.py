@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from hashell.stack.pengine.create.actions import find_actions
+from hashell.stack.pengine.constructors.actions import find_actions
 from hashell.stack.pengine.enums import Role, Variant
 from hashell.stack.pengine.resource_queries import current_node
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Action, Node, Resource
+    from hashell.stack.pengine.data_model import Action, Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
+from hashell.stack.pengine.data_model import Action, Colocation, Location, Node, Ordering, Resource, Ticket
 from hashell.stack.pengine.enums import QuorumPolicy
-from hashell.stack.pengine.state import Action, Colocation, Location, Node, Ordering, Resource, Ticket
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.ra.process import RunningProcess
+from hashell.ra.subprocess_runner import RunningProcess
 from hashell.settings import NodeSettings
 from hashell.stack.daemon_base import Daemon
 from hashell.stack.daemon_process_setup import log_level
@@ -22,7 +22,7 @@ from hashell.stack.qdevice.diagnostics import BadDevice
 from hashell.stack.qdevice.messages import ALGORITHMS
 from hashell.stack.wire.corosync import cmap, votequorum
 from hashell.stack.wire.corosync.binary_codec import Event
-from hashell.stack.wire.corosync.clients import CfgClient, CmapClient, CorosyncError, VotequorumClient
+from hashell.stack.wire.corosync.ipc_clients import CfgClient, CmapClient, CorosyncError, VotequorumClient
 
 NAME = "Qdevice"
 _WAIT = 60.0

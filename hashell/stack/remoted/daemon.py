@@ -23,7 +23,7 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.query.agents import is_fence_agent
 from hashell.ra.agent_class_interface import AgentClass
 from hashell.settings import NodeSettings
-from hashell.stack.effects import Effect, ReplyClient, SendEvent
+from hashell.stack.io_effects import Effect, ReplyClient, SendEvent
 from hashell.stack.lrmd.executor_base import ExecutorBase
 from hashell.stack.remoted import schemas
 from hashell.stack.remoted.ipc_proxy_servers import Endpoints
@@ -31,10 +31,10 @@ from hashell.stack.remoted.ipc_proxy_sessions import Relay
 from hashell.stack.remoted.logs import configure_logging
 from hashell.stack.remoted.watchdog import is_watchdog_sufficient
 from hashell.stack.supervisor.systemd_notify import ServiceManager
+from hashell.stack.wire.remote.connection import PORT, RemoteStream, make_server_factory
 from hashell.stack.wire.remote.credentials import read_credentials
 from hashell.stack.wire.remote.gnutls import Tls
 from hashell.stack.wire.remote.messages import NOTIFY, PROXY, REPLY, from_remote, number_of, with_remote_header
-from hashell.stack.wire.remote.stream import PORT, RemoteStream, make_server_factory
 
 log = logging.getLogger(__name__)
 

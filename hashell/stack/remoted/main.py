@@ -42,10 +42,10 @@ def main(argv: list[str] | None = None) -> int:
 
 
 def _serve(file: str) -> int:
-    from hashell.stack.supervisor.preload import freeze_heap, import_daemons
+    from hashell.stack.supervisor.module_preloading import freeze_heap, import_daemons
 
-    import_daemons(["hashell.stack.remoted.start", "hashell.ra.systemd_jobs"])
-    from hashell.stack.remoted.start import serve
+    import_daemons(["hashell.stack.remoted.startup", "hashell.ra.systemd_jobs"])
+    from hashell.stack.remoted.startup import serve
 
     freeze_heap()
     return serve(file)

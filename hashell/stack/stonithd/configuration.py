@@ -21,7 +21,7 @@ from hashell.stack.stonithd.self_fencing import AGENT
 from hashell.stack.stonithd.topology import LevelKey, read_level
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Resource
+    from hashell.stack.pengine.data_model import Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 _RELEVANT = re.compile(

@@ -1,7 +1,7 @@
 """The state and peer messages of a fencing operation that this node's fencer coordinates. No I/O.
 
 The fencer first asks its peers for capable devices, then has a peer execute the action, and finally broadcasts the
-result. `coordinator.py` and `watchdog_wait.py` drive these steps.
+result. `fencing_coordinator.py` and `watchdog_wait.py` drive these steps.
 """
 
 from __future__ import annotations
@@ -12,8 +12,8 @@ from dataclasses import dataclass, field
 from lxml import etree
 
 from hashell.model.text.xml_format import replace_invalid_xml
-from hashell.stack.effects import CancelTimer, Effect, SendPeer
-from hashell.stack.stonithd.peer_device_capabilities import Offer
+from hashell.stack.io_effects import CancelTimer, Effect, SendPeer
+from hashell.stack.stonithd.peer_fence_devices import Offer
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.operation import FenceOp, Outcome, State
 

@@ -8,9 +8,9 @@ Rules: docs/reference/daemons.md 5; docs/reference/ipc.md 3.5. In short:
   the owner receives too. Only then do clients get their replies and notifications.
 - A peer that is told to fence uses the named device, or its capable devices one after the other.
 
-Theory of operation: `operations.py` has the operations from the request to the answers, `coordinator.py` drives those
-that we own (`OwnedOperation`), `device_registry.py` and `device_queues.py` the devices; this file connects them with
-clients and peers. `InputContext` brings time, an unused id and a random number into each input.
+Theory of operation: `operations.py` has the operations from the request to the answers, `fencing_coordinator.py` drives
+those that we own (`OwnedOperation`), `device_registry.py` and `device_queues.py` the devices; this file connects them
+with clients and peers. `InputContext` brings time, an unused id and a random number into each input.
 """
 
 from __future__ import annotations
@@ -26,17 +26,17 @@ from hashell.model.diagnostics import quote_for_log
 from hashell.model.node_loss_timeouts import RingTiming
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent import AgentId, FenceResult
-from hashell.stack.effects import AckClient, Effect, LogLine, ReplyClient, SendPeer
-from hashell.stack.stonithd import coordinator, history_sync, watchdog_wait
+from hashell.stack.io_effects import AckClient, Effect, LogLine, ReplyClient, SendPeer
+from hashell.stack.stonithd import fencing_coordinator, history_sync, watchdog_wait
 from hashell.stack.stonithd.client_requests import Call, Caller
 from hashell.stack.stonithd.clock_and_randomness import InputContext
 from hashell.stack.stonithd.configuration import FencingConfiguration
 from hashell.stack.stonithd.device import FENCING_ACTIONS
+from hashell.stack.stonithd.device_and_level_registration import RegistrationResult, change_devices, change_levels
 from hashell.stack.stonithd.device_registry import DeviceSpec
 from hashell.stack.stonithd.operations import Operations
-from hashell.stack.stonithd.process_identity import ALREADY_REBOOTED, Process
+from hashell.stack.stonithd.reboot_detection import ALREADY_REBOOTED, Process
 from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED
-from hashell.stack.stonithd.registration import RegistrationResult, change_devices, change_levels
 from hashell.stack.stonithd.self_fencing import MustLeave
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.messages import CallOption, find_data
@@ -294,7 +294,7 @@ class Fencer(Operations):
                 )
         for name in left:
             for drive in list(self._drives.values()):
-                effects += self._announce_timeout(drive, coordinator.peer_lost(drive, name))
+                effects += self._announce_timeout(drive, fencing_coordinator.peer_lost(drive, name))
             for op in [o for o in self.history.ops.values() if o.pending and self._find_coordinator(o) == name]:
                 if op.id not in self._drives:
                     op.state, op.outcome = State.FAILED, owner_lost_outcome(name)
@@ -311,9 +311,9 @@ class Fencer(Operations):
             if drive is None:
                 return []
             if op == "st_query":
-                return self._announce_timeout(drive, coordinator.handle_query_reply(drive, sender, element))
+                return self._announce_timeout(drive, fencing_coordinator.handle_query_reply(drive, sender, element))
             return self._announce_timeout(
-                drive, coordinator.handle_action_result(drive, sender, messages.read_outcome(element))
+                drive, fencing_coordinator.handle_action_result(drive, sender, messages.read_outcome(element))
             )
         handler = self._peer_handlers.get(op)
         if handler is None:
@@ -485,17 +485,19 @@ class Fencer(Operations):
         if drive is None:
             return []
         if what == "query":
-            return self._announce_timeout(drive, coordinator.handle_query_timeout(drive))
+            return self._announce_timeout(drive, fencing_coordinator.handle_query_timeout(drive))
         timed_out = Outcome(ExecStatus.TIMEOUT, 1, f"Fencing did not complete within {what} timeout")
         if what == "reset":
             member = self._is_alive(drive.op.target)
             return self._announce_timeout(drive, watchdog_wait.finish_wait(drive, member=member, quorate=self._quorate))
         if what == "again":
             has_watchdog, _ = self._selves.check_watchdog(drive.op.target, member=True)
-            return self._announce_timeout(drive, coordinator.resume_self_fencing(drive, has_watchdog=has_watchdog))
+            return self._announce_timeout(
+                drive, fencing_coordinator.resume_self_fencing(drive, has_watchdog=has_watchdog)
+            )
         if what == "peer":
-            return self._announce_timeout(drive, coordinator.handle_action_result(drive, drive.peer, timed_out))
-        return self._announce_timeout(drive, coordinator.handle_total_timeout(drive, timed_out))
+            return self._announce_timeout(drive, fencing_coordinator.handle_action_result(drive, drive.peer, timed_out))
+        return self._announce_timeout(drive, fencing_coordinator.handle_total_timeout(drive, timed_out))
 
     def check_invariants(self) -> None:
         """Raise AssertionError if the fencer's state is inconsistent."""

@@ -31,13 +31,13 @@ from hashell.ra.registry import agent_working_directory
 from hashell.ra.secrets import SecretMissing, resolve, secrets_folder
 from hashell.settings import NodeSettings
 from hashell.stack.daemon_base import Daemon
-from hashell.stack.effects import FetchMetadata, KillRun, ReplyClient, RunAgent
+from hashell.stack.io_effects import FetchMetadata, KillRun, ReplyClient, RunAgent
 from hashell.stack.stonithd import self_fencing
 from hashell.stack.stonithd.clock_and_randomness import InputContext
 from hashell.stack.stonithd.configuration import concerns_fencing, read_configuration
 from hashell.stack.stonithd.core import Fencer
 from hashell.stack.stonithd.device import FENCING_ACTIONS
-from hashell.stack.stonithd.process_identity import Process
+from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.stonithd.secret_sync import keep_secrets_synced
 from hashell.stack.stonithd.self_fencing import MustLeave, SaveWatchdogTimeouts
 from hashell.stack.watchdog import self_fencing_status

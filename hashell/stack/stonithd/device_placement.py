@@ -14,7 +14,7 @@ from hashell.model.values.dates import from_epoch
 from hashell.model.values.ids import base_name
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.data_model import Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 

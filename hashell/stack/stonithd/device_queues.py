@@ -14,9 +14,9 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from hashell.model.agent_result_codes import ExecStatus
-from hashell.model.events import EventId
+from hashell.model.cluster_log_events import EventId
 from hashell.ra.agent import AgentId, AgentJob, FenceResult
-from hashell.stack.effects import CancelTimer, Effect, KillRun, LogLine, RunAgent, SetTimer
+from hashell.stack.io_effects import CancelTimer, Effect, KillRun, LogLine, RunAgent, SetTimer
 from hashell.stack.stonithd.device import Device
 
 RETRY_SECONDS = 1.0

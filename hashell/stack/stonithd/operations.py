@@ -1,8 +1,8 @@
 """The life cycle of fencing operations, from a client's request to the replies. No I/O.
 
-One node's fencer coordinates each operation (see `coordinator.py`) and broadcasts the result. Every fencer, including
-that one, marks the operation as finished when the broadcast arrives. Duplicate requests wait for the result of the
-operation in progress.
+One node's fencer coordinates each operation (see `fencing_coordinator.py`) and broadcasts the result. Every fencer,
+including that one, marks the operation as finished when the broadcast arrives. Duplicate requests wait for the result
+of the operation in progress.
 """
 
 from __future__ import annotations
@@ -12,10 +12,10 @@ from functools import partial
 
 from lxml import etree
 
-from hashell.model.events import Event, EventId
+from hashell.model.cluster_log_events import Event, EventId
 from hashell.model.values.scalars import integer_of
-from hashell.stack.effects import CancelTimer, Effect, LogLine, ReplyClient, SendPeer
-from hashell.stack.stonithd import coordinator
+from hashell.stack.io_effects import CancelTimer, Effect, LogLine, ReplyClient, SendPeer
+from hashell.stack.stonithd import fencing_coordinator
 from hashell.stack.stonithd.client_requests import Call, Callers, timeout_events
 from hashell.stack.stonithd.coordinator_state import TIMEOUT_SHARE, TIMERS, OwnedOperation, end
 from hashell.stack.stonithd.device_queues import RunQueue
@@ -24,7 +24,7 @@ from hashell.stack.stonithd.fence_action_execution import DEFAULT_TIMEOUT, Execu
 from hashell.stack.stonithd.history import History
 from hashell.stack.stonithd.membership_view import MembershipView
 from hashell.stack.stonithd.node_ids import NodeIds
-from hashell.stack.stonithd.process_identity import PeerIdentities
+from hashell.stack.stonithd.reboot_detection import PeerIdentities
 from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED, TARGET_REJOINED, RedundancyTracker
 from hashell.stack.stonithd.self_fencing import SelfFencing
 from hashell.stack.stonithd.topology import Topology
@@ -83,7 +83,7 @@ class Operations:
         if twin.client_id != op.client_id:
             return op.by_controller or not self._ring.may_have_restarted(twin)
         drive = self._drives.get(twin.id)
-        return drive is not None and coordinator.covers_current_loss(drive, self._ring)
+        return drive is not None and fencing_coordinator.covers_current_loss(drive, self._ring)
 
     def _relay(self, op: FenceOp, command: etree._Element, data: etree._Element, to: str) -> list[Effect]:
         """Ask another fencer to coordinate the fencing of this node."""
@@ -136,7 +136,7 @@ class Operations:
                 LogLine("warning", f"cannot fence {op.target}: the fencer is not connected to the cluster"),
                 *end(drive, NO_DEVICE),
             ]
-        return self._announce_timeout(drive, coordinator.begin(drive))
+        return self._announce_timeout(drive, fencing_coordinator.begin(drive))
 
     def _find_owned_operations(self, target: str) -> list[OwnedOperation]:
         return [drive for drive in self._drives.values() if drive.op.target.lower() == target.lower()]

@@ -18,10 +18,10 @@ from lxml import etree
 from hashell.model.cib.secret_references import Secret, is_online, list_bans, required_secrets
 from hashell.model.secrets import PLACEHOLDER
 from hashell.model.values.scalars import is_true
-from hashell.ra.process import RunningProcess
 from hashell.ra.secrets import SecretMissing, resolve, secrets_folder
+from hashell.ra.subprocess_runner import RunningProcess
 from hashell.settings import NodeSettings
-from hashell.stack.python_invocation import python_command, with_hashell_pythonpath
+from hashell.stack.safe_python_launcher import python_command, with_hashell_pythonpath
 
 log = logging.getLogger(__name__)
 

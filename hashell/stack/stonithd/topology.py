@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model.values import patterns
+from hashell.model.values import regular_expressions
 from hashell.model.values.scalars import integer_of
 
 MAX_LEVEL = 9
@@ -28,8 +28,8 @@ class LevelKey:
             return self.value.lower() == node.lower()
         if self.kind == "pattern":
             try:
-                return patterns.compile_posix(self.value).search(node) is not None
-            except patterns.PatternError:
+                return regular_expressions.compile_posix(self.value).search(node) is not None
+            except regular_expressions.PatternError:
                 return False
         name, _, value = self.value.partition("=")
         return attributes.get(name) == value

@@ -14,9 +14,9 @@ from __future__ import annotations
 from math import ceil
 
 from hashell.model.agent_result_codes import ExecStatus
-from hashell.stack.effects import CancelTimer, Effect, LogLine, SendPeer, SetTimer
+from hashell.stack.io_effects import CancelTimer, Effect, LogLine, SendPeer, SetTimer
 from hashell.stack.stonithd.coordinator_state import TIMEOUT_SHARE, OwnedOperation, command_for, end
-from hashell.stack.stonithd.process_identity import ALREADY_REBOOTED, Process
+from hashell.stack.stonithd.reboot_detection import ALREADY_REBOOTED, Process
 from hashell.stack.stonithd.self_fencing import DEVICE
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.operation import NO_DEVICE, SUCCESS, Outcome

@@ -24,9 +24,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
 
-from hashell.model.events import EventId
+from hashell.model.cluster_log_events import EventId
 from hashell.model.exit_codes import ExitCode
-from hashell.stack.effects import CancelTimer, Effect, Exit, LogLine, SetTimer
+from hashell.stack.io_effects import CancelTimer, Effect, Exit, LogLine, SetTimer
 
 QUICK_DEATH_SECONDS = 20.0
 RESPAWN_LIMIT = 30
@@ -84,7 +84,7 @@ DAEMONS: tuple[DaemonSpec, ...] = (
         privileged=True,
         on_ring=True,
         services=("stonith-ng",),
-        first_use=("hashell.ra.process",),  # the disk may have failed by the time it must fence
+        first_use=("hashell.ra.subprocess_runner",),  # the disk may have failed by the time it must fence
     ),
     DaemonSpec(
         EXECUTOR,

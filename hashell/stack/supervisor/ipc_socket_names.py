@@ -18,7 +18,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.supervisor.core import DaemonSpec
 from hashell.stack.supervisor.startup_checks import name_taken
 from hashell.stack.wire.ipc.frame import abstract_address
-from hashell.stack.wire.ipc.services import holder_of
+from hashell.stack.wire.ipc.service_names_and_owners import holder_of
 
 
 class HeldNames:

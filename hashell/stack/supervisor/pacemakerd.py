@@ -27,14 +27,14 @@ from hashell.stack.daemon_base import Daemon
 from hashell.stack.supervisor.core import COMPLETE, MEMBERSHIP, STOPPING
 from hashell.stack.supervisor.hung_daemon_reporting import UnresponsiveAttribute
 from hashell.stack.watchdog import sbd, self_fencing_status
-from hashell.stack.watchdog.manager import WatchdogManager
+from hashell.stack.watchdog.feeding_without_sbd import WatchdogManager
+from hashell.stack.watchdog.quorum_during_shutdown import ShutdownVote
 from hashell.stack.watchdog.quorum_loss import QuorumLoss
-from hashell.stack.watchdog.shutdown_quorum import ShutdownVote
 from hashell.stack.wire.access.permission_rules import Verdict
 from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.corosync.binary_codec import CodecError
-from hashell.stack.wire.corosync.clients import CmapClient, CorosyncError
 from hashell.stack.wire.corosync.cmap import CmapType
+from hashell.stack.wire.corosync.ipc_clients import CmapClient, CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker import envelope
 from hashell.stack.wire.pacemaker.server import Client, Request

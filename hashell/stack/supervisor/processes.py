@@ -28,19 +28,19 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.daemon_process_setup import allow_many_files, log_level, run_daemon
-from hashell.stack.effects import CancelTimer, Effect, Exit, LogLine, SetTimer
 from hashell.stack.internal_errors import CrashingInputs
+from hashell.stack.io_effects import CancelTimer, Effect, Exit, LogLine, SetTimer
 from hashell.stack.supervisor import core
 from hashell.stack.supervisor.core import PACEMAKERD
+from hashell.stack.supervisor.daemon_liveness_checks import LivenessChecks
 from hashell.stack.supervisor.hang_detection import PERIOD
 from hashell.stack.supervisor.ipc_socket_names import HeldNames
-from hashell.stack.supervisor.liveness import LivenessChecks
+from hashell.stack.supervisor.module_preloading import freeze_heap
 from hashell.stack.supervisor.panic import panic
 from hashell.stack.supervisor.pid_file_lock import NodeLock
-from hashell.stack.supervisor.preload import freeze_heap
 from hashell.stack.supervisor.systemd_notify import ServiceManager
 from hashell.stack.wire.ipc.frame import abstract_address
-from hashell.stack.wire.ipc.services import peer_of, trusted_servers
+from hashell.stack.wire.ipc.service_names_and_owners import peer_of, trusted_servers
 
 _PR_SET_PDEATHSIG = 1
 _PR_SET_NAME = 15

@@ -10,7 +10,7 @@ import contextlib
 
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync.binary_codec import CodecError
-from hashell.stack.wire.corosync.clients import CorosyncError, QuorumClient
+from hashell.stack.wire.corosync.ipc_clients import CorosyncError, QuorumClient
 from hashell.stack.wire.corosync.quorum import Notification
 from hashell.stack.wire.ipc.client import IpcError
 

@@ -16,10 +16,10 @@ from hashell.status.crm_mon.report_input import Facts
 from hashell.status.crm_mon.report_sections import write_bans, write_operations, write_tickets
 from hashell.status.crm_mon.summary import write_summary
 from hashell.status.crm_mon.xml_report import report_xml
-from hashell.status.dashboard.build import read_status
-from hashell.status.dashboard.notices import notices_of
+from hashell.status.dashboard.informational_notices import notices_of
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.dashboard.status_from_cib import read_status
 from hashell.status.dashboard.status_model import NOT_SEEN
 from hashell.status.listing.attributes import write_attributes
 from hashell.status.listing.display_options import Display

@@ -6,23 +6,23 @@ import time
 from collections.abc import Collection
 from typing import TYPE_CHECKING
 
-from hashell.client.cluster_source import LiveSource
+from hashell.client.cluster_selection import LiveSource
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.stack.pengine.unpack.constraints import unpack_constraint_section
-from hashell.status.dashboard.build import board_of, build_board, read_status
-from hashell.status.dashboard.config_only import mark_config_only
+from hashell.status.dashboard.cib_without_status import mark_config_only
 from hashell.status.dashboard.config_warnings import with_warnings
 from hashell.status.dashboard.daemon_state import DaemonState, query_daemon_state
 from hashell.status.dashboard.hung_controller import with_hung_controller
 from hashell.status.dashboard.pending_starts import with_pending_starts
+from hashell.status.dashboard.status_from_cib import board_of, build_board, read_status
 from hashell.status.failure_rate import FailureRateTracker
 
 if TYPE_CHECKING:
     from lxml import etree
 
-    from hashell.client.cluster import Cluster
+    from hashell.client.cluster_interface import Cluster
     from hashell.client.saved_cib import SavedCib
     from hashell.stack.pengine.working_set import WorkingSet
     from hashell.status.dashboard.status_model import Board

@@ -14,7 +14,7 @@ from hashell.status.listing.resource_line import is_lost, pending_word, shown_ro
 from hashell.status.listing.resource_list import configured_role_text, is_wanted
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Resource
+    from hashell.stack.pengine.data_model import Resource
     from hashell.status.crm_mon.report_input import Facts
 
 

@@ -13,9 +13,9 @@ from hashell.status.membership.absent_nodes import Membership
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.client.cluster import Cluster
+    from hashell.client.cluster_interface import Cluster
     from hashell.model.dc_wait_reasons import Wait
-    from hashell.stack.wire.cib.storage_report import StorageReport
+    from hashell.stack.wire.cib.storage_error_report import StorageReport
     from hashell.status.membership.lease import LeaseView
     from hashell.status.membership.node_list_comparison import NodeLists
     from hashell.status.membership.ring_status import RingView

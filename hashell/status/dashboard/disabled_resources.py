@@ -11,7 +11,7 @@ from hashell.stack.pengine.enums import INF, Role, Variant, parse_role
 if TYPE_CHECKING:
     from lxml import etree
 
-    from hashell.stack.pengine.state import Resource
+    from hashell.stack.pengine.data_model import Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 _PROMOTED = ("promoted", "master")

@@ -12,9 +12,9 @@ from hashell.model.operation.failure_records import read_output, read_reason
 from hashell.model.query.agents import read_agent
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer, integer_of
+from hashell.stack.pengine.data_model import Resource
 from hashell.stack.pengine.enums import INF
 from hashell.stack.pengine.operations.parameters import parameters
-from hashell.stack.pengine.state import Resource
 from hashell.stack.pengine.unpack.history.entry import Entry
 from hashell.stack.pengine.unpack.initial_node_scores import threshold_reached
 from hashell.stack.pengine.unpack.resources.lookup import find_resource

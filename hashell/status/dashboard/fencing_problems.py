@@ -8,7 +8,7 @@ from hashell.client.fencing.coverage import FENCING_GAP_EFFECT, FencingGap, grou
 from hashell.lightclass import replace
 from hashell.model.query.agents import is_fence_agent
 from hashell.model.values.ids import base_name
-from hashell.status.dashboard.failure_problems import group_failure_problems
+from hashell.status.dashboard.failed_operation_messages import group_failure_problems
 from hashell.status.dashboard.problem import Problem, abbreviate_names
 from hashell.status.dashboard.status_model import Board
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 
 from hashell.lightclass import replace
+from hashell.stack.pengine.data_model import Resource
 from hashell.stack.pengine.enums import Role, TicketLoss, Variant, parse_role
-from hashell.stack.pengine.state import Resource
 from hashell.stack.pengine.unpack.initial_node_scores import threshold_reached
 from hashell.stack.pengine.unpack.resources.resource import is_disabled
 from hashell.stack.pengine.working_set import WorkingSet

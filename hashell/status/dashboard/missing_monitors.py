@@ -6,8 +6,8 @@ import itertools
 
 from hashell.lightclass import replace
 from hashell.stack.pengine.actions.recurring import recurring_ops
+from hashell.stack.pengine.data_model import Resource
 from hashell.stack.pengine.operations.op_config import configured_ops
-from hashell.stack.pengine.state import Resource
 from hashell.stack.pengine.working_set import WorkingSet
 from hashell.status.dashboard.status_model import Board
 from hashell.status.listing.resource_line import shown_role

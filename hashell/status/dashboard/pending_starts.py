@@ -29,7 +29,7 @@ from hashell.status.dashboard.disabled_resources import list_dependencies
 from hashell.status.dashboard.failures import latest_operations
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Resource
+    from hashell.stack.pengine.data_model import Resource
     from hashell.stack.pengine.working_set import WorkingSet
     from hashell.status.dashboard.status_model import Board, ResourceView
 

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from lxml import etree
 
     from hashell.client.fencing.coverage import Users
-    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.data_model import Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 

@@ -9,8 +9,8 @@ from hashell.model.query.agents import is_fence_agent
 from hashell.model.unresponsive_daemons import CONTROLLER, EXECUTOR
 from hashell.model.values.ids import base_name
 from hashell.status.dashboard.cib_storage_problems import list_storage_problems
-from hashell.status.dashboard.controller_delays import report_missing_controllers, wait_problems
-from hashell.status.dashboard.failure_problems import (
+from hashell.status.dashboard.dc_wait_messages import report_missing_controllers, wait_problems
+from hashell.status.dashboard.failed_operation_messages import (
     CLEANUP,
     advise_on_failure,
     describe_frequency,

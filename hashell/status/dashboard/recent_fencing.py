@@ -6,9 +6,9 @@ from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
-from hashell.model.events import Event
+from hashell.model.cluster_log_events import Event
 from hashell.model.operation.failure_records import read_records
-from hashell.model.text.output_excerpts import summarize
+from hashell.model.text.error_output_excerpts import summarize
 from hashell.status.dashboard.status_model import failure_text
 
 if TYPE_CHECKING:

@@ -6,8 +6,8 @@ from collections import defaultdict
 from collections.abc import Iterator
 
 from hashell.lightclass import replace
-from hashell.model.events import Event, EventId
-from hashell.model.text.output_excerpts import summarize
+from hashell.model.cluster_log_events import Event, EventId
+from hashell.model.text.error_output_excerpts import summarize
 from hashell.status.history.cib_name_lookup import Names
 from hashell.status.history.failover_analysis import find_losses
 from hashell.status.history.log_parser import LogLine

@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from enum import StrEnum
 
 from hashell.lightclass import dataclass, field
-from hashell.model.events import Event, EventId
+from hashell.model.cluster_log_events import Event, EventId
 from hashell.model.values.scalars import integer
 from hashell.status.history.cib_name_lookup import Names
 from hashell.status.history.log_parser import LogLine

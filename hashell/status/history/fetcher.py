@@ -15,10 +15,10 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import IO, Any, cast
 
-from hashell.client.hosts import Host
+from hashell.client.host_command_runner import Host
 from hashell.lightclass import dataclass, field
 from hashell.settings import NodeSettings
-from hashell.status.history import collector
+from hashell.status.history import log_collection_script
 from hashell.status.history.archive import unpack
 
 # The systemd units whose journal is collected.
@@ -146,13 +146,13 @@ class HistoryFetcher:
     def _answer(self, host: Host, process: subprocess.Popen[bytes], folder: Path) -> FetchResult:
         assert process.stdin is not None and process.stdout is not None and process.stderr is not None
         try:
-            process.stdin.write(Path(collector.__file__).read_bytes())
+            process.stdin.write(Path(log_collection_script.__file__).read_bytes())
             process.stdin.close()
         except OSError:
             pass  # the process has exited; its error output is reported below
         stream = _Stream(process.stdout, lambda count: self._progress(host.name, count, False))
         try:
-            if not stream.skip_to(collector.GREETING):
+            if not stream.skip_to(log_collection_script.GREETING):
                 return _diagnose_failure(host, folder, process.wait(_STALL_SECONDS), process.stderr.read())
             folder.mkdir(parents=True)
             with tarfile.open(fileobj=cast("IO[bytes]", stream), mode="r|gz", bufsize=_CHUNK) as tar:

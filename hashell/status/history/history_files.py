@@ -14,14 +14,14 @@ from hashell.client.diagnostics import UnreadableFile, failed
 from hashell.lightclass import dataclass, field, replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import decompress_cib, parse
-from hashell.model.values import patterns
+from hashell.model.values import regular_expressions
 from hashell.model.values.scalars import integer
 from hashell.settings import NodeSettings
 from hashell.status.history.archive import unpack
 from hashell.status.history.cache import ensure_cached_dir
-from hashell.status.history.collector import read_log_tail
 from hashell.status.history.fetcher import log_directories
 from hashell.status.history.legacy_log_parser import is_verbose
+from hashell.status.history.log_collection_script import read_log_tail
 from hashell.status.history.log_parser import Clock, LogLine, merge_logs, offset_in, read_lines
 
 _NAME = re.compile(r"pe-(input|warn|error)-(\d+)(\.bz2)?\Z")
@@ -159,7 +159,7 @@ class Records:
         true, because a database's "quorum lost" could be mistaken for a cluster event.
         """
         found: list[LogLine] = []
-        unwanted = [patterns.compile_re2(p) for p in self.exclude]
+        unwanted = [regular_expressions.compile_re2(p) for p in self.exclude]
         for node, _, logs in self.places:
             if not nodes or node in nodes:
                 found += [

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.client.cluster_source import LiveSource
+from hashell.client.cluster_selection import LiveSource
 from hashell.client.saved_cib import SavedCib
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
@@ -18,7 +18,7 @@ from hashell.model.values.scalars import integer
 from hashell.status.history.history_files import read_input, records_in_place
 
 if TYPE_CHECKING:
-    from hashell.client.cluster_source import Source
+    from hashell.client.cluster_selection import Source
 
 
 def last_known(source: Source, error: HashellError) -> SavedCib | None:

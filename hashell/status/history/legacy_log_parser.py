@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 
 from hashell.model.agent_result_codes import ExecStatus, OcfCode, describe_agent_result
-from hashell.model.events import Event, EventId
+from hashell.model.cluster_log_events import Event, EventId
 
 _IDS = r"\d+(?: \d+)*"
 _INPUT = r"\b(?P<input>pe-(?:input|warn|error)-\d+)\b"

@@ -9,9 +9,9 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from pathlib import Path
 
-from hashell.client.cluster_source import LiveSource, Source, embedded_dir, embedded_nodes
+from hashell.client.cluster_selection import LiveSource, Source, embedded_dir, embedded_nodes
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, all_hosts, local_hostname
+from hashell.client.host_command_runner import Host, all_hosts, local_hostname
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings

@@ -14,9 +14,9 @@ from functools import cached_property
 
 from hashell.lightclass import dataclass
 from hashell.model.agent_result_codes import OcfCode
-from hashell.model.events import Event, EventId, decode_line
+from hashell.model.cluster_log_events import Event, EventId, decode_line
 from hashell.model.text.control_characters import strip_controls
-from hashell.model.text.output_excerpts import summarize
+from hashell.model.text.error_output_excerpts import summarize
 from hashell.model.values.dates import format_local_time
 from hashell.status.history import legacy_log_parser
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-from hashell.client.cluster_source import FileSource, Source, embedded_dir, embedded_nodes
+from hashell.client.cluster_selection import FileSource, Source, embedded_dir, embedded_nodes
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import local_hostname, read_local_node_name
+from hashell.client.host_command_runner import local_hostname, read_local_node_name
 from hashell.lightclass import replace
 from hashell.model.values.scalars import integer
 from hashell.status.dashboard.snapshot import Snapshot, snapshot_of

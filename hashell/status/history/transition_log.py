@@ -5,7 +5,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections import defaultdict
 
-from hashell.model.events import EventId
+from hashell.model.cluster_log_events import EventId
 from hashell.status.history import legacy_log_parser
 from hashell.status.history.log_parser import LogLine
 

@@ -16,7 +16,7 @@ from hashell.status.listing.node_list import node_title
 if TYPE_CHECKING:
     from lxml import etree
 
-    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.data_model import Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
     from hashell.status.listing.display_options import Display
     from hashell.status.listing.nested_list_writer import Outline

@@ -11,7 +11,7 @@ from hashell.status.listing.resource_counts import write_briefly
 from hashell.status.listing.resource_line import is_hidden, primitive_line, resource_class
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Node
+    from hashell.stack.pengine.data_model import Node
     from hashell.stack.pengine.working_set import WorkingSet
     from hashell.status.listing.display_options import Display
     from hashell.status.listing.nested_list_writer import Outline

@@ -10,7 +10,7 @@ from hashell.stack.pengine.enums import Role
 from hashell.status.listing.resource_line import is_lost
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Resource
+    from hashell.stack.pengine.data_model import Resource
     from hashell.status.listing.display_options import Display
     from hashell.status.listing.nested_list_writer import Outline
 

@@ -14,7 +14,7 @@ from hashell.stack.pengine.unpack.history.entry import Entry
 from hashell.status.listing.display_options import Display
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.data_model import Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 _KEY = re.compile(r"(.+)_[^_]+_\d+")

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from hashell.client.diagnostics import CommandFailed, NotConnected, failed
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.stack.wire.corosync.clients import CorosyncError
+from hashell.stack.wire.corosync.ipc_clients import CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
 
 

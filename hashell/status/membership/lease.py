@@ -6,15 +6,15 @@ import asyncio
 from collections.abc import Collection
 from typing import TYPE_CHECKING
 
-from hashell.client.cluster_source import LiveSource, Source
+from hashell.client.cluster_selection import LiveSource, Source
 from hashell.lightclass import dataclass, replace
-from hashell.model.lease_policy.preconditions import find_forbidding_option, find_unmanaged_setting
+from hashell.model.lease_policy.required_settings import find_forbidding_option, find_unmanaged_setting
 from hashell.model.lease_policy.unclean_nodes import is_member
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_fencing_method
 from hashell.model.values.scalars import integer_of
 from hashell.settings import NodeSettings
-from hashell.stack.wire.corosync.clients import CorosyncError
+from hashell.stack.wire.corosync.ipc_clients import CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.status.membership.membership_queries import RING_QUERY_TIMEOUT, quorum, read_map
 

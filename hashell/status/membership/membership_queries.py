@@ -11,12 +11,12 @@ from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from typing import Protocol, TypeVar
 
-from hashell.client.cluster_source import LiveSource, Source
+from hashell.client.cluster_selection import LiveSource, Source
 from hashell.lightclass import dataclass
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync import cmap
 from hashell.stack.wire.corosync.binary_codec import CsError
-from hashell.stack.wire.corosync.clients import (
+from hashell.stack.wire.corosync.ipc_clients import (
     CfgClient,
     CmapClient,
     CorosyncError,

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from hashell.client.hosts import read_local_conf
+from hashell.client.host_command_runner import read_local_conf
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings

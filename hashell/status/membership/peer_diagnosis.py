@@ -10,8 +10,8 @@ import os
 from pathlib import Path
 from shlex import quote
 
-from hashell.client.cluster_source import LiveSource, Source
-from hashell.client.hosts import Host, map_hosts, read_local_conf, this_host
+from hashell.client.cluster_selection import LiveSource, Source
+from hashell.client.host_command_runner import Host, map_hosts, read_local_conf, this_host
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError, printable
 from hashell.settings import NodeSettings

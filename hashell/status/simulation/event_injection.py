@@ -21,14 +21,14 @@ from hashell.stack.pengine import new_working_set
 from hashell.stack.pengine.unpack import unpack_cluster
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.status.listing.nested_list_writer import Outline
-from hashell.status.simulation.status_recorder import Recorder
+from hashell.status.simulation.cib_status_writer import Recorder
 from hashell.status.time_formats import host_now
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.stack.pengine.working_set import WorkingSet
-    from hashell.status.simulation.events import Injection, Injections
+    from hashell.status.simulation.injectable_events import Injection, Injections
 
 
 def copy_with_injections(

@@ -27,16 +27,16 @@ from hashell.stack.pengine.operations.op_config import configured_ops
 from hashell.stack.pengine.transition_summary import resource_changes
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.stack.pengine.unpack.schema_upgrade import upgrade
-from hashell.status.dashboard.build import build_board
 from hashell.status.dashboard.fencing_problems import nodes_with_failed_devices, report_failed_devices
-from hashell.status.simulation.status_recorder import Recorder, as_if_down
+from hashell.status.dashboard.status_from_cib import build_board
+from hashell.status.simulation.cib_status_writer import Recorder, as_if_down
 from hashell.status.simulation.summary import node_actions
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.model.values.dates import DateTime
-    from hashell.stack.pengine.state import Resource
+    from hashell.stack.pengine.data_model import Resource
     from hashell.stack.pengine.working_set import WorkingSet
     from hashell.status.dashboard.status_model import Board
     from hashell.status.membership.ring_status import RingView

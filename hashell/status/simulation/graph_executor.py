@@ -12,14 +12,14 @@ from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.operation import Operation, OperationResult
 from hashell.model.values.scalars import integer
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
-from hashell.status.simulation.status_recorder import Recorder
+from hashell.status.simulation.cib_status_writer import Recorder
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.stack.pengine.working_set import WorkingSet
     from hashell.status.listing.nested_list_writer import Outline
-    from hashell.status.simulation.events import FailSpec
+    from hashell.status.simulation.injectable_events import FailSpec
 
 _INFINITY = 1000000
 

@@ -7,7 +7,7 @@ from copy import deepcopy
 from typing import TYPE_CHECKING
 
 from hashell.model.operation.history import was_active
-from hashell.status.simulation.run import Request, Simulation
+from hashell.status.simulation.simulator import Request, Simulation
 from hashell.status.time_formats import host_now
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Action
+    from hashell.stack.pengine.data_model import Action
     from hashell.stack.pengine.transition_summary import ResourceChange
     from hashell.stack.pengine.working_set import WorkingSet
 

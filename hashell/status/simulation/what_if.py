@@ -12,9 +12,9 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.values.scalars import integer_of
 from hashell.status.dashboard.snapshot import Snapshot, snapshot_of
 from hashell.status.failover_summary import takeovers
-from hashell.status.simulation.change_effects import describe_no_effects, effects, format_name_list
 from hashell.status.simulation.fault_tolerance import PROMOTED, FaultSimulator, Loss, Outcome, current_or_planned_node
-from hashell.status.simulation.run import Request, Simulation
+from hashell.status.simulation.resource_impact_text import describe_no_effects, effects, format_name_list
+from hashell.status.simulation.simulator import Request, Simulation
 from hashell.status.time_formats import host_now
 
 if TYPE_CHECKING:

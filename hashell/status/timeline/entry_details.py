@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from hashell.client.fencing.history import FencingEvent
+from hashell.model.cluster_log_events import EventId
 from hashell.model.diagnostics import HashellError
-from hashell.model.events import EventId
 from hashell.model.values.dates import format_local_time
 from hashell.status.history.failover_analysis import find_losses
 from hashell.status.history.failover_timeline import render_timeline

@@ -12,10 +12,10 @@ from collections.abc import Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
 from pathlib import Path
 
-from hashell.client.cluster_source import FileSource, LiveSource, Source
-from hashell.client.hosts import Host
-from hashell.client.undo.change import Change
+from hashell.client.cluster_selection import FileSource, LiveSource, Source
+from hashell.client.host_command_runner import Host
 from hashell.client.undo.history_file import Record
+from hashell.client.undo.reversible_config_diff import Change
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings

@@ -8,15 +8,15 @@ from copy import deepcopy
 
 from lxml import etree
 
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import redact_diff
 from hashell.model.values.dates import format_local_time
-from hashell.status.dashboard.build import build_board
+from hashell.status.dashboard.status_from_cib import build_board
 from hashell.status.history.history_files import PeInput, read_input
-from hashell.status.live.events import events_between
-from hashell.status.simulation.run import Request, Simulation
+from hashell.status.live.cluster_event_detection import events_between
+from hashell.status.simulation.simulator import Request, Simulation
 from hashell.status.time_formats import host_now
 
 # Maximum seconds between an event and the transition that it triggers.

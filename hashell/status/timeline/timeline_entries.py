@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Sequence
 from enum import StrEnum
 
 from hashell.lightclass import dataclass
-from hashell.model.events import Event, EventId
+from hashell.model.cluster_log_events import Event, EventId
 from hashell.status.history.cib_name_lookup import Names
 from hashell.status.history.cluster_events import merge_cluster_events
 from hashell.status.history.log_parser import LogLine

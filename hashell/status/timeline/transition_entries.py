@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator, Sequence
 
 from lxml import etree
 
-from hashell.client.undo.change import Change, change_between, revert_changes
+from hashell.client.undo.reversible_config_diff import Change, change_between, revert_changes
 from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
 from hashell.status.history.cib_name_lookup import Names

@@ -14,8 +14,8 @@ from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import replace
 from hashell.model.dc_wait_reasons import Wait
 from hashell.model.operation.history import is_failure
-from hashell.status.dashboard.build import build_board
 from hashell.status.dashboard.daemon_state import DaemonState
+from hashell.status.dashboard.status_from_cib import build_board
 from hashell.status.why.dc_wait_explanation import add_waits
 from hashell.status.why.excluded_nodes import mark_excluded_nodes
 from hashell.status.why.explain import explain_resource

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.create.actions import effective_quorum_policy
+from hashell.stack.pengine.constructors.actions import effective_quorum_policy
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import Act, Needs, QuorumPolicy
 from hashell.status.why.bans import MAX_CAUSE_DEPTH
@@ -12,7 +12,7 @@ from hashell.status.why.explanation_model import Cause, shortest_first
 from hashell.status.why.unavailable_nodes import node_causes
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Action, Resource
+    from hashell.stack.pengine.data_model import Action, Resource
     from hashell.status.why.scheduler_decisions import SchedulerDecisions
 
 _STATES = {

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from hashell.client.fencing.devices import targets_of
-from hashell.grammar.constraint_text.conditions import condition_text
+from hashell.grammar.constraint_text.rule_expressions import condition_text
 from hashell.model.lease_policy.pending_stops import stopping_resource_of_ban
 from hashell.model.values.scores import score_text
 from hashell.stack.pengine.decision_log import Entry, Kind
@@ -26,7 +26,7 @@ from hashell.status.why.scheduler_decisions import is_ban
 from hashell.status.why.unavailable_nodes import node_causes
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.data_model import Node, Resource
     from hashell.status.why.scheduler_decisions import SchedulerDecisions
 
 MAX_CAUSE_DEPTH = 6  # maximum length of the colocation chains that are followed

@@ -13,7 +13,7 @@ from hashell.status.why.explanation_model import Cause
 from hashell.status.why.scheduler_decisions import is_ban
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.data_model import Node, Resource
     from hashell.status.why.scheduler_decisions import SchedulerDecisions
 
 

@@ -9,8 +9,8 @@ from hashell.stack.pengine.enums import Role
 from hashell.status.why.explanation_model import Cause
 
 if TYPE_CHECKING:
+    from hashell.stack.pengine.data_model import Colocation, Node, Resource
     from hashell.stack.pengine.decision_log import Entry
-    from hashell.stack.pengine.state import Colocation, Node, Resource
     from hashell.status.why.scheduler_decisions import SchedulerDecisions
 
 #: The roles that a colocation may demand of the other resource.

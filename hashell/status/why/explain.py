@@ -10,7 +10,7 @@ from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import Variant
 from hashell.stack.pengine.resource_queries import current_node
 from hashell.status.dashboard.acl_filter import is_partial
-from hashell.status.dashboard.build import build_board
+from hashell.status.dashboard.status_from_cib import build_board
 from hashell.status.listing.resource_line import is_lost
 from hashell.status.why.action_dependencies import blocked_start_causes, pending_inputs, restart_causes
 from hashell.status.why.bans import ban_causes, clone_max_cause, location_name
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.model.values.dates import DateTime
-    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.data_model import Node, Resource
 
 
 class CauseTracer(SchedulerDecisions):

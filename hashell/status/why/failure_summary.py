@@ -6,9 +6,9 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
-from hashell.model.events import Event
+from hashell.model.cluster_log_events import Event
 from hashell.model.query.agents import is_fence_agent
-from hashell.model.text.output_excerpts import find_further_lines
+from hashell.model.text.error_output_excerpts import find_further_lines
 from hashell.model.values.dates import format_local_time
 from hashell.model.values.ids import base_name
 from hashell.status.dashboard.recent_fencing import describe_failure, find_causes

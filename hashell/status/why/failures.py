@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.grammar.agents import package_of
+from hashell.grammar.agent_metadata import package_of
 from hashell.model.agent_result_codes import describe_agent_result
 from hashell.model.operation.failure_records import read_reason
 from hashell.model.query.agents import read_agent
@@ -18,7 +18,7 @@ from hashell.status.why.explanation_model import Answer, Cause
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.data_model import Node, Resource
     from hashell.status.why.scheduler_decisions import SchedulerDecisions
 
 _TIMEOUT, _NO_AGENT = "2", "7"  # op-status values

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
 from hashell.model.cib.node_kinds import remote_nodes
-from hashell.status.dashboard.build import build_board, find_connection_attempt
 from hashell.status.dashboard.recent_fencing import find_causes
+from hashell.status.dashboard.status_from_cib import build_board, find_connection_attempt
 from hashell.status.node_health import describe_health, is_banned_by_health
 from hashell.status.why.explain import CauseTracer, explain_resource
 from hashell.status.why.explanation_model import Answer, Cause, Explanation
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from hashell.client.fencing.history import FencingEvent
     from hashell.model.values.dates import DateTime
-    from hashell.stack.pengine.state import Node
+    from hashell.stack.pengine.data_model import Node
     from hashell.status.history.history_files import Records
 
 

@@ -13,7 +13,7 @@ from hashell.status.time_formats import format_clock
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.data_model import Node, Resource
     from hashell.status.why.scheduler_decisions import SchedulerDecisions
 
 _DONE = {"start": "started", "stop": "stopped", "promote": "promoted", "demote": "demoted"}

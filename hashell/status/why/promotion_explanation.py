@@ -15,7 +15,7 @@ from hashell.status.why.explanation_model import Answer, Cause
 from hashell.status.why.failures import name_of
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.data_model import Node, Resource
     from hashell.status.why.scheduler_decisions import SchedulerDecisions
 
 

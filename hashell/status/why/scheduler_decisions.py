@@ -20,13 +20,13 @@ from hashell.stack.pengine.transition_summary import resource_changes
 from hashell.stack.pengine.unpack import effective_now
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.stack.pengine.unpack.schema_upgrade import upgrade
-from hashell.status.start_record_recovery import LEAVING, restore_start_records
+from hashell.status.overwritten_start_history import LEAVING, restore_start_records
 from hashell.status.time_formats import host_now
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.state import Action, Colocation, Node, Resource
+    from hashell.stack.pengine.data_model import Action, Colocation, Node, Resource
     from hashell.stack.pengine.transition_summary import ResourceChange
     from hashell.status.why.explanation_model import Answer, Cause
 

@@ -15,7 +15,7 @@ from hashell.status.why.failures import failure_causes, name_of
 from hashell.status.why.unavailable_nodes import maintenance
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Resource
+    from hashell.stack.pengine.data_model import Resource
     from hashell.status.why.scheduler_decisions import SchedulerDecisions
 
 

@@ -6,12 +6,12 @@ from typing import TYPE_CHECKING
 
 from hashell.client.fencing.coverage import find_fencing_gaps_at
 from hashell.model.operation.in_flight_operations import find_stops_delaying_join
-from hashell.status.dashboard.notices import describe_pending_node
+from hashell.status.dashboard.informational_notices import describe_pending_node
 from hashell.status.pending_nodes import find_missing_controller
 from hashell.status.why.explanation_model import Cause
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Node
+    from hashell.stack.pengine.data_model import Node
     from hashell.status.why.scheduler_decisions import SchedulerDecisions
 
 

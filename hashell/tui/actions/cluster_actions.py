@@ -14,22 +14,28 @@ from textual.app import SuspendNotSupported
 
 from hashell.api.cib_edits_for_actions import Action, check_possible, shell_command_for
 from hashell.authoring.draft.command_log import ROLLBACK, redact_command
-from hashell.client.cluster_source import LiveSource
+from hashell.client.cluster_selection import LiveSource
 from hashell.client.commit_confirm import UnconfirmedChange, confirm_change, list_unconfirmed
 from hashell.client.transition_progress import POLL_SECONDS
-from hashell.client.undo.change import Change
+from hashell.client.undo.reversible_config_diff import Change
 from hashell.client.user_identity import describe_user
-from hashell.model.command_traits import CommandTraits
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import redact_configuration
+from hashell.model.shell_command_side_effects import CommandTraits
 from hashell.status.dashboard.status_model import NodeView, ResourceView
-from hashell.tui.actions.key_handler_state import MonitorBase
-from hashell.tui.changes import allowlist
-from hashell.tui.changes.executor import ChangeExecutor
-from hashell.tui.changes.preview import PlannedChange, planned_action, planned_command, planned_undo, preview_change
-from hashell.tui.changes.progress import ProgressCallback
-from hashell.tui.changes.prompts import change_label, command_warning, describe_rollback, prompt_for
-from hashell.tui.changes.shell_command import classify_command, invocation, split_command
+from hashell.tui.actions.app_base_class import MonitorBase
+from hashell.tui.cluster_changes import browser_command_allowlist
+from hashell.tui.cluster_changes.action_completion_wait import ProgressCallback
+from hashell.tui.cluster_changes.executor import ChangeExecutor
+from hashell.tui.cluster_changes.preview import (
+    PlannedChange,
+    planned_action,
+    planned_command,
+    planned_undo,
+    preview_change,
+)
+from hashell.tui.cluster_changes.prompts import change_label, command_warning, describe_rollback, prompt_for
+from hashell.tui.cluster_changes.shell_command import classify_command, invocation, split_command
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.screens.commit_confirm import TOO_LATE, FromElsewhere, PendingRollback, StillThere
 from hashell.tui.screens.dialogs import Choose, Confirm, PreviewStream, TypeName
@@ -178,8 +184,8 @@ class ClusterActions(MonitorBase):
         is_free = meant.is_open if self.read_only else meant.tells
         if operator is None or not (is_free or self.may_change()):
             return
-        if self.restricted and not allowlist.allows(meant.name, split_command(command)):
-            self.warn(allowlist.refusal(f"'{redact_command(command)}'"))
+        if self.restricted and not browser_command_allowlist.allows(meant.name, split_command(command)):
+            self.warn(browser_command_allowlist.refusal(f"'{redact_command(command)}'"))
             return
 
         def run() -> None:

@@ -11,11 +11,11 @@ from textual import events, on
 from textual.widgets import Static
 
 from hashell.authoring.draft.storage import DraftStore
-from hashell.client.cluster_source import Source
+from hashell.client.cluster_selection import Source
 from hashell.client.connection import Connection
 from hashell.model.diagnostics import HashellError
-from hashell.tui.actions.view_actions import ViewActions
-from hashell.tui.changes.allowlist import refusal
+from hashell.tui.actions.read_only_actions import ViewActions
+from hashell.tui.cluster_changes.browser_command_allowlist import refusal
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.editor.draft_worker import DraftWorker, StaticConnection
 from hashell.tui.editor.screen import Studio

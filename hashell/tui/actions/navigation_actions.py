@@ -12,7 +12,7 @@ from hashell.tui.screens.pick_list import Item
 from hashell.tui.screens.text_pages import Page
 from hashell.tui.search.completion import CommandCompletions
 from hashell.tui.search.search_dialog import FindBox
-from hashell.tui.search.search_items import action_items, board_items, draft_items
+from hashell.tui.search.search_results import action_items, board_items, draft_items
 
 
 class NavigationActions(EditorActions):

@@ -7,10 +7,10 @@ from typing import Protocol
 
 from textual.worker import get_current_worker
 
-from hashell.authoring.agents import ClusterAgents
-from hashell.authoring.draft.draft import Draft
+from hashell.authoring.agent_metadata_lookup import ClusterAgents
+from hashell.authoring.draft.uncommitted_config import Draft
 from hashell.authoring.forms.addable_objects import CatalogueEntry, list_catalogue, search_catalogue
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.tui.screens.pick_list import Item, PickList
 
 

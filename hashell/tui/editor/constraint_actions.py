@@ -8,17 +8,17 @@ from functools import partial
 
 from lxml import etree
 
-from hashell.authoring.constraint_forms.constraint_sentence import Sentence, load_sentence, new_sentence
+from hashell.authoring.constraint_forms.plain_english_form import Sentence, load_sentence, new_sentence
 from hashell.authoring.draft.config_tree import RULES, SERVICES, Entry
-from hashell.authoring.draft.draft import Draft
-from hashell.authoring.forms.factory import form_of
+from hashell.authoring.draft.uncommitted_config import Draft
 from hashell.authoring.forms.field_xml_bindings import Members
+from hashell.authoring.forms.form_selection import form_of
 from hashell.authoring.forms.group_clone_bundle_forms import sort_by_start_order
-from hashell.client.cluster_source import LiveSource
-from hashell.client.fence_probe import probe_device_in_cluster
-from hashell.grammar.cib import object_id
-from hashell.grammar.configuration import Configuration
-from hashell.grammar.constraint_text.dependencies import sentences_in
+from hashell.client.cluster_selection import LiveSource
+from hashell.client.fence_device_check import probe_device_in_cluster
+from hashell.grammar.cib_object_access import object_id
+from hashell.grammar.cib_object_rendering import Configuration
+from hashell.grammar.constraint_text.resource_dependencies import sentences_in
 from hashell.grammar.parse.parser import CrmParser
 from hashell.model.diagnostics import HashellError
 from hashell.tui.editor.add_dialog import AddBox, agents_of

@@ -11,7 +11,7 @@ from textual.message import Message
 from textual.widgets import OptionList, Static
 from textual.widgets.option_list import Option
 
-from hashell.authoring.constraint_forms.constraint_sentence import MORE, Sentence
+from hashell.authoring.constraint_forms.plain_english_form import MORE, Sentence
 from hashell.authoring.forms.field import Choice, Field
 from hashell.model.diagnostics import HashellError
 from hashell.tui.editor.object_editor import Editor

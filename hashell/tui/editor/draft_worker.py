@@ -16,15 +16,15 @@ from lxml import etree
 
 from hashell.authoring.draft.config_tree import Entry, outline
 from hashell.authoring.draft.conflicts import DraftConflict
-from hashell.authoring.draft.draft import Draft
 from hashell.authoring.draft.storage import ResumedDraft
+from hashell.authoring.draft.uncommitted_config import Draft
 from hashell.client.connection import Connection
 from hashell.client.user_identity import describe_user
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
-from hashell.status.dashboard.build import build_board
-from hashell.status.simulation.change_effects import format_name_list
+from hashell.status.dashboard.status_from_cib import build_board
+from hashell.status.simulation.resource_impact_text import format_name_list
 
 T = TypeVar("T")
 

@@ -14,17 +14,17 @@ from textual.screen import Screen
 from textual.widgets import Static
 
 from hashell.authoring.completion_cache import CompletionCache
-from hashell.authoring.draft.completion_source import DraftReader
+from hashell.authoring.draft.agent_completion_loader import DraftReader
 from hashell.authoring.draft.config_tree import CLUSTER, FENCING, RULES, SERVICES, Entry
-from hashell.authoring.draft.draft import Draft, Finding
+from hashell.authoring.draft.uncommitted_config import Draft, Finding
 from hashell.authoring.draft.unstartable_resources import find_unstartable
 from hashell.authoring.object_diff import changed_lines, statement_lines
 from hashell.client.cib_commands import is_acl_filtered
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib_object_access import Cib
 from hashell.model.diagnostics import HashellError
 from hashell.status.dashboard.problem import abbreviate_names
 from hashell.status.membership.lease import read_expired_leases
-from hashell.status.simulation.forecast import Forecast
+from hashell.status.simulation.config_change_prediction import Forecast
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.editor.colours import difference_text, word_styles
 from hashell.tui.editor.draft_worker import DraftWorker

@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from hashell.authoring.agents import ClusterAgents
-from hashell.authoring.draft.draft import Draft
+from hashell.authoring.agent_metadata_lookup import ClusterAgents
+from hashell.authoring.draft.uncommitted_config import Draft
 from hashell.authoring.forms.form import Form
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.parse.parser import CrmParser
 from hashell.tui.editor.draft_worker import DraftWorker
 

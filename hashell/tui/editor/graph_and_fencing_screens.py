@@ -9,7 +9,7 @@ from textual.app import ComposeResult
 from textual.binding import Binding
 from textual.screen import Screen
 
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.model.cib.three_way_merge import are_elements_equal
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.editor.fencing_page import DeviceTester, FencingPage

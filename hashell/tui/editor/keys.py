@@ -6,7 +6,7 @@ changes the cluster.
 
 from __future__ import annotations
 
-from hashell.model.command_hints import translate_commands
+from hashell.model.error_hint_commands import translate_commands
 from hashell.tui.keys import Command, build_key_hints, find_key_hint
 
 COMMANDS: tuple[Command, ...] = (

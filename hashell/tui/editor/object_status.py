@@ -9,8 +9,8 @@ from lxml import etree
 from hashell.authoring.draft.config_tree import Entry
 from hashell.client.fencing.coverage import find_fencing_gaps
 from hashell.client.fencing.devices import fencing_of_nodes
-from hashell.grammar.configuration import Configuration
-from hashell.grammar.constraint_text.dependencies import links_in, sentences_in
+from hashell.grammar.cib_object_rendering import Configuration
+from hashell.grammar.constraint_text.resource_dependencies import links_in, sentences_in
 from hashell.model.values.ids import base_name
 from hashell.status.dashboard.status_model import Board, NodeView, ResourceView
 from hashell.tui.editor.fencing_page import summarize_fencing

@@ -8,17 +8,17 @@ from lxml import etree
 from rich.style import Style
 from rich.text import Text
 
-from hashell.authoring.draft.draft import Finding
+from hashell.authoring.draft.uncommitted_config import Finding
 from hashell.authoring.draft.unstartable_resources import find_unstartable
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.values.ids import base_name
-from hashell.status.dashboard.build import build_board
+from hashell.status.dashboard.status_from_cib import build_board
 from hashell.status.simulation.affected_services import find_affected_services
-from hashell.status.simulation.change_effects import format_name_list
-from hashell.status.simulation.forecast import Forecast
+from hashell.status.simulation.config_change_prediction import Forecast
 from hashell.status.simulation.outage_prediction import describe_disconnect_risk
+from hashell.status.simulation.resource_impact_text import format_name_list
 from hashell.tui.editor.colours import difference_text
 from hashell.tui.editor.keys import with_editor_keys
 

@@ -10,15 +10,16 @@ from textual.binding import Binding
 
 from hashell.authoring.draft.config_tree import RULES, Entry, descendant_ids
 from hashell.authoring.draft.conflicts import DraftConflict
-from hashell.authoring.draft.draft import Draft
+from hashell.authoring.draft.uncommitted_config import Draft
 from hashell.authoring.forms.addable_objects import AS_TEXT
-from hashell.authoring.forms.factory import form_of, new_form
-from hashell.grammar.configuration import Configuration
+from hashell.authoring.forms.form_selection import form_of, new_form
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
-from hashell.status.simulation.change_effects import format_name_list
+from hashell.status.simulation.resource_impact_text import format_name_list
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.editor.add_dialog import AddBox, agents_of
+from hashell.tui.editor.commit_review_screen import Review
 from hashell.tui.editor.conflict_dialog import OverlapBox
 from hashell.tui.editor.constraint_actions import RuleActions
 from hashell.tui.editor.draft_worker import DraftWorker
@@ -28,7 +29,6 @@ from hashell.tui.editor.form_builder import build_form
 from hashell.tui.editor.form_view import FormView
 from hashell.tui.editor.keys import COMMANDS, MISTYPED
 from hashell.tui.editor.object_editor import Editor
-from hashell.tui.editor.review import Review
 from hashell.tui.editor.text_view import TextView
 from hashell.tui.keys import help_lines
 from hashell.tui.screens.dialogs import Choose, Confirm

@@ -5,7 +5,7 @@ from __future__ import annotations
 import textwrap
 from collections.abc import Iterator, Sequence
 
-from hashell.authoring.draft.draft import Finding
+from hashell.authoring.draft.uncommitted_config import Finding
 from hashell.tui.editor.keys import with_editor_keys
 
 # Number of lines available. Each is a text with a palette style name.

@@ -18,7 +18,7 @@ from textual.widgets import Static
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.model.values.dates import format_local_time
-from hashell.status.dashboard.notices import format_problem_count
+from hashell.status.dashboard.informational_notices import format_problem_count
 from hashell.status.history.live_cluster_history import PERIOD
 from hashell.status.timeline.timeline_entries import Kind, TimelineEntry, age, merge_timeline
 from hashell.tui.cluster_view import ClusterView

@@ -11,12 +11,12 @@ from collections.abc import Callable, Sequence
 from dataclasses import asdict
 from typing import Any
 
-from hashell.client.cluster_source import FileSource
+from hashell.client.cluster_selection import FileSource
 from hashell.client.fencing.history import FencingEvent
-from hashell.stack.python_invocation import python_command, with_hashell_pythonpath
-from hashell.status.timeline.service import decode_entry
+from hashell.stack.safe_python_launcher import python_command, with_hashell_pythonpath
+from hashell.status.timeline.loader_process import decode_entry
 from hashell.status.timeline.timeline_entries import TimelineEntry
-from hashell.tui.sources.targets import MonitorTarget
+from hashell.tui.data_sources.monitored_clusters import MonitorTarget
 
 # Maximum length of a line from the child process, in bytes.
 _LONGEST = 1 << 27
@@ -59,7 +59,7 @@ class HistoryLoader:
         """
         self.whole = False
         self._process = process = await asyncio.create_subprocess_exec(
-            *python_command("hashell.status.timeline.service"),
+            *python_command("hashell.status.timeline.loader_process"),
             env=with_hashell_pythonpath(os.environ),
             stdin=asyncio.subprocess.PIPE,
             stdout=asyncio.subprocess.PIPE,

@@ -13,12 +13,12 @@ from textual.timer import Timer
 from textual.widget import Widget
 
 from hashell.lightclass import dataclass
+from hashell.model.cluster_log_events import Event
 from hashell.model.diagnostics import HashellError
-from hashell.model.events import Event
 from hashell.model.values.dates import format_local_time
 from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.history.history_files import Records
-from hashell.status.why.resource_node_event_views import (
+from hashell.status.why.detail_reports import (
     DetailReport,
     build_element_details,
     build_fencing_details,

@@ -14,7 +14,7 @@ from rich.style import Style
 from rich.text import Text
 
 from hashell.lightclass import dataclass
-from hashell.status.dashboard.notices import format_problem_count
+from hashell.status.dashboard.informational_notices import format_problem_count
 from hashell.status.dashboard.problem import Problem, abbreviate_names
 from hashell.status.dashboard.status_model import NOT_SEEN, Board
 from hashell.status.time_formats import format_clock

@@ -15,17 +15,25 @@ from hashell.authoring.draft.command_log import ROLLBACK, redact_command
 from hashell.client.user_identity import describe_user
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import redact_configuration
-from hashell.status.dashboard.notices import format_problem_count
+from hashell.status.dashboard.informational_notices import format_problem_count
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.membership.lease import expected_lease
 from hashell.status.simulation.what_if import WhatIfResult, fail_resource, lose_node
-from hashell.status.why.resource_node_event_views import DetailReport, build_node_details, build_resource_details
-from hashell.tui.changes.preview import PlannedChange, planned_action, planned_command, planned_undo, preview_change
-from hashell.tui.changes.prompts import change_label, command_warning, describe_rollback, prompt_for
-from hashell.tui.changes.shell_command import classify_command
+from hashell.status.why.detail_reports import DetailReport, build_node_details, build_resource_details
+from hashell.tui.cluster_changes.preview import (
+    PlannedChange,
+    planned_action,
+    planned_command,
+    planned_undo,
+    preview_change,
+)
+from hashell.tui.cluster_changes.prompts import change_label, command_warning, describe_rollback, prompt_for
+from hashell.tui.cluster_changes.shell_command import classify_command
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.connection_failover import EndpointSelector
+from hashell.tui.data_sources.monitored_clusters import MonitorTarget
+from hashell.tui.data_sources.status_update_loop import Feed
 from hashell.tui.plain.commands import ACTIONS, PROMPT_COMMANDS, QUERIES, TABS, help_lines, parse_action
 from hashell.tui.plain.formatting import (
     changed_lines,
@@ -39,12 +47,10 @@ from hashell.tui.plain.formatting import (
 )
 from hashell.tui.screens.commit_confirm import PendingRollback
 from hashell.tui.search.completion import CommandCompletions
-from hashell.tui.sources.snapshot_feed import Feed
-from hashell.tui.sources.targets import MonitorTarget
 
 if TYPE_CHECKING:
-    from hashell.tui.changes.executor import ChangeExecutor
-    from hashell.tui.changes.progress import ProgressCallback
+    from hashell.tui.cluster_changes.action_completion_wait import ProgressCallback
+    from hashell.tui.cluster_changes.executor import ChangeExecutor
 
 Say = Callable[[str], None]
 _YES = ("yes", "y")

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 
 from lxml import etree
 
-from hashell.grammar.constraint_text.dependencies import Link, Note, links_in, sentences_in
+from hashell.grammar.constraint_text.resource_dependencies import Link, Note, links_in, sentences_in
 from hashell.tui.widgets.grid import Row
 
 # Deeper trees are unreadable.

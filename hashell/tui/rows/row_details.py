@@ -6,12 +6,12 @@ import re
 from collections.abc import Callable, Sequence
 
 from hashell.client.fencing.history import FencingEvent
-from hashell.client.undo.change import Change
+from hashell.client.undo.reversible_config_diff import Change
 from hashell.model.values.ids import base_name
 from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.dashboard.status_model import Board
 from hashell.status.history.replay import Replay
-from hashell.status.why.resource_node_event_views import (
+from hashell.status.why.detail_reports import (
     DetailReport,
     build_element_details,
     build_event_details,

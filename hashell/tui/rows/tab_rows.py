@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 
 from hashell.client.fencing.history import FencingEvent
-from hashell.grammar.constraint_text.dependencies import sentences_in
-from hashell.model.events import Event
+from hashell.grammar.constraint_text.resource_dependencies import sentences_in
+from hashell.model.cluster_log_events import Event
 from hashell.model.values.dates import format_local_time
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.snapshot import Snapshot, TicketView

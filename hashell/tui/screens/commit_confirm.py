@@ -12,12 +12,12 @@ from textual.containers import Vertical
 from textual.screen import ModalScreen
 from textual.widgets import Label
 
-from hashell.client.cluster_source import LiveSource, Source
+from hashell.client.cluster_selection import LiveSource, Source
 from hashell.client.commit_confirm import UnconfirmedChange, read_decision
 from hashell.client.guard import Guard
 from hashell.settings import NodeSettings
-from hashell.tui.changes.preview import PlannedChange
-from hashell.tui.changes.user_lockout_detection import Lockout, predict_lockout
+from hashell.tui.cluster_changes.preview import PlannedChange
+from hashell.tui.cluster_changes.user_lockout_detection import Lockout, predict_lockout
 from hashell.tui.screens.dialogs import DIALOG_CSS, TypeName
 from hashell.tui.typeahead import ConfirmationMixin
 from hashell.tui.widgets.key_hints import KeyLine

@@ -15,7 +15,7 @@ from textual.widgets import Label, OptionList
 from textual.widgets.option_list import Option
 
 from hashell.model.diagnostics import HashellError
-from hashell.status.why.resource_node_event_views import DetailReport
+from hashell.status.why.detail_reports import DetailReport
 from hashell.tui.screens.text_pages import PAGE_CSS
 from hashell.tui.widgets.key_hints import KeyLine
 from hashell.tui.widgets.wrapped_text import Prose

@@ -6,9 +6,9 @@ import asyncio
 import os
 from collections.abc import Callable
 
-from hashell.client.cluster_source import FileSource, Source
-from hashell.stack.python_invocation import python_command
-from hashell.tui.changes.allowlist import allows_prefix
+from hashell.client.cluster_selection import FileSource, Source
+from hashell.stack.safe_python_launcher import python_command
+from hashell.tui.cluster_changes.browser_command_allowlist import allows_prefix
 
 # Timeout for a completion request, in seconds.
 _TIMEOUT = 10.0

@@ -10,7 +10,7 @@ from textual.widgets import Input, OptionList
 
 from hashell.tui.screens.pick_list import Item, PickList
 from hashell.tui.search.completion import ALL, LEVELS, CommandCompletions
-from hashell.tui.search.search_items import match_items
+from hashell.tui.search.search_results import match_items
 
 _FILL = "fill "
 # Value prefixes of cluster objects, which rank above commands of the same name.

@@ -10,8 +10,8 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.authoring.draft.command_log import LoggedCommand, format_script
-from hashell.authoring.draft.draft import Draft
-from hashell.client.cluster_source import FileSource
+from hashell.authoring.draft.uncommitted_config import Draft
+from hashell.client.cluster_selection import FileSource
 from hashell.client.connection import Connection
 from hashell.model.text.xml_format import pretty
 from tests.status.clusters import cluster

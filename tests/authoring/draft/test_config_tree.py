@@ -6,8 +6,8 @@ from lxml import etree
 
 from hashell.authoring.draft.config_tree import CLUSTER, FENCING, RULES, SERVICES, outline
 from hashell.authoring.draft.differences import differences
-from hashell.grammar.cib import Cib
-from hashell.grammar.edit import objects
+from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.edit import deletion_and_renaming
 from tests.status.clusters import cluster
 
 
@@ -34,7 +34,7 @@ def test_sections() -> None:
 def test_what_was_deleted_stays_where_it_was() -> None:
     before, after = cluster(), cluster()
     assert titles(before, after) == ["web", "  ip", "  www", "disk-clone", "  disk", "db"]
-    objects.delete(Cib(after), ["disk-clone", "disk"])
+    deletion_and_renaming.delete(Cib(after), ["disk-clone", "disk"])
     assert titles(before, after) == ["web", "  ip", "  www", "disk-clone-", "  disk-", "db"]
-    objects.delete(Cib(after), ["ip"])
+    deletion_and_renaming.delete(Cib(after), ["ip"])
     assert titles(before, after)[:3] == ["web~", "  ip-", "  www"]

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from hashell.authoring.draft.draft import Finding
+from hashell.authoring.draft.uncommitted_config import Finding
 from hashell.authoring.draft.unstartable_resources import find_unstartable, with_unstartable_stopped
 from hashell.grammar.diagnostics import CheckWarning, NoNetwork
-from hashell.status.simulation.forecast import node_loss_table
+from hashell.status.simulation.config_change_prediction import node_loss_table
 from tests.grammar.constraint_text.constraints import configured
 
 TEXT = """primitive disk Dummy

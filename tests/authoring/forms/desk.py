@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.authoring.agents import build_agent_info
-from hashell.grammar.agents import AgentInfo, NoAgents
-from hashell.grammar.configuration import Configuration
+from hashell.authoring.agent_metadata_lookup import build_agent_info
+from hashell.grammar.agent_metadata import AgentInfo, NoAgents
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.edit.apply import Mode, apply_statements
 from hashell.grammar.parse.parser import CrmParser
 from hashell.ra.catalogue import known_metadata, providers_of

@@ -9,10 +9,10 @@ import pytest
 from lxml import etree
 
 from hashell.authoring.draft.object_replacement import put_statements
-from hashell.authoring.examples import EXAMPLES
-from hashell.authoring.forms.factory import form_of
-from hashell.grammar.cib import object_id
-from hashell.grammar.configuration import Configuration
+from hashell.authoring.example_configs import EXAMPLES
+from hashell.authoring.forms.form_selection import form_of
+from hashell.grammar.cib_object_access import object_id
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.syntax_tree import keyword_of
 from tests.authoring.forms.desk import DESK, PARSER, configured
 from tests.conformance.crm_vectors import load

@@ -9,28 +9,28 @@ import pytest
 from lxml import etree
 
 from hashell.client.cib_file import CibFile
-from hashell.client.cluster_source import FileSource
+from hashell.client.cluster_selection import FileSource
 from hashell.client.fencing.coverage import FencingGap, device_users, find_fencing_gaps
 from hashell.client.fencing.devices import find_nodes_with_failed_fencing
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit.move_and_ban import ban
 from hashell.grammar.edit.nodes import set_node_attribute, set_transient
 from hashell.shell.command_classification import classify_command
 from hashell.stack.stonithd.configuration import read_configuration
-from hashell.status.dashboard.build import build_board
 from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.dashboard.status_from_cib import build_board
 from hashell.status.live.snapshot_reader import Reader
 from hashell.status.resource_move import Move
-from hashell.status.simulation.change_effects import effects
+from hashell.status.simulation.cib_status_writer import as_if_down
 from hashell.status.simulation.fault_tolerance import FaultSimulator, Loss
 from hashell.status.simulation.fault_tolerance_report import table_data, table_lines
 from hashell.status.simulation.outage_prediction import fencing_warnings_for_stop
-from hashell.status.simulation.status_recorder import as_if_down
+from hashell.status.simulation.resource_impact_text import effects
 from hashell.status.simulation.transition_preview import plan_of
 from hashell.status.time_formats import host_now
 from hashell.status.why.explain import explain_resource
 from hashell.status.why.node_explanation import explain_node
-from hashell.tui.changes.preview import forecast_command
+from hashell.tui.cluster_changes.preview import forecast_command
 from hashell.tui.editor.object_status import describe_fencing
 from tests.grammar.constraint_text.constraints import configured
 from tests.hashellcommand import Hashell

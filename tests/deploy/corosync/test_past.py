@@ -12,15 +12,15 @@ from typing import cast
 
 import pytest
 
-from hashell.client.hosts import Host
+from hashell.client.host_command_runner import Host
 from hashell.deploy import cluster_join, cluster_remove, geo
 from hashell.deploy.corosync import conf_updates, quorum_device
-from hashell.deploy.local_cluster import LocalCluster
-from hashell.deploy.options import Options
+from hashell.deploy.init_and_join_options import Options
+from hashell.deploy.local_cluster_interface import LocalCluster
 from hashell.deploy.plan import Plan
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.shell.commands.cluster import run_copy_diff, sbd
+from hashell.shell.commands.cluster import multi_node_commands, sbd
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.template import generate_corosync_conf
 from hashell.stack.corosyncconf.text_reader import CorosyncText
@@ -121,10 +121,10 @@ def test_the_key_of_a_machine_that_was_removed_is_not_copied(
     files["node2"] = conf(2, 3)
     settings = replace(NodeSettings(), authkey=tmp_path / "authkey")
     settings.authkey.write_text("former")
-    monkeypatch.setattr(run_copy_diff, "chosen_hosts", lambda *_: [OWN, Host("node2", settings)])
+    monkeypatch.setattr(multi_node_commands, "chosen_hosts", lambda *_: [OWN, Host("node2", settings)])
     session = cast(Session, SimpleNamespace(options=SimpleNamespace(force=False), note=quiet, environ=dict))
     with pytest.raises(HashellError, match="but node1 is not"):
-        run_copy_diff.copy(session, [str(settings.authkey)])
+        multi_node_commands.copy(session, [str(settings.authkey)])
 
 
 @pytest.mark.parametrize(("theirs", "stopped"), [(conf(3), False), (conf(1, 2, 3), True)], ids=["left", "member"])

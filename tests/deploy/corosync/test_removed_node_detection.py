@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.client.hosts import Host
+from hashell.client.host_command_runner import Host
 from hashell.deploy.corosync import removed_node_detection
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.settings import NodeSettings

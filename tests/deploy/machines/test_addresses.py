@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from hashell.client.hosts import Host
+from hashell.client.host_command_runner import Host
 from hashell.deploy.machines.addresses import find_local_address
 from hashell.model.diagnostics import HashellError
 

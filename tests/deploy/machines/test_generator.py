@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.deploy.machines import system_integration
+from hashell.deploy.machines import systemd_and_firewall_setup
 
 BOTH = "corosync pacemaker"
 
@@ -37,7 +37,7 @@ def test_only_units_that_hashelld_replaces_become_proxies(tmp_path, claimed, ena
     if running:
         (tmp_path / "run/hashell-units").touch()
 
-    generator = Path(system_integration.__file__).with_name(system_integration.GENERATOR)
+    generator = Path(systemd_and_firewall_setup.__file__).with_name(systemd_and_firewall_setup.GENERATOR)
     outputs = [tmp_path / name for name in ("normal", "early", "late")]
     subprocess.run(["/bin/sh", generator, *outputs], env={"HASHELL_UNITS_ROOT": str(tmp_path)}, check=True)
 

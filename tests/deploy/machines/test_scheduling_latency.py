@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.client.hosts import this_host
+from hashell.client.host_command_runner import this_host
 from hashell.deploy.machines.scheduling_latency import (
     MAX_LATENCY_MS,
     HostLatency,

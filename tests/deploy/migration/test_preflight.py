@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.client.hosts import this_host
+from hashell.client.host_command_runner import this_host
 from hashell.deploy.migration.host_facts import Facts, gather_facts, parse_facts
 from hashell.deploy.migration.preflight import (
     check_boot_units,
@@ -18,7 +18,7 @@ from hashell.deploy.migration.preflight import (
     required_files,
 )
 from hashell.deploy.migration.stack_control import HASHELL, PACEMAKER, Services, Stack
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib_object_access import Cib
 from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.model.release import VERSION
 from hashell.model.text.xml_format import parse

@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from hashell.deploy.migration import resume_state, rolling_upgrade_loop, standby_and_maintenance
-from hashell.deploy.migration.restart import Restart
 from hashell.deploy.migration.resume_state import RollingJob
+from hashell.deploy.migration.rolling_restart import Restart
 from hashell.deploy.migration.stack_control import STACKS
 from hashell.deploy.migration.switch_stack import SwitchStack
 from hashell.model.diagnostics import Diagnostic, HashellError

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 import pytest
 
-from hashell.client.hosts import Host
+from hashell.client.host_command_runner import Host
 from hashell.deploy.machines import packages
 from hashell.deploy.migration import version_skew
 from hashell.deploy.migration.version_skew import Release, query_releases, version_skew_warnings

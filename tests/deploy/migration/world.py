@@ -10,11 +10,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, TypeVar
 
-from hashell.client.cluster import Cluster
+from hashell.client.cluster_interface import Cluster
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host
+from hashell.client.host_command_runner import Host
 from hashell.deploy.migration.stack_control import HASHELL, PACEMAKER
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib_object_access import Cib
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import parse
 from hashell.settings import NodeSettings

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.client.hosts import Host
+from hashell.client.host_command_runner import Host
 from hashell.deploy.remotes.credentials import DEFAULT_KEY, read_credentials
 from hashell.deploy.remotes.remote_host import RemoteHost
 from hashell.deploy.remotes.settings import Settings

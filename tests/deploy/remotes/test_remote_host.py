@@ -6,7 +6,7 @@ from subprocess import CompletedProcess
 
 import pytest
 
-from hashell.client.hosts import Host
+from hashell.client.host_command_runner import Host
 from hashell.deploy.remotes.remote_host import RemoteHost, check, parse_inspection, restore_service
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 import pytest
 
 from hashell.client.cib_file import CibFile
-from hashell.client.cluster_source import FileSource
+from hashell.client.cluster_selection import FileSource
 from hashell.deploy.sbd.fencing import delete_devices
 from hashell.model.query import CibQuery
 from tests.hashellcommand import Hashell

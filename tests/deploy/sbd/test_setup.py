@@ -9,8 +9,8 @@ from typing import cast
 
 import pytest
 
-from hashell.client.hosts import Host
-from hashell.deploy.local_cluster import LocalCluster
+from hashell.client.host_command_runner import Host
+from hashell.deploy.local_cluster_interface import LocalCluster
 from hashell.deploy.plan import execute_plan
 from hashell.deploy.sbd import fencing, host_operations, rollout, setup
 from hashell.deploy.sbd.settings import Timeouts

@@ -6,7 +6,7 @@ import pytest
 from lxml import etree
 
 from hashell.grammar.checks.pacemaker_escaping_bug import check_old_pacemaker_values
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_rendering import Configuration
 
 
 def findings(value: str, feature_set: str = "3.16.1") -> list[str]:

@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.grammar.agents import Action, AgentInfo, Parameter, find_similar_agent
+from hashell.grammar.agent_metadata import Action, AgentInfo, Parameter, find_similar_agent
 from hashell.grammar.checks.schema_rules import find_schema_errors
 from hashell.grammar.checks.semantic import check
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.edit.apply import Mode, apply_statements
 from hashell.grammar.parse.parser import CrmParser
 

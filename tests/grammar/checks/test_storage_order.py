@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.grammar.agents import AgentInfo, NoAgents, Parameter
+from hashell.grammar.agent_metadata import AgentInfo, NoAgents, Parameter
 from hashell.grammar.checks.storage_order import check_storage_order
 from tests.grammar.constraint_text.constraints import configured
 

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 import pytest
 from lxml import etree
 
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.constraint_text.constraint_descriptions import sentence
 from hashell.grammar.constraint_text.constraint_fields import read_constraint_fields
 from hashell.grammar.constraint_text.crm_syntax import render_constraint

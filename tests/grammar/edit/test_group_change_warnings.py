@@ -2,9 +2,9 @@
 
 import pytest
 
-from hashell.grammar.configuration import Configuration
-from hashell.grammar.edit.objects import delete, modgroup
-from tests.grammar.test_configuration import config, load
+from hashell.grammar.cib_object_rendering import Configuration
+from hashell.grammar.edit.deletion_and_renaming import delete, modgroup
+from tests.grammar.test_cib_object_rendering import config, load
 
 PRIMITIVES = "".join(f"primitive p{number} Dummy\n" for number in (1, 2, 3))
 GROUP = PRIMITIVES + "group g p1 p2\n"

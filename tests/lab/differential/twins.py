@@ -19,7 +19,7 @@ from typing import TypeVar
 
 from lxml import etree
 
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.edit.apply import Mode, apply_statements
 from hashell.grammar.parse.parser import CrmParser
 from tests.lab.harness import peerlab

@@ -13,7 +13,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from tests.tui.browser import Browser, chromium
-from tests.tui.test_web import TOKEN, serving
+from tests.tui.test_web_server import TOKEN, serving
 
 #: In docs/operate/monitor.md and README.md; `pytest --snapshot-update` takes a new one.
 _PICTURE = Path(__file__).resolve().parents[3] / "docs" / "monitor-browser.png"

@@ -18,7 +18,7 @@ from hashell.model.cib.document import CallOption
 from hashell.model.cib.version import CibVersion
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib.client import CibClient, CibError
-from hashell.stack.wire.corosync.clients import CorosyncError, QuorumClient
+from hashell.stack.wire.corosync.ipc_clients import CorosyncError, QuorumClient
 from hashell.stack.wire.ipc.client import IpcError
 
 

@@ -15,9 +15,9 @@ import sys
 
 from hashell.settings import NodeSettings
 from hashell.stack.lease.address_registration import LeaseGuard
-from hashell.stack.wire.corosync.clients import CmapClient, CorosyncError, CpgClient
 from hashell.stack.wire.corosync.cmap import CmapType
 from hashell.stack.wire.corosync.cpg import Confchg
+from hashell.stack.wire.corosync.ipc_clients import CmapClient, CorosyncError, CpgClient
 from hashell.stack.wire.ipc.client import IpcError
 
 ADDRESS, CARD = sys.argv[1], "eth0"

@@ -8,7 +8,7 @@ from copy import deepcopy
 import pytest
 from lxml import etree
 
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.edit.apply import Mode, apply_statements
 from hashell.grammar.parse.parser import CrmParser
 from hashell.model.lease_policy import Obstacle, ObstacleReason, SchedulerInputPreparer, coverage_of, find_covered

@@ -20,7 +20,7 @@ PROGRAM = """
 import asyncio, socket, subprocess
 from ipaddress import ip_address
 from hashell.ra.address.actions import AddressActions
-from hashell.ra.address.announcement import Announcer
+from hashell.ra.address.arp_ndp_announcements import Announcer
 from hashell.ra.address.netlink import Netlink
 from hashell.ra.address.blocking_call_worker import KernelCalls
 from hashell.ra.agent import AgentId, AgentJob

@@ -14,7 +14,7 @@ from hashell.ra.address.fencing_lease_guard import NotCovered
 from hashell.ra.address.virtual_ip_action_dispatch import AddressDispatcher
 from hashell.ra.agent import AgentId, AgentJob
 from hashell.stack.crmd.connections.executor import add_start_timestamp
-from hashell.stack.crmd.effects import ExecuteOperation
+from hashell.stack.crmd.io_effects import ExecuteOperation
 
 
 class Guard:

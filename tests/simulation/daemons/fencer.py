@@ -8,8 +8,8 @@ from hashell.model.agent_metadata import parse_metadata
 from hashell.model.exit_codes import ExitCode
 from hashell.model.node_loss_timeouts import RingTiming
 from hashell.ra.agent import FenceResult
-from hashell.stack.effects import FetchMetadata, KillRun, RunAgent
-from hashell.stack.stonithd import process_identity
+from hashell.stack.io_effects import FetchMetadata, KillRun, RunAgent
+from hashell.stack.stonithd import reboot_detection
 from hashell.stack.stonithd.clock_and_randomness import InputContext
 from hashell.stack.stonithd.configuration import concerns_fencing
 from hashell.stack.stonithd.core import Fencer
@@ -35,7 +35,7 @@ class FencerProcess(Process):
 
     def __init__(self, node) -> None:  # type: ignore[no-untyped-def]
         super().__init__(node)
-        self._process = process_identity.Process(str(self.number), node.supervisor.children[self.name].ended)
+        self._process = reboot_detection.Process(str(self.number), node.supervisor.children[self.name].ended)
 
     def start(self) -> None:
         self.core = Fencer(self.node.name, self.node.machine.watchdogs, self._process)

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from hashell.model.node_loss_timeouts import compute_report_delay
-from hashell.stack.effects import Effect
+from hashell.stack.io_effects import Effect
 from hashell.stack.lease.blocked_addresses import BlockedAddresses
 from hashell.stack.lease.core import Lease
+from hashell.stack.membership.lease_announcements.core import KEYS, RingLease
 from hashell.stack.membership.lease_service import find_quorum_obstacle
-from hashell.stack.membership.lease_terms.core import KEYS, RingLease
 from hashell.stack.membership.totem.config import TotemConfig
 from tests.simulation.daemons.process import Process
 

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.stack.effects import SendPeer
-from hashell.stack.membership.effects import CpgConfchg, DeliverCpg, QuorumChanged, Refused
+from hashell.stack.io_effects import SendPeer
+from hashell.stack.membership.io_effects import CpgConfchg, DeliverCpg, QuorumChanged, Refused
 from hashell.stack.wire.corosync.cpg import Reason
 from hashell.stack.wire.peers.cache import GroupChange, PeerCache
 

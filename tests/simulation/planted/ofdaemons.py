@@ -188,7 +188,7 @@ FAULTS = (
     # The fencer
     Fault(
         "failed-fencing-is-good",
-        f"{_FENCER}.coordinator",
+        f"{_FENCER}.fencing_coordinator",
         "handle_action_result",
         "if outcome.ok:",
         "if True:",
@@ -228,7 +228,7 @@ FAULTS = (
     ),
     Fault(
         "lost-fencer-awaited",
-        f"{_FENCER}.coordinator",
+        f"{_FENCER}.fencing_coordinator",
         "peer_lost",
         "if host == drive.peer and not drive.resetting:",
         "if False:",
@@ -236,7 +236,7 @@ FAULTS = (
     ),
     Fault(
         "late-loss-is-fenced",
-        f"{_FENCER}.coordinator",
+        f"{_FENCER}.fencing_coordinator",
         "covers_current_loss",
         "and drive.life == ring.life(drive.op)",
         "",

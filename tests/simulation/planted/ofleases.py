@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from tests.simulation.planted.fault import Fault
 
-_CORE, _TERMS, _RING = "stack.lease.core", "stack.membership.lease_terms.core", "stack.membership.core"
-_ORDERS = "stack.crmd.failover.runner"
+_CORE, _TERMS, _RING = "stack.lease.core", "stack.membership.lease_announcements.core", "stack.membership.core"
+_ORDERS = "stack.crmd.failover.plan_execution"
 
 FAULTS = (
     Fault("counts-from-the-new-token", _CORE, "Lease.token", "self._since = before", "self._since = arrival"),

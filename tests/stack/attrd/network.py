@@ -7,12 +7,12 @@ from collections import deque
 from lxml import etree
 
 from hashell.model.cib.document import CallOption, empty_cib
-from hashell.model.request.apply import CibRequest, RequestContext, perform
-from hashell.model.request.edit import query
+from hashell.model.cib_requests.request_processing import CibRequest, RequestContext, perform
+from hashell.model.cib_requests.xml_operations import query
 from hashell.model.text.xml_format import compact, parse
 from hashell.stack.attrd import restart_recovery
 from hashell.stack.attrd.core import AttrdCore
-from hashell.stack.effects import AckClient, AskCib, CancelTimer, Effect, LogLine, ReplyClient, SendPeer, SetTimer
+from hashell.stack.io_effects import AckClient, AskCib, CancelTimer, Effect, LogLine, ReplyClient, SendPeer, SetTimer
 
 
 class Node:

@@ -10,10 +10,10 @@ from lxml import etree
 from hashell.model.cib import patchset
 from hashell.model.cib.document import Rc, empty_cib
 from hashell.model.cib.version import CibVersion
-from hashell.model.request.apply import CibRequest, RequestContext, perform
+from hashell.model.cib_requests.request_processing import CibRequest, RequestContext, perform
 from hashell.model.text.xml_format import compact, parse
 from hashell.stack.cib.core import CibCore
-from hashell.stack.effects import Effect, SendPeer
+from hashell.stack.io_effects import Effect, SendPeer
 from hashell.stack.wire.cib import messages
 from tests.stack.cib.network import Network
 

@@ -11,11 +11,11 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption
 from hashell.stack.crmd.core import Controller
-from hashell.stack.crmd.effects import AttrdUpdate
 from hashell.stack.crmd.fencing.late_results import FencingTiming
+from hashell.stack.crmd.io_effects import AttrdUpdate
 from hashell.stack.crmd.membership.peers import OURS, THEIRS
-from hashell.stack.crmd.state_tables import State
-from hashell.stack.effects import AskCib
+from hashell.stack.crmd.state_machine_tables import State
+from hashell.stack.io_effects import AskCib
 from tests.simulation.perfect import PerfectWorld
 
 DUMMY = '<primitive id="{0}" class="ocf" provider="heartbeat" type="Dummy"/>'

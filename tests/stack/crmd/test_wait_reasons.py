@@ -6,10 +6,10 @@ import pytest
 from lxml import etree
 
 from hashell.model.dc_wait_reasons import WAITS, Expiry, Wait, WaitReason, decode_waits
-from hashell.stack.crmd.state_tables import State
+from hashell.stack.crmd.state_machine_tables import State
 from hashell.stack.crmd.wait_reasons import check_waits
 from hashell.stack.wire.pacemaker.envelope import Envelope
-from hashell.status.dashboard.controller_delays import wait_notices, wait_problems
+from hashell.status.dashboard.dc_wait_messages import wait_notices, wait_problems
 from hashell.status.why.dc_wait_explanation import add_waits
 from hashell.status.why.explain import explain_resource
 from tests.simulation.perfect import PerfectWorld

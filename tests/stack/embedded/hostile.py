@@ -15,7 +15,7 @@ from collections.abc import Iterator, Sequence
 from hashell.settings import NodeSettings
 from hashell.stack.membership.totem import packets
 from hashell.stack.wire.corosync import cpg
-from hashell.stack.wire.corosync.clients import CorosyncError, CpgClient
+from hashell.stack.wire.corosync.ipc_clients import CorosyncError, CpgClient
 from hashell.stack.wire.ipc import frame as qbframe
 from hashell.stack.wire.ipc.client import IpcClient, IpcError
 from hashell.stack.wire.pacemaker import frame as pcmkframe

@@ -15,13 +15,13 @@ from pathlib import Path
 
 import pytest
 
-from hashell.client.cluster import Cluster
-from hashell.client.cluster_source import LiveSource
-from hashell.client.connect import open_cluster
+from hashell.client.cluster_factory import open_cluster
+from hashell.client.cluster_interface import Cluster
+from hashell.client.cluster_selection import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.stack.embedded import EmbeddedCluster
 from hashell.stack.supervisor.process_cleanup import marked_processes
-from hashell.status.dashboard.build import read_board
+from hashell.status.dashboard.status_from_cib import read_board
 from hashell.status.dashboard.status_model import Board
 from tests.patience import DEADLINE
 

@@ -16,7 +16,13 @@ import pytest
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.embedded import EmbeddedCluster, __main__
-from hashell.stack.embedded.layout import Plan, corosync_conf, make_prefix, node_settings, remote_settings
+from hashell.stack.embedded.node_paths_and_config import (
+    Plan,
+    corosync_conf,
+    make_prefix,
+    node_settings,
+    remote_settings,
+)
 from hashell.stack.supervisor.process_cleanup import marked_processes
 from tests.patience import DEADLINE
 

@@ -20,13 +20,13 @@ from types import MappingProxyType
 
 from lxml import etree
 
-from hashell.model.request.apply import OPERATIONS
+from hashell.model.cib_requests.request_processing import OPERATIONS
 from hashell.settings import NodeSettings
 from hashell.stack.crmd.core import Controller
 from hashell.stack.lrmd.core import Executor
 from hashell.stack.stonithd.core import Fencer
 from hashell.stack.wire.ipc.client import IpcClient, IpcError
-from hashell.stack.wire.ipc.services import trusted_servers
+from hashell.stack.wire.ipc.service_names_and_owners import trusted_servers
 from hashell.stack.wire.pacemaker import frame as pcmkframe
 
 #: Values that no field should have, by what is wrong with them.

@@ -8,8 +8,8 @@ import subprocess
 import sys
 import time
 
-from hashell.stack.lease.filter import OPEN, Filter, pin_directory
 from hashell.stack.lease.interfaces import list_interfaces
+from hashell.stack.lease.packet_filter import OPEN, Filter, pin_directory
 from tests.stack.lease.frames import ipv4, wait_for_links
 
 HERE, THERE = "10.77.0.100", "10.77.0.2"

@@ -20,9 +20,9 @@ from hashell.stack.lease.address_registration import LeaseGuard
 from hashell.stack.lease.bpf_assembler import Assembler
 from hashell.stack.lease.bpf_program import NEXT
 from hashell.stack.lease.duplicate_addresses import DuplicateAddresses
-from hashell.stack.lease.filter import HOME, Filter, pin_directory
 from hashell.stack.lease.interface_watcher import InterfaceWatcher
 from hashell.stack.lease.interfaces import has_filter, list_interfaces
+from hashell.stack.lease.packet_filter import HOME, Filter, pin_directory
 from tests.stack.lease.frames import FLOATING, FLOATING6, FRAMES, STATE, ipv4, marked, state_frame
 
 FAR = 10**12
@@ -238,7 +238,7 @@ def _route(frame: bytes) -> None:
 def main(what: str) -> None:
     found = Filter.make(pin_directory())
     try:
-        with patch("hashell.stack.lease.filter.lease_program", earlier_release):
+        with patch("hashell.stack.lease.packet_filter.lease_program", earlier_release):
             found.attach_interfaces(list_interfaces())
         for address in (FLOATING, FLOATING6):
             found.put_address(address)

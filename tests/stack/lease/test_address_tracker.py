@@ -6,7 +6,7 @@ import pytest
 
 from hashell.stack.lease import address_tracker
 from hashell.stack.lease.address_tracker import AddressTracker
-from hashell.stack.lease.filter import address_from_key, address_key
+from hashell.stack.lease.packet_filter import address_from_key, address_key
 
 STOPPED = "10.0.0.5"
 

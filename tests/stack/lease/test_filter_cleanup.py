@@ -13,7 +13,7 @@ from hashell.model.operation.digest import operation_digest
 from hashell.settings import NodeSettings
 from hashell.stack import hashelld
 from hashell.stack.lease import address_removal, filter_cleanup
-from hashell.stack.lease.filter import OPEN
+from hashell.stack.lease.packet_filter import OPEN
 from tests.model.lease_policy.test_coverage import HERE, cib, history
 
 

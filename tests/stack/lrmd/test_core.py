@@ -10,7 +10,7 @@ from lxml import etree
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.operation import Operation, OperationResult
 from hashell.model.text.xml_format import compact, parse
-from hashell.stack.effects import (
+from hashell.stack.io_effects import (
     CancelTimer,
     Effect,
     FetchMetadata,
@@ -21,7 +21,7 @@ from hashell.stack.effects import (
     SetTimer,
 )
 from hashell.stack.lrmd.core import Executor
-from hashell.stack.lrmd.effects import RunAlert
+from hashell.stack.lrmd.io_effects import RunAlert
 from hashell.stack.wire.lrmd import messages
 
 OK = OperationResult(0, ExecStatus.DONE)

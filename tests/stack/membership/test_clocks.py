@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.stack.membership.clocks import ClockReader
+from hashell.stack.membership.clock_and_cpu_readings import ClockReader
 
 SCHEDSTAT = Path("/proc/self/schedstat")
 

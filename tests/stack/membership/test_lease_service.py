@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from hashell.stack.effects import Effect
+from hashell.stack.io_effects import Effect
 from hashell.stack.lease.clocks import not_after_now, steady_time
-from hashell.stack.lease.filter import OPEN
+from hashell.stack.lease.packet_filter import OPEN
 from hashell.stack.membership import lease_service
 from hashell.stack.membership.lease_service import FENCED, WANTED, LeaseHolder, find_quorum_obstacle
 from hashell.stack.membership.votequorum.quorum_calculation import DeviceConfig, VoteConfig

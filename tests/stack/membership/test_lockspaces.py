@@ -8,7 +8,7 @@ from functools import partial
 import pytest
 
 from hashell.stack.membership.ipc import dlm_event_order
-from hashell.stack.wire.corosync import clients
+from hashell.stack.wire.corosync import ipc_clients
 from hashell.stack.wire.ipc import frame
 from tests.patience import DEADLINE
 from tests.stack.membership.test_daemon import lab, until  # noqa: F401
@@ -25,12 +25,12 @@ from tests.stack.membership.test_daemon import lab, until  # noqa: F401
 )
 async def test_quorum_event_waits_for_unread_cpg_events(lab, monkeypatch, group, kind, max_delay, is_held):  # noqa: F811
     monkeypatch.setattr(dlm_event_order, "MAX_DELAY_SECONDS", max_delay)
-    monkeypatch.setattr(clients, "IpcClient", partial(clients.IpcClient, wish=kind))
+    monkeypatch.setattr(ipc_clients, "IpcClient", partial(ipc_clients.IpcClient, wish=kind))
     await lab.ring(1, 2)
     changes, events = [], []
-    member = clients.CpgClient(lab.settings(1), on_deliver=pytest.fail, on_confchg=changes.append)
-    peer = clients.CpgClient(lab.settings(2), on_deliver=pytest.fail, on_confchg=lambda _change: None)
-    tracker = clients.QuorumClient(lab.settings(1), on_event=events.append)
+    member = ipc_clients.CpgClient(lab.settings(1), on_deliver=pytest.fail, on_confchg=changes.append)
+    peer = ipc_clients.CpgClient(lab.settings(2), on_deliver=pytest.fail, on_confchg=lambda _change: None)
+    tracker = ipc_clients.QuorumClient(lab.settings(1), on_event=events.append)
     for client in (member, peer, tracker):
         await client.connect()
     await tracker.track()

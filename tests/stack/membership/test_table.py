@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 import pytest
 
-from hashell.stack.effects import LogLine
+from hashell.stack.io_effects import LogLine
 from hashell.stack.membership.core import RingConfig, RingNode
 from hashell.stack.membership.totem.ordering import RETRANSMIT_ROTATIONS
 from hashell.stack.membership.totem.packets import CommitEntry, CommitToken, Join, Mcast, MergeDetect, OrfToken, RingId

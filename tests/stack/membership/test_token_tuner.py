@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.stack.membership.autotoken.estimator import TokenEstimator
+from hashell.stack.membership.auto_token_timeout.estimator import TokenEstimator
 from hashell.stack.membership.token_tuner import ALARMS
 from tests.stack.membership.test_daemon import Lab, until
 

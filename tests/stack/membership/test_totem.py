@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from hashell.stack.effects import Effect, SetTimer
+from hashell.stack.io_effects import Effect, SetTimer
 from hashell.stack.membership.core import RingConfig, RingNode
-from hashell.stack.membership.effects import FlushSockets, SendPacket, StoreRingId
+from hashell.stack.membership.io_effects import FlushSockets, SendPacket, StoreRingId
 from hashell.stack.membership.totem.core import Totem
 from hashell.stack.membership.totem.message_packing import GROUP_SYNC, Frame, encode_frame
 from hashell.stack.membership.totem.packets import HoldCancel, Join, Mcast, MergeDetect, OrfToken, RingId, decode

@@ -6,7 +6,7 @@ from lxml import etree
 
 from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import new_working_set
-from hashell.stack.pengine.state import Resource
+from hashell.stack.pengine.data_model import Resource
 from hashell.stack.pengine.unpack import unpack_cluster
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.stack.pengine.working_set import WorkingSet

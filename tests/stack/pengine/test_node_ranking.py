@@ -6,6 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from hashell.stack.pengine.data_model import Node, ScoredNode
 from hashell.stack.pengine.enums import INF
 from hashell.stack.pengine.glib_hash_order import iteration_order, string_hash
 from hashell.stack.pengine.node_ranking import (
@@ -15,7 +16,6 @@ from hashell.stack.pengine.node_ranking import (
     sort_entries,
     to_single_precision,
 )
-from hashell.stack.pengine.state import Node, ScoredNode
 
 
 class Strategy:

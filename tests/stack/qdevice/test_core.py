@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from hashell.stack.effects import Effect, SetTimer
+from hashell.stack.io_effects import Effect, SetTimer
 from hashell.stack.qdevice import messages as m
 from hashell.stack.qdevice.core import (
     CastVote,

@@ -12,9 +12,9 @@ from lxml import etree
 from hashell.model.text.xml_format import compact, parse
 from hashell.settings import NodeSettings
 from hashell.stack.remoted.daemon import RemoteNodeDaemon
+from hashell.stack.wire.remote.connection import RemoteStream
 from hashell.stack.wire.remote.credentials import Credentials
 from hashell.stack.wire.remote.messages import REPLY, REQUEST, kind_of, number_of, with_remote_header
-from hashell.stack.wire.remote.stream import RemoteStream
 from tests.patience import DEADLINE
 
 KEY = b"a key of tests"

@@ -12,7 +12,7 @@ from hashell.model.agent_metadata import AgentMetadata, parse_metadata
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.text.xml_format import parse
 from hashell.ra.agent import FenceResult
-from hashell.stack.effects import (
+from hashell.stack.io_effects import (
     AckClient,
     CancelTimer,
     Effect,
@@ -28,7 +28,7 @@ from hashell.stack.effects import (
 from hashell.stack.stonithd.clock_and_randomness import InputContext
 from hashell.stack.stonithd.core import Fencer
 from hashell.stack.stonithd.device_registry import DeviceSpec
-from hashell.stack.stonithd.process_identity import Process
+from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.stonithd.self_fencing import SaveWatchdogTimeouts
 
 GOOD = FenceResult(0, ExecStatus.DONE)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.stack.stonithd.process_identity import Process
+from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.wire.stonithd.messages import ASKED_SINCE
 from hashell.stack.wire.stonithd.operation import State
 from tests.stack.stonithd.bus import GOOD, Bus, status

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from hashell.stack.effects import CancelTimer, Exit, LogLine, SetTimer
+from hashell.stack.io_effects import CancelTimer, Exit, LogLine, SetTimer
 from hashell.stack.supervisor.core import (
     COMPLETE,
     CONNECT_SECONDS,

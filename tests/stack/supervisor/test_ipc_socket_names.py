@@ -18,7 +18,7 @@ from hashell.stack.supervisor.core import DAEMONS, DaemonSpec
 from hashell.stack.supervisor.ipc_socket_names import HeldNames
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.ipc.frame import abstract_address
-from hashell.stack.wire.ipc.services import SERVICES
+from hashell.stack.wire.ipc.service_names_and_owners import SERVICES
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.pacemaker.server import PacemakerServer
 

@@ -15,8 +15,8 @@ from hashell.settings import NodeSettings
 from hashell.stack import hashelld
 from hashell.stack.supervisor.core import DaemonSpec
 from hashell.stack.supervisor.processes import NodeProcess
+from hashell.stack.supervisor.startup_check_subprocess import run_forked
 from hashell.stack.supervisor.startup_checks import AlreadyRunning
-from hashell.stack.supervisor.subprocess_check_runner import run_forked
 
 
 def modules_after(code: str) -> set[str]:
@@ -35,7 +35,7 @@ LOAD = "from hashell.stack import hashelld\nhashelld.load_daemons(hashelld.DAEMO
 
 def test_daemons_inherit_what_they_run_and_nothing_that_only_some_need_now_and_then():
     found = modules_after(LOAD)
-    used_later = {"hashell.stack.wire.peers.cpg_connection", "hashell.ra.process", "hashell.ra.systemd_jobs"}
+    used_later = {"hashell.stack.wire.peers.cpg_connection", "hashell.ra.subprocess_runner", "hashell.ra.systemd_jobs"}
     assert {spec.module for spec in hashelld.DAEMONS} | used_later <= found
     heavy = {"tempfile", "rich", "pyparsing", "textual", "prompt_toolkit", "dbus_next"}
     assert not found & heavy

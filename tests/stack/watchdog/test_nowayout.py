@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from hashell.settings import NodeSettings
-from hashell.stack.watchdog import manager, sbd, self_fencing_status
+from hashell.stack.watchdog import feeding_without_sbd, sbd, self_fencing_status
 from tests.stack.watchdog.nowayout import nowayout_driver
-from tests.stack.watchdog.test_manager import Surroundings, around
+from tests.stack.watchdog.test_feeding_without_sbd import Surroundings, around
 
 __all__ = ["around"]
 
@@ -18,9 +18,9 @@ __all__ = ["around"]
 async def test_it_is_always_fed(tmp_path: Path, around: Surroundings, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("HASHELL_WATCHDOG", str(tmp_path / "device"))
     monkeypatch.setattr(sbd, "PROGRAM", tmp_path / "none")
-    monkeypatch.setattr(manager, "_OPTION_SECONDS", 0.05)
+    monkeypatch.setattr(feeding_without_sbd, "_OPTION_SECONDS", 0.05)
     settings = NodeSettings(run_dir=tmp_path)
-    kept = manager.WatchdogManager(settings)
+    kept = feeding_without_sbd.WatchdogManager(settings)
     with nowayout_driver(tmp_path / "device") as driver:
         async with asyncio.timeout(60), asyncio.TaskGroup() as tasks:
             tasks.create_task(kept.follow())

@@ -9,12 +9,12 @@ from pathlib import Path
 
 import pytest
 
-from hashell.client.cluster_source import FileSource
+from hashell.client.cluster_selection import FileSource
 from hashell.model.text.xml_format import pretty
-from hashell.shell.prompt_cluster_reader import PromptReader
+from hashell.shell.prompt_and_completion_data import PromptReader
 from hashell.shell.session import Options, Session
 from hashell.tui.cluster_view import ClusterView
-from hashell.tui.sources.targets import target_for_source
+from hashell.tui.data_sources.monitored_clusters import target_for_source
 from tests.hashellcommand import Hashell
 from tests.status.clusters import cluster
 

@@ -11,12 +11,12 @@ from hashell.client.fencing.history import FencingEvent
 from hashell.model.text.xml_format import parse
 from hashell.status.crm_mon.report import full_report
 from hashell.status.crm_mon.report_input import facts_of
-from hashell.status.dashboard.build import build_board
 from hashell.status.dashboard.daemon_state import DaemonState
-from hashell.status.dashboard.notices import notices_of
+from hashell.status.dashboard.informational_notices import notices_of
 from hashell.status.dashboard.pending_starts import GRACE, group_pending_starts, with_pending_starts
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.snapshot import Snapshot
+from hashell.status.dashboard.status_from_cib import build_board
 from hashell.status.dashboard.status_model import Board
 from hashell.status.listing.display_options import Display
 from hashell.status.live.snapshot_reader import Reader

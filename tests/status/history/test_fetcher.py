@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.client.hosts import Host
+from hashell.client.host_command_runner import Host
 from hashell.settings import NodeSettings
 from hashell.status.history import fetcher
 from hashell.status.history.fetcher import FetchRequest, FetchResult, HistoryFetcher

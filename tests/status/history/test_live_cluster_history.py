@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from hashell.client import hosts
-from hashell.client.cluster_source import LiveSource
+from hashell.client import host_command_runner
+from hashell.client.cluster_selection import LiveSource
 from hashell.settings import NodeSettings
 from hashell.status.history.live_cluster_history import live_records
 from hashell.status.history.replay import replay_of
@@ -19,9 +19,9 @@ NODES = "".join(f"node {{\nname: member-{n}\nring0_addr: 192.0.2.{n}\n}}\n" for 
 def test_node_is_identified_by_address(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, bindable: str, local: list[str]
 ) -> None:
-    monkeypatch.setattr(hosts, "embedded_nodes", lambda _: [])
-    monkeypatch.setattr(hosts, "read_text", lambda _: f"nodelist {{\n{NODES}}}\n")
-    monkeypatch.setattr(hosts, "is_local_address", lambda address: address[-1] in bindable)
+    monkeypatch.setattr(host_command_runner, "embedded_nodes", lambda _: [])
+    monkeypatch.setattr(host_command_runner, "read_text", lambda _: f"nodelist {{\n{NODES}}}\n")
+    monkeypatch.setattr(host_command_runner, "is_local_address", lambda address: address[-1] in bindable)
     records = live_records(LiveSource(NodeSettings()), {})
     assert [host.name for host in records.hosts if host.local] == local
     log = tmp_path / "hashell.log"
@@ -33,7 +33,7 @@ def test_node_is_identified_by_address(
 def test_local_logs_are_attributed_to_the_node(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     log = tmp_path / "hashell.log"
     log.write_text("2020-01-01 10:00:00,000 other-name crmd[1] NOTICE: hello\n")
-    monkeypatch.setattr(hosts, "read_text", lambda _: f"nodelist {{\n{NODES}}}\n")
-    monkeypatch.setattr(hosts, "is_local_address", lambda address: address == "192.0.2.2")
+    monkeypatch.setattr(host_command_runner, "read_text", lambda _: f"nodelist {{\n{NODES}}}\n")
+    monkeypatch.setattr(host_command_runner, "is_local_address", lambda address: address == "192.0.2.2")
     monkeypatch.setattr("hashell.status.history.history_files.logs_of", lambda _: [log])
     assert [line.node for line in replay_of(LiveSource(NodeSettings())).records.lines()] == ["member-2"]

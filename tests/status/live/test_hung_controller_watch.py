@@ -8,9 +8,9 @@ import contextlib
 import pytest
 
 from hashell.lightclass import replace
-from hashell.status.dashboard.build import build_board
 from hashell.status.dashboard.hung_controller import with_hung_controller
 from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.dashboard.status_from_cib import build_board
 from hashell.status.live import hung_controller_watch
 from hashell.status.live.hung_controller_watch import ControllerWatch
 from tests.status.clusters import cluster

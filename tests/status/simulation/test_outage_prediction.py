@@ -6,7 +6,7 @@ from copy import deepcopy
 
 import pytest
 
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit.move_and_ban import ban
 from hashell.grammar.edit.nodes import set_transient
 from hashell.grammar.edit.nvpairs import set_option

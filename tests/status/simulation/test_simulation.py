@@ -5,8 +5,8 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.model.values.dates import from_epoch
-from hashell.status.simulation.events import Injections, parse_failure, parse_injection
-from hashell.status.simulation.run import Request, Simulation
+from hashell.status.simulation.injectable_events import Injections, parse_failure, parse_injection
+from hashell.status.simulation.simulator import Request, Simulation
 from tests.conformance.test_lease_cases import after_fencing
 
 NOW = from_epoch(1_700_000_000)

@@ -8,8 +8,8 @@ from lxml import etree
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.model.values.dates import format_local_time, from_epoch
-from hashell.status.dashboard.build import build_board
 from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.dashboard.status_from_cib import build_board
 from hashell.status.why.node_explanation import explain_node, is_node
 from tests.status.clusters import cluster
 

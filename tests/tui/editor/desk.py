@@ -10,13 +10,13 @@ from lxml import etree
 from textual.pilot import Pilot
 from textual.widgets import Static
 
-from hashell.client.cluster_source import FileSource
+from hashell.client.cluster_selection import FileSource
 from hashell.model.text.xml_format import pretty
 from hashell.tui.app import Monitor
+from hashell.tui.data_sources.monitored_clusters import target_for_source
 from hashell.tui.editor.add_dialog import AddBox
 from hashell.tui.editor.screen import Studio
 from hashell.tui.editor.text_view import TextView
-from hashell.tui.sources.targets import target_for_source
 from tests.status.clusters import cluster
 from tests.tui.stage import press, until
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.authoring.agents import ClusterAgents
+from hashell.authoring.agent_metadata_lookup import ClusterAgents
 from hashell.model.query.fencing import is_fencing_enabled
 from hashell.tui.editor.constraint_editor import RuleView
 from hashell.tui.editor.form_view import FormView

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from textual.widgets import OptionList, Static
 
-from hashell.authoring.constraint_forms.constraint_sentence import MORE, load_sentence, new_sentence
-from hashell.grammar.configuration import Configuration
+from hashell.authoring.constraint_forms.plain_english_form import MORE, load_sentence, new_sentence
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.tui.editor.constraint_editor import RuleView
 from hashell.tui.editor.object_editor import Editor
 from tests.grammar.constraint_text.constraints import configured

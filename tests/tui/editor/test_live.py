@@ -9,17 +9,17 @@ from pathlib import Path
 
 import pytest
 
-from hashell.client.cluster_source import LiveSource
+from hashell.client.cluster_selection import LiveSource
 from hashell.model.cib.version import CibVersion
 from hashell.stack.wire.cib.client import CibClient
 from hashell.tui.app import Monitor
-from hashell.tui.changes.executor import ClusterChangeExecutor
-from hashell.tui.editor import review
-from hashell.tui.editor.review import Review
+from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
+from hashell.tui.data_sources import status_update_loop
+from hashell.tui.data_sources.monitored_clusters import target_for_source
+from hashell.tui.editor import commit_review_screen
+from hashell.tui.editor.commit_review_screen import Review
 from hashell.tui.editor.screen import Studio
 from hashell.tui.screens import commit_confirm
-from hashell.tui.sources import snapshot_feed
-from hashell.tui.sources.targets import target_for_source
 from tests.patience import DEADLINE
 from tests.tui.editor.desk import said, shown, studio, write
 from tests.tui.stage import press, rows, until
@@ -31,7 +31,7 @@ pytestmark = pytest.mark.timeout(600)
 async def test_a_running_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("HASHELL_EMBEDDED_DIR", str(tmp_path / "c"))
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
-    monkeypatch.setattr(snapshot_feed, "CATCH_UP_SECONDS", DEADLINE)
+    monkeypatch.setattr(status_update_loop, "CATCH_UP_SECONDS", DEADLINE)
     async with running(tmp_path / "c") as cluster:
         source = LiveSource(cluster.node_settings("node1"))
         operator = ClusterChangeExecutor(source)
@@ -59,7 +59,7 @@ async def test_a_running_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
             assert "two" in said(app.screen, "review-state")
             await press(pilot, "escape")
 
-            monkeypatch.setattr(review, "describe_lockout", lambda *_: "you are connected to 192.0.2.9")
+            monkeypatch.setattr(commit_review_screen, "describe_lockout", lambda *_: "you are connected to 192.0.2.9")
             monkeypatch.setattr(commit_confirm, "KEEP_SECONDS", 6.0)
             before = CibVersion.of(app.view.live.cib).epoch
             await draw("primitive three ocf:pacemaker:Dummy op monitor interval=10s")
@@ -86,7 +86,7 @@ async def test_a_running_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
             assert "three" in await operator.run("configure show")
             await press(pilot, "escape")
 
-            monkeypatch.setattr(review, "fenced_local_node", lambda *_: "node1")
+            monkeypatch.setattr(commit_review_screen, "fenced_local_node", lambda *_: "node1")
             await draw("primitive four ocf:pacemaker:Dummy op monitor interval=10s")
             await until(pilot, lambda: "Fence node1, the node you are working through?" in shown(app))
             await press(pilot, "escape")

@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from hashell.authoring.draft.draft import Draft
+from hashell.authoring.draft.uncommitted_config import Draft
+from hashell.tui.editor.commit_review_screen import Review
 from hashell.tui.editor.constraint_editor import RuleView
 from hashell.tui.editor.form_view import FieldInput, Fold, FormView
 from hashell.tui.editor.object_editor import Editor
-from hashell.tui.editor.review import Review
 from hashell.tui.editor.text_view import TextView
 from tests.tui.editor.desk import cib_file, monitor, said, shown, studio, write
 from tests.tui.stage import drawn, header, press, until

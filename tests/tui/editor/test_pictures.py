@@ -9,14 +9,14 @@ import pytest
 from lxml import etree
 from textual.pilot import Pilot
 
-from hashell.client.cluster_source import FileSource
-from hashell.status.simulation.run import Request, Simulation
-from hashell.status.simulation.status_recorder import as_if_up
+from hashell.client.cluster_selection import FileSource
+from hashell.status.simulation.cib_status_writer import as_if_up
+from hashell.status.simulation.simulator import Request, Simulation
 from hashell.status.time_formats import host_now
 from hashell.tui.app import Monitor
+from hashell.tui.data_sources.monitored_clusters import target_for_source
+from hashell.tui.data_sources.status_update_loop import Feed
 from hashell.tui.editor.screen import Studio
-from hashell.tui.sources.snapshot_feed import Feed
-from hashell.tui.sources.targets import target_for_source
 from tests.status.clusters import cluster
 from tests.tui.editor.desk import cib_file, said, studio, write
 from tests.tui.stage import drawn, until

@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
+from hashell.tui.editor.commit_review_screen import Review
 from hashell.tui.editor.file_dialog import FileBox
 from hashell.tui.editor.form_view import FormView
 from hashell.tui.editor.graph_and_fencing_screens import FencingScreen
 from hashell.tui.editor.keys import COMMANDS
-from hashell.tui.editor.review import Review
 from hashell.tui.editor.screen import Studio
 from hashell.tui.editor.text_view import TextView
 from hashell.tui.history.history_screen import PastView

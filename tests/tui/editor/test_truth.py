@@ -9,10 +9,10 @@ import pytest
 from lxml import etree
 
 from hashell.authoring.draft.config_tree import SERVICES, Entry
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.edit.meta_attributes import set_meta
 from hashell.grammar.edit.nvpairs import set_option
-from hashell.grammar.edit.roles import set_meta
-from hashell.status.dashboard.build import build_board
+from hashell.status.dashboard.status_from_cib import build_board
 from hashell.tui.actions import cluster_actions
 from hashell.tui.app import Monitor
 from hashell.tui.editor.form_view import FormView

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.authoring.draft.draft import Finding
+from hashell.authoring.draft.uncommitted_config import Finding
 from hashell.grammar.diagnostics import CheckError, CheckWarning
 from hashell.tui.editor.validation_summary import finding_lines
 

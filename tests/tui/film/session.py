@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from hashell.client.cluster_source import LiveSource
+from hashell.client.cluster_selection import LiveSource
 from hashell.tui.app import Monitor
-from hashell.tui.changes.executor import ClusterChangeExecutor
+from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
+from hashell.tui.data_sources.monitored_clusters import target_for_source
 from hashell.tui.editor.add_dialog import AddBox
+from hashell.tui.editor.commit_review_screen import Review
 from hashell.tui.editor.constraint_editor import RuleView
 from hashell.tui.editor.form_view import FieldInput, FormView
-from hashell.tui.editor.review import Review
 from hashell.tui.editor.screen import Studio
 from hashell.tui.screens.object_details import StoryView
 from hashell.tui.screens.pick_list import PickList
-from hashell.tui.sources.targets import target_for_source
 from tests.tui.editor.desk import said, shown
 from tests.tui.film.frames import Camera, Frame
 from tests.tui.stage import press, rows, until

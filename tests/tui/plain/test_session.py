@@ -13,16 +13,16 @@ from pathlib import Path
 import pytest
 
 from hashell.api.cib_edits_for_actions import Action
-from hashell.client.cluster_source import FileSource
+from hashell.client.cluster_selection import FileSource
 from hashell.lightclass import replace
 from hashell.status.dashboard.problem import Problem
 from hashell.tui import connection_failover
-from hashell.tui.changes.progress import ProgressCallback
+from hashell.tui.cluster_changes.action_completion_wait import ProgressCallback
+from hashell.tui.data_sources.monitored_clusters import target_for_source
 from hashell.tui.plain import session
 from hashell.tui.plain.commands import ACTIONS, QUERIES
 from hashell.tui.plain.formatting import changed_lines
 from hashell.tui.plain.session import PlainMonitor
-from hashell.tui.sources.targets import target_for_source
 from tests.status.clusters import cluster
 from tests.tui.editor.desk import cib_file
 from tests.tui.stage import Stage

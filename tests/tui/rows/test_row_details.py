@@ -6,8 +6,8 @@ from copy import deepcopy
 
 import pytest
 
-from hashell.client.undo.change import change_between
-from hashell.status.dashboard.build import build_board
+from hashell.client.undo.reversible_config_diff import change_between
+from hashell.status.dashboard.status_from_cib import build_board
 from hashell.tui.rows.row_details import failed_since_change
 from tests.status.clusters import cluster
 from tests.status.dashboard.test_inactive_resources import with_meta

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from hashell.tui.app import Monitor
+from hashell.tui.data_sources import status_update_loop
 from hashell.tui.screens.cluster_list import ClusterList
-from hashell.tui.sources import snapshot_feed
 from tests.status.clusters import cluster
 from tests.tui.screen import lines
 from tests.tui.stage import Stage, press, text_of, until
@@ -20,7 +20,7 @@ def stages(count: int, *silent: int) -> list[Stage]:
 
 
 async def test_thirty_begin_with_the_list_and_enter_opens_one(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(snapshot_feed, "RETRY_SECONDS", 0.05)
+    monkeypatch.setattr(status_update_loop, "RETRY_SECONDS", 0.05)
     sites = stages(30, 3, 29)
     app = Monitor([site.watched for site in sites])
     async with app.run_test(size=(120, 40)) as pilot:

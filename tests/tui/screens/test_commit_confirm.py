@@ -8,7 +8,7 @@ import time
 import pytest
 from textual.widgets import Label
 
-from hashell.client.cluster_source import LiveSource
+from hashell.client.cluster_selection import LiveSource
 from hashell.client.commit_confirm import UnconfirmedChange
 from hashell.settings import NodeSettings
 from hashell.tui.actions import cluster_actions

@@ -23,7 +23,7 @@ from hashell.shell.commands.cib.shadow import shadow_path
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 from hashell.status.history.history_files import read_input
-from hashell.status.simulation.editable_status import TrialStatus
+from hashell.status.simulation.simulated_cib_status import TrialStatus
 
 Element = etree._Element
 OPERATIONS = ("monitor", "probe", "start", "stop", "promote", "demote", "notify", "migrate_to", "migrate_from")
@@ -113,7 +113,7 @@ def show(session: Session, words: list[str]) -> None:
 
 def _inject(session: Session, **changes: object) -> None:
     from hashell.status.simulation.event_injection import copy_with_injections
-    from hashell.status.simulation.events import Injections
+    from hashell.status.simulation.injectable_events import Injections
 
     trial = _simulated_status(session)
     wanted = replace(Injections(), **changes)  # type: ignore[arg-type]
@@ -169,7 +169,7 @@ def op(session: Session, words: list[str]) -> None:
     Usage: `op OPERATION[:INTERVAL] RESOURCE RESULT [STATUS] [NODE]`, the last three in any order.
     """
     from hashell.model.values.durations import milliseconds
-    from hashell.status.simulation.events import parse_injection
+    from hashell.status.simulation.injectable_events import parse_injection
 
     name, _, interval = words[0].partition(":")
     if name not in OPERATIONS:
@@ -260,7 +260,7 @@ def _check_arguments(words: list[str], command: str) -> None:
 
 def simulate(session: Session, words: list[str]) -> None:
     """Print every action of the next transition in order, and the resulting status."""
-    from hashell.status.simulation.run import Request, Simulation
+    from hashell.status.simulation.simulator import Request, Simulation
     from hashell.status.time_formats import host_now
 
     _check_arguments(words, "simulate")

@@ -15,20 +15,20 @@ from lxml import etree
 
 from hashell.atomicfile import write_atomically
 from hashell.authoring.deletion_checks import deleted_resources, resources_of
-from hashell.client.cluster import Cluster
-from hashell.client.cluster_source import FileSource, Source, find_shadow, find_source, list_shadows
-from hashell.client.connect import open_cluster
+from hashell.client.cluster_factory import open_cluster
+from hashell.client.cluster_interface import Cluster
+from hashell.client.cluster_selection import FileSource, Source, find_shadow, find_source, list_shadows
 from hashell.client.diagnostics import NotConnected, Note, failed
 from hashell.grammar.checks.order_cycles import list_order_cycles
-from hashell.grammar.cib import Cib
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.release import FEATURE_SET
 from hashell.model.schema import schema_names
 from hashell.model.text.xml_format import pretty
 from hashell.shell.command_results import run_and_wait
-from hashell.shell.commands.confirmations.maintenance_end import confirm_edit
+from hashell.shell.commands.confirmations.maintenance_mode_exit import confirm_edit
 from hashell.shell.commit_preview import show_disruption
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
@@ -246,7 +246,7 @@ async def _find_running_deleted(session: Session, path: Path) -> list[str]:
     They may have been added to the cluster after the shadow CIB was created. Raises HashellError if there are any and
     the shadow CIB defines no resources, since that is probably a mistake.
     """
-    from hashell.status.dashboard.build import read_board
+    from hashell.status.dashboard.status_from_cib import read_board
 
     wanted, cluster = await _read_cib_file(path), await _open_origin(session)
     try:

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import last_line, read_local_conf
+from hashell.client.host_command_runner import last_line, read_local_conf
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
@@ -77,7 +77,7 @@ def _isolate_host(session: Session) -> None:
 
     The routes are restored even if this process exits.
     """
-    from hashell.client.hosts import read_local_node_name
+    from hashell.client.host_command_runner import read_local_node_name
 
     text, here = read_local_conf(NodeSettings()), read_local_node_name()
     links = text.links().values() if text is not None else []
@@ -106,8 +106,8 @@ def _isolate_host(session: Session) -> None:
 
 
 def _kill(session: Session, option: str, names: list[str]) -> None:
-    from hashell.client.cluster_source import LiveSource, find_source
-    from hashell.client.hosts import chosen_hosts
+    from hashell.client.cluster_selection import LiveSource, find_source
+    from hashell.client.host_command_runner import chosen_hosts
     from hashell.stack.supervisor.process_cleanup import marked_processes
 
     host = chosen_hosts(session.environ(), names)[0] if names else None

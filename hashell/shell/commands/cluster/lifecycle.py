@@ -9,24 +9,24 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from hashell.api.cluster_idle_wait import take_baseline, wait_for_startup, wait_for_transition
-from hashell.client.cluster_source import LiveSource, is_running
+from hashell.client.cluster_selection import LiveSource, is_running
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import all_hosts, chosen_hosts, read_local_conf, read_local_node_name
+from hashell.client.host_command_runner import all_hosts, chosen_hosts, read_local_conf, read_local_node_name
 from hashell.client.remote_node_detection import own_remote_node
 from hashell.client.voter_detection import nodes_to_ask
 from hashell.deploy import node_control
-from hashell.deploy.machines.system_integration import set_at_boot
-from hashell.deploy.remotes import connection
+from hashell.deploy.machines.systemd_and_firewall_setup import set_at_boot
+from hashell.deploy.remotes import connection_resource
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings, embedded_dir
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands import corosync
-from hashell.shell.commands.cluster.deploy_adapter import SessionCluster
+from hashell.shell.commands.cluster.local_cluster_access import SessionCluster
 from hashell.shell.commands.confirmations.outages import confirm_stop, confirm_voter_start
 from hashell.shell.diagnostics import WrongArguments
+from hashell.shell.quorum_only_nodes import voters_by_id
 from hashell.shell.session import Session
-from hashell.shell.voters import voters_by_id
 from hashell.stack.supervisor.startup_checks import running_pid
 
 if TYPE_CHECKING:
@@ -137,12 +137,12 @@ def forget_changes(node: NodeSettings) -> None:
 
 
 def _report_started(session: Session, cluster: EmbeddedCluster) -> None:
-    from hashell.stack.embedded.layout import own_agents
+    from hashell.stack.embedded.node_paths_and_config import own_agents
 
     session.note(f"{len(cluster.names)} embedded nodes are running: {' '.join(cluster.names)}")
     if remotes := cluster.remotes.names:
         plan = cluster.plan
-        statements = [connection.statement(name, plan.address(name), str(plan.port)) for name in remotes]
+        statements = [connection_resource.statement(name, plan.address(name), str(plan.port)) for name in remotes]
         SessionCluster(session).configure("\n".join(statements))
         session.note(f"{len(remotes)} remote nodes are running: {remotes[0]} to {remotes[-1]}")
     typed = "" if session.interactive else "hashell "
@@ -216,7 +216,7 @@ def _warn_of_unstored_changes(session: Session) -> None:
 
     The check gives up after three seconds, so that a hung daemon cannot block the stop.
     """
-    from hashell.client.connect import open_cluster
+    from hashell.client.cluster_factory import open_cluster
     from hashell.client.durability_diagnostics import describe_storage_problems
 
     async def warn() -> None:

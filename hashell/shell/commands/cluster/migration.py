@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host
+from hashell.client.host_command_runner import Host
 from hashell.deploy.migration import preflight, resume_state
 from hashell.deploy.migration.resume_state import RollingJob
 from hashell.deploy.migration.stack_control import STACKS
@@ -16,7 +16,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.shell.command_options import Arguments
-from hashell.shell.commands.cluster.rolling_job import Job, check_job, check_names, member_hosts, run_job
+from hashell.shell.commands.cluster.migrate_and_upgrade_steps import Job, check_job, check_names, member_hosts, run_job
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, all_hosts, parse_ssh_host
+from hashell.client.host_command_runner import Host, all_hosts, parse_ssh_host
 from hashell.client.voter_detection import resource_hosts
 from hashell.deploy.plan import execute_plan
 from hashell.deploy.remotes import add_remote, remove_remote
@@ -11,8 +11,8 @@ from hashell.deploy.remotes.add_remote import RemoteOptions
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.shell.command_options import Arguments
-from hashell.shell.commands.cluster.deploy_adapter import SessionCluster
 from hashell.shell.commands.cluster.lifecycle import refuse_on_remote_node
+from hashell.shell.commands.cluster.local_cluster_access import SessionCluster
 from hashell.shell.commands.confirmations.outages import describe_outage
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session

@@ -9,7 +9,7 @@ from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.query.agents import is_fence_agent
-from hashell.shell.commands.cluster.deploy_adapter import SessionCluster
+from hashell.shell.commands.cluster.local_cluster_access import SessionCluster
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.status_model import Board, ResourceView
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, all_hosts
+from hashell.client.host_command_runner import Host, all_hosts
 from hashell.deploy.corosync.conf_updates import check_one_cluster
 from hashell.deploy.plan import execute_plan
 from hashell.deploy.sbd import fencing, host_operations, rollout, setup, state
@@ -14,7 +14,7 @@ from hashell.deploy.sbd.setup import CRASHDUMP, WATCHDOG_DEVICE, Setup
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.suspicious_characters import check_lines
-from hashell.shell.commands.cluster.deploy_adapter import SessionCluster
+from hashell.shell.commands.cluster.local_cluster_access import SessionCluster
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 from hashell.shell.timeout_checks import warn_of_unsafe_timing

@@ -6,13 +6,13 @@ from collections.abc import Collection
 from contextlib import suppress
 
 from hashell.client.diagnostics import Warned, failed
-from hashell.client.hosts import Host, all_hosts, chosen_hosts, local_hostname, this_host
+from hashell.client.host_command_runner import Host, all_hosts, chosen_hosts, local_hostname, this_host
 from hashell.deploy import cluster_init, cluster_join, cluster_remove, setup_stages
 from hashell.deploy.corosync import conf_updates, quorum_device
+from hashell.deploy.init_and_join_options import Options
 from hashell.deploy.machines import packages
 from hashell.deploy.migration import version_skew
 from hashell.deploy.node_control import is_cluster_running
-from hashell.deploy.options import Options
 from hashell.deploy.plan import execute_plan
 from hashell.deploy.sbd import setup as sbdsetup
 from hashell.grammar.checks.fence_race import RACE
@@ -23,7 +23,7 @@ from hashell.settings import NodeSettings
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands import corosync
 from hashell.shell.commands.cluster import corosync_conf, lifecycle, sbd
-from hashell.shell.commands.cluster.deploy_adapter import SessionCluster
+from hashell.shell.commands.cluster.local_cluster_access import SessionCluster
 from hashell.shell.commands.cluster.setup_options import parse_options, setup_usage_error
 from hashell.shell.commands.confirmations.outages import describe_outage
 from hashell.shell.diagnostics import WrongArguments

@@ -17,16 +17,16 @@ from lxml import etree
 from hashell.api.deletions import refuse_empty_input
 from hashell.authoring.input_files import read_source
 from hashell.client.diagnostics import failed
-from hashell.grammar.cib import Cib, object_id
-from hashell.grammar.edit import objects
+from hashell.grammar.cib_object_access import Cib, object_id
+from hashell.grammar.edit import deletion_and_renaming
 from hashell.grammar.edit.apply import Mode, apply_statements
 from hashell.grammar.edit.legacy_syntax_conversion import convert_legacy
 from hashell.grammar.object_selectors import select
 from hashell.grammar.syntax_tree import Statement
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import pretty
-from hashell.shell.commands.configure.loading import xml_statements
-from hashell.shell.commands.confirmations.maintenance_end import confirm_commit
+from hashell.shell.commands.configure.load_command import xml_statements
+from hashell.shell.commands.confirmations.maintenance_mode_exit import confirm_commit
 from hashell.shell.commit_preview import preview_if_disruptive
 from hashell.shell.deletion_checks import refuse_deleting_running
 from hashell.shell.session import Session
@@ -151,7 +151,7 @@ def replace_selection(session: Session, elements: list[Element], text: str, as_x
         kept = {(s.is_node, s.id or "fencing_topology") for s in statements}
         gone = [name for is_node, name in known if (is_node, name) not in kept]
         cib = Cib(space.config.root)
-        objects.delete(cib, [name for name in gone if cib.find(name) is not None])
+        deletion_and_renaming.delete(cib, [name for name in gone if cib.find(name) is not None])
         space.config.notes += [note for note in cib.notes if note.severity == "warning"]
         refuse_deleting_running(session, before)
         if not as_xml:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.client.cluster_source import LiveSource, embedded_dir, embedded_nodes
+from hashell.client.cluster_selection import LiveSource, embedded_dir, embedded_nodes
 from hashell.client.diagnostics import failed
 from hashell.model.exit_codes import ExitCode
 from hashell.model.operation import OperationResult

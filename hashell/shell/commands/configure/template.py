@@ -12,7 +12,7 @@ from hashell.authoring.wizards import Wizard, is_wizard, load_wizard, wizard_nam
 from hashell.client.diagnostics import failed
 from hashell.grammar.edit.apply import Mode
 from hashell.shell.commands.configure.editing import editor_command
-from hashell.shell.commands.configure.loading import apply_loaded
+from hashell.shell.commands.configure.load_command import apply_loaded
 from hashell.shell.commands.script.wizards import parse_assignments
 from hashell.shell.preferences import preferences_file
 from hashell.shell.session import Session

@@ -9,15 +9,15 @@ from contextlib import suppress
 from hashell.api.requested_states import Goal, State
 from hashell.authoring.deletion_checks import refuse_deleting_active_nodes
 from hashell.client.diagnostics import UnreadableFile, Warned, failed
-from hashell.grammar.cib import Cib
-from hashell.grammar.edit import objects, operations
+from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.edit import deletion_and_renaming, operations
 from hashell.grammar.object_selectors import select
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import pretty
 from hashell.model.values.scalars import is_true
 from hashell.shell.command_options import Arguments
-from hashell.shell.commands.confirmations.maintenance_end import confirm_commit
+from hashell.shell.commands.confirmations.maintenance_mode_exit import confirm_commit
 from hashell.shell.commit_preview import preview_if_disruptive, print_plan
 from hashell.shell.deletion_checks import find_running, refuse_deleting_running
 from hashell.shell.diagnostics import WrongArguments
@@ -173,7 +173,7 @@ def delete(session: Session, words: Arguments) -> None:
             refuse_deleting_active_nodes(session.workspace.present(), names)
         _edit(
             session,
-            lambda cib: objects.delete(cib, names),
+            lambda cib: deletion_and_renaming.delete(cib, names),
             forced="" if force else f"configure delete --force {' '.join(names)}",
         )
     if missing and session.options.force:  # as in crmsh, so that a cleanup script may name missing objects
@@ -193,7 +193,7 @@ def rename(session: Session, words: list[str]) -> None:
             f"stop it first: resource stop {words[0]}; or: hashell -F configure rename {' '.join(words)}",
             reason="resource-running",
         )
-    _edit(session, lambda cib: objects.rename(cib, *words))
+    _edit(session, lambda cib: deletion_and_renaming.rename(cib, *words))
 
 
 def modgroup(session: Session, words: list[str]) -> None:
@@ -203,7 +203,7 @@ def modgroup(session: Session, words: list[str]) -> None:
                 command="configure.modgroup", given=4, usage="modgroup GROUP add RESOURCE [after|before MEMBER]"
             )
         )
-    _edit(session, lambda cib: objects.modgroup(cib, *words))
+    _edit(session, lambda cib: deletion_and_renaming.modgroup(cib, *words))
 
 
 def set_value(session: Session, words: list[str]) -> None:
@@ -218,7 +218,7 @@ def erase(session: Session, words: Arguments) -> None:
     if words not in ([], ["nodes"]):
         raise failed(f"configure.erase: expected 'nodes' (found '{words[0]}')", reason="unexpected-argument")
     forced = "" if words or words.has("--force") else "configure erase --force"
-    _edit(session, lambda cib: objects.erase(cib, nodes=words == ["nodes"]), forced=forced)
+    _edit(session, lambda cib: deletion_and_renaming.erase(cib, nodes=words == ["nodes"]), forced=forced)
 
 
 def refresh(session: Session, words: list[str]) -> None:
@@ -389,9 +389,9 @@ def ptest(session: Session, words: list[str]) -> None:
 
 
 def load(session: Session, words: list[str]) -> None:
-    from hashell.shell.commands.configure import loading
+    from hashell.shell.commands.configure import load_command
 
-    loading.load(session, words)
+    load_command.load(session, words)
 
 
 def save(session: Session, words: list[str]) -> None:

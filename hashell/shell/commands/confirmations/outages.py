@@ -9,11 +9,11 @@ from collections.abc import Callable, Sequence
 from copy import deepcopy
 from typing import TYPE_CHECKING
 
-from hashell.client.cluster_source import LiveSource, find_source
+from hashell.client.cluster_selection import LiveSource, find_source
 from hashell.client.diagnostics import Warned
-from hashell.client.hosts import Host
+from hashell.client.host_command_runner import Host
 from hashell.client.voter_detection import nodes_to_ask
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib_object_access import Cib
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.shell.commit_preview import warn_of_duplicate_starts
@@ -74,7 +74,7 @@ def _fetch_cib(session: Session) -> Cib:
 
     Raises HashellError.
     """
-    from hashell.deploy.peer_cib import fetch_peer_cib
+    from hashell.deploy.peer_cib_download import fetch_peer_cib
 
     if servers := _servers(session):
         members = [node.name for node in _read_quorum(session).nodes if node.state == "member" and node.name in servers]
@@ -105,7 +105,7 @@ def confirm_voter_start(session: Session, names: Sequence[str]) -> None:
 
     Raises HashellError unless the user confirms.
     """
-    from hashell.shell.voters import voters_by_id
+    from hashell.shell.quorum_only_nodes import voters_by_id
 
     if session.has_agreed or not {*names} & {*voters_by_id(session).values()}:
         return

@@ -6,7 +6,7 @@ import difflib
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
-from hashell.grammar.configuration import Configuration
+from hashell.grammar.cib_object_rendering import Configuration
 from hashell.model.secrets import redact_configuration
 from hashell.model.text.xml_format import pretty
 from hashell.model.values.dates import format_local_time

@@ -9,13 +9,13 @@ from hashell.api.name_validation import require_known
 from hashell.api.requested_states import Goal, State
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.fencing.coverage import fencing_gap_warnings_for_edit
-from hashell.grammar.cib import Cib
-from hashell.grammar.edit import move_and_ban, nvpairs, roles, tracing
+from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.edit import meta_attributes, move_and_ban, nvpairs, tracing
 from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.cib.node_kinds import ADDRESS
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import HIDDEN, redact_pair_value
-from hashell.shell.commands.confirmations.maintenance_end import change_with_confirmation
+from hashell.shell.commands.confirmations.maintenance_mode_exit import change_with_confirmation
 from hashell.shell.commands.confirmations.outages import confirm_outage, confirm_remote_address_change
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
@@ -43,7 +43,7 @@ def _should_override_members(session: Session, name: str, attribute: str, value:
     if wanted != "ask":
         return wanted == "always"
     cib = session.cib()
-    against = [e.get("id", "") for e in roles.find_overriding_members(cib, name, attribute, value)]
+    against = [e.get("id", "") for e in meta_attributes.find_overriding_members(cib, name, attribute, value)]
     return not against or session.ask(f"{', '.join(against)}: conflicting setting. Override it with that of {name}")
 
 
@@ -52,7 +52,7 @@ def _set_target_role(session: Session, names: list[str], role: str) -> None:
 
     def work(cib: Cib) -> None:
         for name in names:
-            roles.set_target_role(cib, name, role, follow=follow[name])
+            meta_attributes.set_target_role(cib, name, role, follow=follow[name])
 
     apply_edit(session, work)
     session.goals += [Goal(name, State.STOPPED if role == "Stopped" else State.STARTED) for name in names]
@@ -64,7 +64,7 @@ def set_meta(session: Session, name: str, meta: Mapping[str, str]) -> Cib:
 
     def work(cib: Cib) -> None:
         for attribute, value in meta.items():
-            roles.set_meta(cib, name, attribute, value, follow=follow[attribute])
+            meta_attributes.set_meta(cib, name, attribute, value, follow=follow[attribute])
 
     return apply_edit(session, work)
 
@@ -83,24 +83,24 @@ def stop(session: Session, words: list[str]) -> None:
 
 
 def promote(session: Session, words: list[str]) -> None:
-    apply_edit(session, lambda cib: roles.set_promotion(cib, words[0], "Promoted"))
+    apply_edit(session, lambda cib: meta_attributes.set_promotion(cib, words[0], "Promoted"))
     session.goals.append(Goal(words[0], State.PROMOTED))
 
 
 def demote(session: Session, words: list[str]) -> None:
-    apply_edit(session, lambda cib: roles.set_promotion(cib, words[0], "Unpromoted"))
+    apply_edit(session, lambda cib: meta_attributes.set_promotion(cib, words[0], "Unpromoted"))
     session.goals.append(Goal(words[0], State.UNPROMOTED))
 
 
 def manage(session: Session, words: list[str]) -> None:
     """Run `resource manage`: set `is-managed=true` on a resource, and take the resource out of maintenance."""
     name, meta = words[0], {"is-managed": "true"}
-    if roles.find_overriding_members(session.cib(), name, "maintenance", "false", itself=True):
+    if meta_attributes.find_overriding_members(session.cib(), name, "maintenance", "false", itself=True):
         meta["maintenance"] = "false"
     cib = set_meta(session, name, meta)
     if "maintenance" in meta:
         session.note(f"{name} is no longer in maintenance")
-    if roles.in_maintenance(cib):
+    if meta_attributes.in_maintenance(cib):
         session.tell(
             Warned(message="the whole cluster is in maintenance, so nothing is managed", hint="end it: maintenance off")
         )

@@ -14,8 +14,8 @@ from hashell.api.moves import move_and_wait, prepare_move
 from hashell.api.requested_states import Goal, State
 from hashell.client.diagnostics import failed
 from hashell.deploy.interrupt_handling import all_or_nothing, uninterrupted
-from hashell.grammar.cib import Cib, unknown_node_error
-from hashell.grammar.edit import move_and_ban, nvpairs, roles
+from hashell.grammar.cib_object_access import Cib, unknown_node_error
+from hashell.grammar.edit import meta_attributes, move_and_ban, nvpairs
 from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.node_names import unknown_node_hint
@@ -190,7 +190,7 @@ def _still_active_on(session: Session, name: str, before: list[str]) -> list[str
 
 def _stop(cib: Cib, names: list[str]) -> None:
     for name in names:
-        roles.set_target_role(cib, name, "Stopped")
+        meta_attributes.set_target_role(cib, name, "Stopped")
 
 
 def _start(cib: Cib, names: list[str]) -> None:
@@ -199,13 +199,13 @@ def _start(cib: Cib, names: list[str]) -> None:
     A group or clone member that has its own target-role=Stopped stays stopped.
     """
     for name in names:
-        roles.set_target_role(cib, name, "Started", follow=False)
+        meta_attributes.set_target_role(cib, name, "Started", follow=False)
 
 
 def _target_roles(cib: Cib, name: str) -> dict[str, str]:
     """Return the explicit target-role of the resource (or its enclosing clone) and of its members, by id."""
     found = {}
-    for element in roles.enclosing_clone(cib.resource(name)).iter(*RESOURCES):
+    for element in meta_attributes.enclosing_clone(cib.resource(name)).iter(*RESOURCES):
         pair = nvpairs.find_pair(element, "meta_attributes", "target-role")
         if pair is not None:
             found[element.get("id", "")] = pair.get("value", "")

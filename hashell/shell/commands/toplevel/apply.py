@@ -11,7 +11,7 @@ from hashell.api.convergence import check_disruption_names
 from hashell.api.errors import with_exit_code
 from hashell.api.noninteractive_context import Caller
 from hashell.api.plans import authorize
-from hashell.authoring.desired.runtime_settings import DAEMON_PROPERTIES
+from hashell.authoring.declarative_config.runtime_settings import DAEMON_PROPERTIES
 from hashell.authoring.input_files import read_source
 from hashell.authoring.object_diff import changed_lines
 from hashell.client.diagnostics import Note, Warned, failed

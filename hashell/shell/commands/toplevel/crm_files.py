@@ -12,13 +12,13 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.text.decoding import encode_text
 from hashell.model.text.input_limits import MAX_ERRORS
 from hashell.shell.command_options import Arguments
-from hashell.shell.commands.configure.loading import summarize_counts
+from hashell.shell.commands.configure.load_command import summarize_counts
 from hashell.shell.session import Session
 
 
 def check(session: Session, words: Arguments) -> ExitCode:
     """Validate configuration files. Errors fail the command; warnings do only with --strict."""
-    from hashell.authoring.agents import ClusterAgents
+    from hashell.authoring.agent_metadata_lookup import ClusterAgents
     from hashell.grammar.checks.config_file import check_text
 
     agents = ClusterAgents(session.connection)

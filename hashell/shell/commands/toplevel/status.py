@@ -6,7 +6,7 @@ import argparse
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, NoReturn
 
-from hashell.client.cluster_source import find_source
+from hashell.client.cluster_selection import find_source
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.exit_codes import ExitCode

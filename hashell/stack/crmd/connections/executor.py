@@ -14,9 +14,9 @@ from hashell.ra.address.fencing_lease_guard import ORDERED_AT
 from hashell.ra.agent import AgentId
 from hashell.settings import NodeSettings
 from hashell.stack.background_tasks import BackgroundTasks
-from hashell.stack.crmd import effects as fx
+from hashell.stack.crmd import io_effects as fx
 from hashell.stack.crmd.connections.request_queue import CLIENT_NAME, FAILURES, Worker
-from hashell.stack.effects import FetchMetadata
+from hashell.stack.io_effects import FetchMetadata
 from hashell.stack.wire.lrmd.client import ExecutorCalls, LrmdClient, LrmdError
 
 log = logging.getLogger(__name__)

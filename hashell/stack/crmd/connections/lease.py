@@ -11,8 +11,8 @@ from hashell.settings import NodeSettings
 from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.crmd.connections.request_queue import FAILURES
 from hashell.stack.wire.corosync.binary_codec import CodecError
-from hashell.stack.wire.corosync.clients import CmapClient, CorosyncError
 from hashell.stack.wire.corosync.cmap import TRACK_ADD, TRACK_DELETE, TRACK_MODIFY, TRACK_PREFIX, CmapType, Notify
+from hashell.stack.wire.corosync.ipc_clients import CmapClient, CorosyncError
 
 log = logging.getLogger(__name__)
 

@@ -21,15 +21,15 @@ from hashell.model.values.durations import milliseconds
 from hashell.model.values.scalars import integer, integer_of
 from hashell.settings import NodeSettings
 from hashell.stack.background_tasks import BackgroundTasks
-from hashell.stack.crmd import effects as fx
+from hashell.stack.crmd import io_effects as fx
 from hashell.stack.crmd.connections.executor import send_to_executor
 from hashell.stack.crmd.connections.ipc_proxy import RemoteRelay
 from hashell.stack.crmd.connections.request_queue import Worker
 from hashell.stack.wire.lrmd.client import ExecutorCalls, LrmdError
 from hashell.stack.wire.lrmd.messages import command, read_result, registration
+from hashell.stack.wire.remote.connection import CONNECT_ERRORS, PORT, RemoteStream, RemoteUnreachable
 from hashell.stack.wire.remote.credentials import read_credentials
 from hashell.stack.wire.remote.messages import PROXY, REPLY, REQUEST, kind_of, number_of, to_remote, with_remote_header
-from hashell.stack.wire.remote.stream import CONNECT_ERRORS, PORT, RemoteStream, RemoteUnreachable
 
 log = logging.getLogger(__name__)
 

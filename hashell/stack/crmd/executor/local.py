@@ -18,10 +18,10 @@ from hashell.model.operation.digest import operation_digest
 from hashell.model.operation.history import NO_UUID, is_from_failover_plan
 from hashell.ra.address.fencing_lease_guard import SILENCED
 from hashell.ra.agent import AgentId
-from hashell.stack.crmd.effects import AttrdClearFailures, ExecuteOperation, ExecutorEffect
 from hashell.stack.crmd.executor.history import CONNECTION, Resource
 from hashell.stack.crmd.executor.operations import NOT_YET, NodeExecutor, Requester, parse_operation_request
-from hashell.stack.crmd.executor.start_guard import StartGuard
+from hashell.stack.crmd.executor.start_dependency_check import StartGuard
+from hashell.stack.crmd.io_effects import AttrdClearFailures, ExecuteOperation, ExecutorEffect
 from hashell.stack.crmd.shared_controller_state import Context
 
 # Transition key of operations that belong to no transition.

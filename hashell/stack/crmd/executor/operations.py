@@ -29,7 +29,8 @@ from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scalars import integer, is_true
 from hashell.ra.agent import AgentId
 from hashell.ra.redaction import extract_evidence
-from hashell.stack.crmd.effects import (
+from hashell.stack.crmd.executor.history import CONNECTION, CONTAINER, ExecutorState, Resource, agent_of
+from hashell.stack.crmd.io_effects import (
     AttrdClearFailures,
     CancelOperation,
     ExecuteOperation,
@@ -37,11 +38,10 @@ from hashell.stack.crmd.effects import (
     RegisterResource,
     UnregisterResource,
 )
-from hashell.stack.crmd.executor.history import CONNECTION, CONTAINER, ExecutorState, Resource, agent_of
 from hashell.stack.crmd.membership.peers import TARGET_MARK
 from hashell.stack.crmd.shared_controller_state import Context
-from hashell.stack.crmd.state_tables import State
-from hashell.stack.effects import FetchMetadata, SendAlert
+from hashell.stack.crmd.state_machine_tables import State
+from hashell.stack.io_effects import FetchMetadata, SendAlert
 from hashell.stack.wire.pacemaker.envelope import Envelope, payload
 
 # Origin of a result that is sent directly instead of being recorded.

@@ -10,8 +10,8 @@ Resources that must wait for fencing cannot have failed over, so they keep runni
 and are marked as failed so that the cluster restarts them.
 
 If the node learns of the expiry only after joining, it refuses conflicting starts during the stops
-(`executor/start_guard.py`). A restarted controller does not know which resources are running. It joins first, and finds
-them when the DC orders probes.
+(`executor/start_dependency_check.py`). A restarted controller does not know which resources are running. It joins
+first, and finds them when the DC orders probes.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from lxml import etree
 from hashell.model.agent_result_codes import OcfCode
 from hashell.model.lease_policy import find_covered
 from hashell.model.lease_policy.agent_classification import NAMESPACE, Trait, trait_of
-from hashell.model.lease_policy.early_failover import find_failed_over
+from hashell.model.lease_policy.failover_before_fencing import find_failed_over
 from hashell.model.lease_policy.start_order import ResourceOrdering, in_start_order
 from hashell.model.operation import DEFAULT_TIMEOUT_MS, Operation
 from hashell.model.operation.timeouts import Timeouts
@@ -35,8 +35,8 @@ from hashell.stack.crmd.executor.history import Resource
 from hashell.stack.crmd.executor.local import LocalExecutor
 from hashell.stack.crmd.join.client import Joiner
 from hashell.stack.crmd.shared_controller_state import Context
-from hashell.stack.crmd.state_tables import State
-from hashell.stack.effects import SetTimer
+from hashell.stack.crmd.state_machine_tables import State
+from hashell.stack.io_effects import SetTimer
 
 TIMER = "lease_recovery"
 # Seconds within which the membership daemon knows whether a returning node was excluded.

@@ -22,8 +22,8 @@ from hashell.stack.crmd.compat.pending_operations import carry_over
 from hashell.stack.crmd.membership.peers import MARK, JoinPhase, Peer, set_phase
 from hashell.stack.crmd.node_state import nodes_element
 from hashell.stack.crmd.shared_controller_state import Context, can_join_dc
-from hashell.stack.crmd.state_tables import State
-from hashell.stack.effects import SetTimer
+from hashell.stack.crmd.state_machine_tables import State
+from hashell.stack.io_effects import SetTimer
 from hashell.stack.wire.pacemaker.envelope import payload
 
 _OLD_DATA = -205

@@ -16,7 +16,8 @@ from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.cib.node_kinds import address_in
 from hashell.model.operation import Operation
 from hashell.model.values.scalars import integer
-from hashell.stack.crmd.effects import (
+from hashell.stack.crmd.executor.history import CONTAINER
+from hashell.stack.crmd.io_effects import (
     CancelOperation,
     CheckRemotePort,
     ConnectRemote,
@@ -24,9 +25,8 @@ from hashell.stack.crmd.effects import (
     ExecuteOperation,
     PokeRemote,
 )
-from hashell.stack.crmd.executor.history import CONTAINER
 from hashell.stack.crmd.shared_controller_state import Context
-from hashell.stack.effects import CancelTimer, SetTimer
+from hashell.stack.io_effects import CancelTimer, SetTimer
 
 # Prefix of connection timer names, followed by the node name and the purpose.
 TIMER = "remote:"

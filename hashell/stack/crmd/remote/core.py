@@ -19,7 +19,9 @@ from hashell.model.query.fencing import find_fence_devices
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent import AgentId
-from hashell.stack.crmd.effects import (
+from hashell.stack.crmd.executor.local import LocalExecutor
+from hashell.stack.crmd.executor.operations import NodeExecutor
+from hashell.stack.crmd.io_effects import (
     AnswerRemoteStop,
     AttrdPurge,
     AttrdUpdate,
@@ -29,13 +31,11 @@ from hashell.stack.crmd.effects import (
     SendWatchdogTimeout,
     UnregisterResource,
 )
-from hashell.stack.crmd.executor.local import LocalExecutor
-from hashell.stack.crmd.executor.operations import NodeExecutor
 from hashell.stack.crmd.membership.remote_nodes import DOUBLE, FENCING_NOTICE_DELAY, PLACE, TASK
 from hashell.stack.crmd.remote.connection import TIMER, CibPresence, Connection, Phase
 from hashell.stack.crmd.remote.executor import RemoteExecutor
 from hashell.stack.crmd.shared_controller_state import Context
-from hashell.stack.effects import FetchMetadata
+from hashell.stack.io_effects import FetchMetadata
 from hashell.stack.wire.access.permission_rules import SHUTDOWN
 from hashell.stack.wire.pacemaker.envelope import payload
 

@@ -17,9 +17,9 @@ from hashell.model.operation.history import record
 from hashell.model.query.agents import is_fence_agent
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent import AgentId
-from hashell.stack.crmd.effects import CancelOperation, ExecutorEffect, OnRemote
 from hashell.stack.crmd.executor.history import ExecutorState, Resource, agent_of
 from hashell.stack.crmd.executor.operations import NodeExecutor, Requester
+from hashell.stack.crmd.io_effects import CancelOperation, ExecutorEffect, OnRemote
 from hashell.stack.crmd.shared_controller_state import Context
 
 _DROPPED = "Action was pending when executor connection was dropped"

@@ -11,7 +11,7 @@ from lxml import etree
 
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.cib.document import CallOption, copy_tree
-from hashell.model.events import EventId
+from hashell.model.cluster_log_events import EventId
 from hashell.model.operation import Operation, OperationResult, TransitionKey
 from hashell.model.operation.history import AgentTraits, node_history, record
 from hashell.model.text.xml_format import xpath_literal
@@ -19,17 +19,17 @@ from hashell.model.values.scores import INFINITY
 from hashell.stack.crmd.executor.history import Resource, agent_of
 from hashell.stack.crmd.membership.peers import TARGET_MARK, JoinPhase, Peer
 from hashell.stack.crmd.shared_controller_state import Context, Period
-from hashell.stack.crmd.state_tables import State
+from hashell.stack.crmd.state_machine_tables import State
+from hashell.stack.crmd.transition.actions_awaiting_node_join import Interlocks
 from hashell.stack.crmd.transition.backoff import Backoff
 from hashell.stack.crmd.transition.fail_counts import PendingFailCounts
 from hashell.stack.crmd.transition.graph import Action, Completion, Transition
 from hashell.stack.crmd.transition.in_flight_actions import InFlightTable, SentAction
-from hashell.stack.crmd.transition.node_join_interlocks import Interlocks
-from hashell.stack.crmd.transition.remote_batching import RemoteBatch
+from hashell.stack.crmd.transition.remote_connection_batching import RemoteBatch
 from hashell.stack.crmd.transition.remote_probes import relax_probe_ordering
 from hashell.stack.crmd.transition.slow_remote_connections import SlowRemotes
 from hashell.stack.crmd.transition.throttle import Throttle
-from hashell.stack.effects import CancelTimer, SetTimer
+from hashell.stack.io_effects import CancelTimer, SetTimer
 
 #: Prefix of the timers of single actions.
 ACTION_TIMER = "action-"

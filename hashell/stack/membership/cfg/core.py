@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from hashell.model.exit_codes import ExitCode
-from hashell.stack.effects import CancelTimer, Effect, Exit, LogLine, SetTimer
+from hashell.stack.io_effects import CancelTimer, Effect, Exit, LogLine, SetTimer
 from hashell.stack.membership.cfg import messages as m
-from hashell.stack.membership.effects import AskShutdown, ChangeKey, Die, Refused, ReloadConfig, ShutdownReply
+from hashell.stack.membership.io_effects import AskShutdown, ChangeKey, Die, Refused, ReloadConfig, ShutdownReply
 from hashell.stack.wire.corosync.binary_codec import CsError, Message
 from hashell.stack.wire.corosync.cfg import SHUTDOWN_IMMEDIATE, SHUTDOWN_REGARDLESS
 

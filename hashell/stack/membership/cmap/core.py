@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
-from hashell.stack.effects import Effect, Exit, LogLine
+from hashell.stack.io_effects import Effect, Exit, LogLine
 from hashell.stack.membership.cmap import messages as m
-from hashell.stack.membership.effects import KeyChanged, Refused
+from hashell.stack.membership.io_effects import KeyChanged, Refused
 from hashell.stack.membership.totem.packets import RingId
 from hashell.stack.wire.corosync.binary_codec import CsError
 from hashell.stack.wire.corosync.cmap import (

@@ -16,7 +16,7 @@ from enum import IntEnum
 from hashell.settings import NodeSettings
 from hashell.stack.membership.cmap.core import Cmap
 from hashell.stack.wire.ipc.frame import Credentials
-from hashell.stack.wire.pacemaker.users import cluster_ids, create_user_quotas
+from hashell.stack.wire.pacemaker.unix_accounts import cluster_ids, create_user_quotas
 
 
 class PrivilegeLevel(IntEnum):

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from hashell.stack.effects import Effect
-from hashell.stack.membership.effects import NodelistChanged, QuorumChanged, Refused
+from hashell.stack.io_effects import Effect
+from hashell.stack.membership.io_effects import NodelistChanged, QuorumChanged, Refused
 from hashell.stack.membership.ipc.client_authorization import Callers
 from hashell.stack.membership.ipc.dlm_event_order import LockspaceGate
 from hashell.stack.membership.ipc.service_base import Service
-from hashell.stack.membership.ring_runtime import RingHost
+from hashell.stack.membership.socket_and_timer_io import RingHost
 from hashell.stack.wire.corosync import quorum
 from hashell.stack.wire.corosync.binary_codec import CsError, Message
 from hashell.stack.wire.ipc.server import Connection

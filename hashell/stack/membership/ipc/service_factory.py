@@ -10,7 +10,7 @@ from hashell.stack.membership.ipc.dlm_event_order import LockspaceGate
 from hashell.stack.membership.ipc.quorum import QuorumService
 from hashell.stack.membership.ipc.service_base import Service
 from hashell.stack.membership.ipc.votequorum import VoteQuorumService
-from hashell.stack.membership.ring_runtime import RingHost
+from hashell.stack.membership.socket_and_timer_io import RingHost
 
 
 def local_services(host: RingHost) -> list[Service]:

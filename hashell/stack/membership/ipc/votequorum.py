@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Any
 
-from hashell.stack.effects import Effect
-from hashell.stack.membership.effects import ExpectedVotesChanged, Refused, VotesChanged, VotesNodelist
+from hashell.stack.io_effects import Effect
+from hashell.stack.membership.io_effects import ExpectedVotesChanged, Refused, VotesChanged, VotesNodelist
 from hashell.stack.membership.ipc.client_authorization import Callers
 from hashell.stack.membership.ipc.service_base import Service
-from hashell.stack.membership.ring_runtime import RingHost
+from hashell.stack.membership.socket_and_timer_io import RingHost
 from hashell.stack.membership.totem.packets import RingId
 from hashell.stack.membership.votequorum.core import VoteQuorum
 from hashell.stack.membership.votequorum.messages import Flag

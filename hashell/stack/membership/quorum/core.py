@@ -5,8 +5,8 @@ See docs/reference/totem.md 5.8.
 
 from __future__ import annotations
 
-from hashell.stack.effects import Effect, LogLine
-from hashell.stack.membership.effects import NodelistChanged, QuorumChanged
+from hashell.stack.io_effects import Effect, LogLine
+from hashell.stack.membership.io_effects import NodelistChanged, QuorumChanged
 from hashell.stack.membership.totem.packets import NO_RING, RingId
 
 SERVICE = 3

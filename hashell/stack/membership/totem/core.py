@@ -14,8 +14,8 @@ installed (OPERATIONAL). Any failure on the way leads back to GATHER.
 
 from __future__ import annotations
 
-from hashell.model.events import EventId
-from hashell.stack.membership.effects import FlushSockets
+from hashell.model.cluster_log_events import EventId
+from hashell.stack.membership.io_effects import FlushSockets
 from hashell.stack.membership.totem.packets import (
     COMMIT_TOKEN,
     JOIN,

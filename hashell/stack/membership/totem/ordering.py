@@ -6,7 +6,7 @@ The representative of an idle ring holds the token back for `hold` seconds, else
 
 from __future__ import annotations
 
-from hashell.stack.membership.effects import SendPacket
+from hashell.stack.membership.io_effects import SendPacket
 from hashell.stack.membership.totem.packets import (
     ENCAPSULATED,
     MAGIC,

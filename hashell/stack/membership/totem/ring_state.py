@@ -10,9 +10,9 @@ from collections.abc import Sequence
 from enum import StrEnum
 from typing import Protocol
 
-from hashell.model.events import Event
-from hashell.stack.effects import CancelTimer, Effect, LogLine, SetTimer
-from hashell.stack.membership.effects import SendPacket
+from hashell.model.cluster_log_events import Event
+from hashell.stack.io_effects import CancelTimer, Effect, LogLine, SetTimer
+from hashell.stack.membership.io_effects import SendPacket
 from hashell.stack.membership.totem.config import TotemConfig
 from hashell.stack.membership.totem.packets import MAX_PROCESSORS, NO_RING, Join, RingId
 

@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from hashell.stack.effects import CancelTimer, Effect, LogLine, SetTimer
-from hashell.stack.membership.effects import (
+from hashell.stack.io_effects import CancelTimer, Effect, LogLine, SetTimer
+from hashell.stack.membership.io_effects import (
     ExpectedVotesChanged,
     Refused,
     StoreExpectedVotes,

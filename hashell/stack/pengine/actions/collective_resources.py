@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING
 from hashell.model.values.scalars import is_true
 from hashell.stack.pengine.actions.notify import order_notifications
 from hashell.stack.pengine.actions.primitive import create_primitive_actions
-from hashell.stack.pengine.create.actions import pseudo_op
+from hashell.stack.pengine.constructors.actions import pseudo_op
 from hashell.stack.pengine.enums import INF, Act, Variant
 from hashell.stack.pengine.resource_queries import instances_of
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Resource
+    from hashell.stack.pengine.data_model import Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 

@@ -8,15 +8,15 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.actions.notify import notify_after_fencing
-from hashell.stack.pengine.create.actions import newest_action
-from hashell.stack.pengine.create.fencing import can_fence, fencing_op
-from hashell.stack.pengine.create.non_resource_actions import singleton
-from hashell.stack.pengine.create.orderings import new_ordering, relate
+from hashell.stack.pengine.config_diagnostics import config_warning
+from hashell.stack.pengine.constructors.actions import newest_action
+from hashell.stack.pengine.constructors.fencing import can_fence, fencing_op
+from hashell.stack.pengine.constructors.non_resource_actions import singleton
+from hashell.stack.pengine.constructors.orderings import new_ordering, relate
 from hashell.stack.pengine.enums import Act, Needs, Rel, Variant
-from hashell.stack.pengine.messages import config_warning
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Action, Node, Resource
+    from hashell.stack.pengine.data_model import Action, Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 

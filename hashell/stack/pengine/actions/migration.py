@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.create.actions import rsc_op
-from hashell.stack.pengine.create.orderings import order_tasks
+from hashell.stack.pengine.constructors.actions import rsc_op
+from hashell.stack.pengine.constructors.orderings import order_tasks
 from hashell.stack.pengine.enums import Act, Rel
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Action, Node, Resource
+    from hashell.stack.pengine.data_model import Action, Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.create.actions import new_action, newest_action
-from hashell.stack.pengine.create.orderings import relate
+from hashell.stack.pengine.constructors.actions import new_action, newest_action
+from hashell.stack.pengine.constructors.orderings import relate
 from hashell.stack.pengine.enums import INF, Act, Rel, Role
 from hashell.stack.pengine.node_ranking import sorted_by_name
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Action, Node, Resource
+    from hashell.stack.pengine.data_model import Action, Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 _TASKS = ("start", "stop", "promote", "demote")

@@ -9,15 +9,15 @@ from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.actions.migration import can_migrate, create_migration
 from hashell.stack.pengine.actions.recurring import create_recurring
-from hashell.stack.pengine.create.actions import find_actions, op_key, rsc_op, set_reason
-from hashell.stack.pengine.create.fencing import fencing_op, order_vs_unfencing
-from hashell.stack.pengine.create.orderings import relate
+from hashell.stack.pengine.config_diagnostics import config_error
+from hashell.stack.pengine.constructors.actions import find_actions, op_key, rsc_op, set_reason
+from hashell.stack.pengine.constructors.fencing import fencing_op, order_vs_unfencing
+from hashell.stack.pengine.constructors.orderings import relate
 from hashell.stack.pengine.enums import Act, MultiplyActive, Rel, Role
-from hashell.stack.pengine.messages import config_error
 from hashell.stack.pengine.resource_queries import current_node, is_multiply_active
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.data_model import Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 _S, _ST, _U, _P = Role.STOPPED, Role.STARTED, Role.UNPROMOTED, Role.PROMOTED

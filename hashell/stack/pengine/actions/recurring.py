@@ -5,14 +5,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.model.agent_result_codes import OcfCode
-from hashell.stack.pengine.create.actions import find_actions, new_action, new_cancel, op_key, rsc_op
-from hashell.stack.pengine.create.orderings import new_ordering, relate
+from hashell.stack.pengine.config_diagnostics import config_error
+from hashell.stack.pengine.constructors.actions import find_actions, new_action, new_cancel, op_key, rsc_op
+from hashell.stack.pengine.constructors.orderings import new_ordering, relate
 from hashell.stack.pengine.enums import Act, Rel, Role, parse_role
-from hashell.stack.pengine.messages import config_error
 from hashell.stack.pengine.operations.op_config import configured_ops, op_enabled
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Action, Node, Resource
+    from hashell.stack.pengine.data_model import Action, Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 _NOT_RECURRING = frozenset({"start", "stop", "promote", "demote", "reload-agent", "migrate_to", "migrate_from"})

@@ -7,13 +7,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.create.fencing import fence_node
-from hashell.stack.pengine.create.orderings import new_ordering
+from hashell.stack.pengine.constructors.fencing import fence_node
+from hashell.stack.pengine.constructors.orderings import new_ordering
 from hashell.stack.pengine.enums import Rel, Role
 from hashell.stack.pengine.resource_queries import current_node
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Action, Node, Resource
+    from hashell.stack.pengine.data_model import Action, Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 
 from hashell.model.values.scalars import is_true
 from hashell.model.values.scores import add_scores
-from hashell.stack.pengine.assign.assignment import assign_resource
 from hashell.stack.pengine.assign.colocations import colocation_value
 from hashell.stack.pengine.assign.instance_matching import compatible_instance
+from hashell.stack.pengine.assign.node_assignment import assign_resource
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import INF, Role, Variant
 from hashell.stack.pengine.node_ranking import any_usable, copy_table, sort_entries
@@ -25,7 +25,7 @@ from hashell.stack.pengine.resource_queries import (
 )
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Colocation, Node, Resource, ScoredNode
+    from hashell.stack.pengine.data_model import Colocation, Node, Resource, ScoredNode
     from hashell.stack.pengine.working_set import WorkingSet
 
 AFFECTS_NOTHING = 0

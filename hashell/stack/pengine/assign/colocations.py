@@ -5,10 +5,10 @@ See docs/reference/scheduler-actions.md 4.2, 4.3.
 
 from __future__ import annotations
 
-from hashell.stack.pengine.create.colocations import insert_by_dependent, insert_by_primary
+from hashell.stack.pengine.constructors.colocations import insert_by_dependent, insert_by_primary
+from hashell.stack.pengine.data_model import Colocation, Node, Resource
 from hashell.stack.pengine.enums import INF, Variant
 from hashell.stack.pengine.resource_queries import node_attribute
-from hashell.stack.pengine.state import Colocation, Node, Resource
 
 
 def colocations_as_dependent(rsc: Resource) -> list[Colocation]:

@@ -9,7 +9,7 @@ from hashell.stack.pengine.node_ranking import sort_entries
 from hashell.stack.pengine.resource_queries import ACTIVE, ASSIGNED, instance_matches, instances_of, single_location
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.data_model import Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 

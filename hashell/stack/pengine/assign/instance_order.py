@@ -15,7 +15,7 @@ from hashell.stack.pengine.node_ranking import is_node_available
 from hashell.stack.pengine.resource_queries import active_node, current_node, has_flag_recursive, instance_number
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Node, Resource, ScoredNode
+    from hashell.stack.pengine.data_model import Node, Resource, ScoredNode
     from hashell.stack.pengine.working_set import WorkingSet
 
 

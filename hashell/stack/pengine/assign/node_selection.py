@@ -10,15 +10,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.assign.assignment import assign_resource, unassign
 from hashell.stack.pengine.assign.colocation_scores import apply_colocation
 from hashell.stack.pengine.assign.colocations import colocations_as_dependent, colocations_as_primary, has_influence
 from hashell.stack.pengine.assign.instance_order import parent_entry, sort_instances
+from hashell.stack.pengine.assign.node_assignment import assign_resource, unassign
 from hashell.stack.pengine.assign.promotable import add_promotion_scores, set_instance_roles
 from hashell.stack.pengine.assign.score_listing import show_scores
 from hashell.stack.pengine.assign.score_propagation import ACTIVE, NONNEGATIVE, Table, with_preferences
 from hashell.stack.pengine.assign.utilization import limit_by_utilization
-from hashell.stack.pengine.create.colocations import new_colocation
+from hashell.stack.pengine.constructors.colocations import new_colocation
 from hashell.stack.pengine.decision_log import Kind, scores_of
 from hashell.stack.pengine.enums import INF, QuorumPolicy, Role, Variant
 from hashell.stack.pengine.node_ranking import any_usable, best_entry, copy_table, is_node_available, is_usable
@@ -27,7 +27,7 @@ from hashell.stack.pengine.unpack.initial_node_scores import threshold_reached
 from hashell.stack.pengine.unpack.location_scores import ban
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Colocation, Node, Replica, Resource, ScoredNode
+    from hashell.stack.pengine.data_model import Colocation, Node, Replica, Resource, ScoredNode
     from hashell.stack.pengine.working_set import WorkingSet
 
 # Maximum recursion depth when assigning one bundle. Circular colocations re-enter the assignment.

@@ -20,7 +20,7 @@ from hashell.stack.pengine.resource_queries import ASSIGNED, location_nodes, nod
 from hashell.stack.pengine.unpack.location_scores import ban
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Node, Resource, ScoredNode
+    from hashell.stack.pengine.data_model import Node, Resource, ScoredNode
     from hashell.stack.pengine.working_set import WorkingSet
 
 

@@ -14,7 +14,7 @@ from hashell.stack.pengine.node_ranking import sort_entries
 from hashell.stack.pengine.resource_queries import current_node
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Resource
+    from hashell.stack.pengine.data_model import Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 

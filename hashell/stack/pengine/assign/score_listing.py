@@ -8,7 +8,7 @@ from hashell.model.values.scores import score_text
 from hashell.stack.pengine.node_ranking import name_key
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.data_model import Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 

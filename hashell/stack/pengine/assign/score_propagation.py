@@ -16,7 +16,7 @@ from hashell.stack.pengine.node_ranking import any_usable, copy_table, is_node_a
 from hashell.stack.pengine.unpack.initial_node_scores import add_location_scores
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Colocation, Resource, ScoredNode
+    from hashell.stack.pengine.data_model import Colocation, Resource, ScoredNode
     from hashell.stack.pengine.working_set import WorkingSet
 
 _THIS_WITH = 1  #: follow the source's primaries instead of its dependents

@@ -13,7 +13,7 @@ from hashell.stack.pengine.node_ranking import compare_capacity, is_usable, util
 from hashell.stack.pengine.unpack.location_scores import ban
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.data_model import Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 

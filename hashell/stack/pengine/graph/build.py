@@ -11,7 +11,7 @@ from lxml import etree
 
 from hashell.model.values.scalars import integer
 from hashell.stack.pengine.actions.notify import create_notifications
-from hashell.stack.pengine.create.non_resource_actions import pseudo_singleton
+from hashell.stack.pengine.constructors.non_resource_actions import pseudo_singleton
 from hashell.stack.pengine.enums import Act, Variant
 from hashell.stack.pengine.graph.xml import action_element
 from hashell.stack.pengine.operations.digests import bundle_address, uses_container_host_address
@@ -21,7 +21,7 @@ from hashell.stack.pengine.order.transition_graph_filter import belongs_in_graph
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.state import Action, Replica, Resource
+    from hashell.stack.pengine.data_model import Action, Replica, Resource
     from hashell.stack.pengine.working_set import Step, WorkingSet
 
 

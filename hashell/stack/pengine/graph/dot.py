@@ -8,7 +8,7 @@ from hashell.stack.pengine.enums import Act, Rel
 from hashell.stack.pengine.order.transition_graph_filter import deduplicate_inputs
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Action, Relation
+    from hashell.stack.pengine.data_model import Action, Relation
     from hashell.stack.pengine.working_set import WorkingSet
 
 

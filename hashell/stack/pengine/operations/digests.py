@@ -13,7 +13,7 @@ from hashell.stack.pengine.operations.parameters import parameters
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.data_model import Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 _DEFAULT_SECRETS = " passwd password user "

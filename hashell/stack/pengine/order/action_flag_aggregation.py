@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.create.actions import newest_action
+from hashell.stack.pengine.constructors.actions import newest_action
 from hashell.stack.pengine.enums import Act, Variant
 from hashell.stack.pengine.resource_queries import instances_of
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Action, Node, Resource
+    from hashell.stack.pengine.data_model import Action, Node, Resource
 
 # The pseudo-task that marks each task's completion in a group, clone or bundle.
 COMPLETED = {"stop": "stopped", "start": "running", "notify": "notified", "promote": "promoted", "demote": "demoted"}

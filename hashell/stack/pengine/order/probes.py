@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 
 from hashell.model.values.scalars import is_true
 from hashell.stack.pengine.assign.instance_matching import compatible_instance
-from hashell.stack.pengine.create.actions import find_actions
-from hashell.stack.pengine.create.orderings import relate
+from hashell.stack.pengine.constructors.actions import find_actions
+from hashell.stack.pengine.constructors.orderings import relate
 from hashell.stack.pengine.enums import Act, Rel, Variant
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Action, Ordering, Relation, Resource
+    from hashell.stack.pengine.data_model import Action, Ordering, Relation, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 _UNDO = {"start": "stop", "promote": "demote"}

@@ -9,19 +9,19 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.model.values.scalars import is_true
-from hashell.stack.pengine.assign.assignment import assign_resource
 from hashell.stack.pengine.assign.colocations import colocations_as_primary
 from hashell.stack.pengine.assign.instance_matching import compatible_instance
-from hashell.stack.pengine.create.actions import newest_action, set_reason
-from hashell.stack.pengine.create.orderings import relate
+from hashell.stack.pengine.assign.node_assignment import assign_resource
+from hashell.stack.pengine.constructors.actions import newest_action, set_reason
+from hashell.stack.pengine.constructors.orderings import relate
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import INF, Act, Rel, Role, Variant
 from hashell.stack.pengine.order.action_flag_aggregation import COMPLETED, action_flags, base_task, flags_for_ordering
-from hashell.stack.pengine.order.ordering_effects import FIRST, THEN, apply_effect
+from hashell.stack.pengine.order.action_flag_updates import FIRST, THEN, apply_effect
 from hashell.stack.pengine.resource_queries import ASSIGNED, instances_of, single_location
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Action, Node, Relation, Resource
+    from hashell.stack.pengine.data_model import Action, Node, Relation, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 _COLLECTIVE = (Variant.CLONE, Variant.BUNDLE)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from hashell.stack.pengine.enums import Act, Rel, Variant
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Action, Relation
+    from hashell.stack.pengine.data_model import Action, Relation
 
 _SEQUENCING = Rel.ORDERED | Rel.THEN_IMPLIES_FIRST_GRAPHED | Rel.FIRST_IMPLIES_THEN_GRAPHED
 

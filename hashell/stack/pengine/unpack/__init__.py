@@ -11,8 +11,8 @@ from hashell.model.cib.feature_set import NEWEST, RENAMED, is_feature_set_at_lea
 from hashell.model.values.dates import DateTime, from_epoch
 from hashell.model.values.rules import compare_versions
 from hashell.model.values.scalars import is_true, scan_integer
+from hashell.stack.pengine.config_diagnostics import config_error, config_warning
 from hashell.stack.pengine.enums import QuorumPolicy
-from hashell.stack.pengine.messages import config_error, config_warning
 from hashell.stack.pengine.unpack.cib_sections import find_unique_element
 from hashell.stack.pengine.unpack.constraints import unpack_constraint_section
 from hashell.stack.pengine.unpack.constraints.implicit import add_internal_constraints

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 from hashell.model.options.cluster import option_value
 from hashell.model.values.scalars import is_true
 from hashell.model.values.scores import add_scores, parse_score, score
+from hashell.stack.pengine.data_model import Location, Node, ScoredNode
 from hashell.stack.pengine.enums import ProbeMode, Role
-from hashell.stack.pengine.state import Location, Node, ScoredNode
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.working_set import WorkingSet

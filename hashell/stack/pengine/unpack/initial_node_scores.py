@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING
 from hashell.model.values.durations import ms_to_s
 from hashell.model.values.scalars import integer
 from hashell.model.values.scores import add_scores
-from hashell.stack.pengine.create.actions import rsc_op
+from hashell.stack.pengine.config_diagnostics import config_warning
+from hashell.stack.pengine.constructors.actions import rsc_op
+from hashell.stack.pengine.data_model import Location, Node, Resource, ScoredNode
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import INF, ProbeMode, Role, Variant
-from hashell.stack.pengine.messages import config_warning
-from hashell.stack.pengine.state import Location, Node, Resource, ScoredNode
 from hashell.stack.pengine.unpack.history.failcounts import failcount
 from hashell.stack.pengine.unpack.location_scores import resource_location
 

@@ -11,7 +11,7 @@ from hashell.model.values.scores import add_scores
 from hashell.stack.pengine.enums import INF, ProbeMode
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.data_model import Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 

@@ -10,8 +10,8 @@ from hashell.model.values.nvpairs import expand
 from hashell.model.values.rules import Context
 from hashell.model.values.scalars import boolean, integer, is_true
 from hashell.model.values.scores import INFINITY, score
+from hashell.stack.pengine.config_diagnostics import config_error
 from hashell.stack.pengine.enums import QuorumPolicy
-from hashell.stack.pengine.messages import config_error
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

@@ -11,7 +11,7 @@ from hashell.model.cib.acl import Place
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib.client import CibClient, CibError
 from hashell.stack.wire.ipc.client import IpcError
-from hashell.stack.wire.pacemaker.users import unix_groups
+from hashell.stack.wire.pacemaker.unix_accounts import unix_groups
 
 # Seconds to wait for a CIB manager that is restarting.
 _CONNECT_WAIT = 10.0

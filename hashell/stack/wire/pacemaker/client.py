@@ -13,7 +13,7 @@ from lxml import etree
 from hashell.model.text.xml_format import parse
 from hashell.settings import NodeSettings
 from hashell.stack.wire.ipc.client import IpcClient, IpcError
-from hashell.stack.wire.ipc.services import trusted_servers
+from hashell.stack.wire.ipc.service_names_and_owners import trusted_servers
 from hashell.stack.wire.pacemaker import frame as pcmkframe
 from hashell.stack.wire.pacemaker.format_detection import detect_format
 from hashell.stack.wire.pacemaker.frame import Format, text_of

@@ -11,7 +11,7 @@ import errno
 
 from hashell.settings import NodeSettings
 from hashell.stack.wire.ipc.client import IpcClient, IpcError
-from hashell.stack.wire.ipc.services import trusted_servers
+from hashell.stack.wire.ipc.service_names_and_owners import trusted_servers
 from hashell.stack.wire.pacemaker.frame import Format, encode, identify_format
 
 _QUERY = (

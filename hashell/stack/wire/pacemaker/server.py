@@ -36,7 +36,7 @@ from hashell.stack.wire.ipc.server import Connection, IpcServer
 from hashell.stack.wire.pacemaker import frame as pcmkframe
 from hashell.stack.wire.pacemaker.frame import Format, text_of
 from hashell.stack.wire.pacemaker.multipart import Reassembler, split
-from hashell.stack.wire.pacemaker.users import cluster_ids, create_user_quotas, groups_of, user_name
+from hashell.stack.wire.pacemaker.unix_accounts import cluster_ids, create_user_quotas, groups_of, user_name
 
 # Request bytes charged as one second of a user's time quota, on top of the local CPU time, because every node must
 # apply a change.

@@ -20,7 +20,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.internal_errors import internal_error, is_refused
 from hashell.stack.wire.corosync import cpg, quorum
 from hashell.stack.wire.corosync.binary_codec import CodecError
-from hashell.stack.wire.corosync.clients import CorosyncError, CpgClient, QuorumClient
+from hashell.stack.wire.corosync.ipc_clients import CorosyncError, CpgClient, QuorumClient
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.peers import frame as cpgframe
 from hashell.stack.wire.peers.cache import Peer, PeerCache

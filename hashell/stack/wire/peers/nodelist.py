@@ -16,7 +16,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.wire.corosync import cmap
 from hashell.stack.wire.corosync.binary_codec import CodecError
-from hashell.stack.wire.corosync.clients import CmapClient, CorosyncError
+from hashell.stack.wire.corosync.ipc_clients import CmapClient, CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
 
 _ALL = cmap.TRACK_ADD | cmap.TRACK_DELETE | cmap.TRACK_MODIFY | cmap.TRACK_PREFIX

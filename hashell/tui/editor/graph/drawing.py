@@ -9,7 +9,7 @@ from rich.cells import cell_len
 
 from hashell.authoring.graph.layered_layout import Component, Edge, End, build_edges, find_components
 from hashell.authoring.graph.resource_vertices import Box, boxes_of
-from hashell.grammar.constraint_text.dependencies import Link, links_in
+from hashell.grammar.constraint_text.resource_dependencies import Link, links_in
 from hashell.lightclass import dataclass, field
 
 _LEFT, _RIGHT, _UP, _DOWN = 1, 2, 4, 8

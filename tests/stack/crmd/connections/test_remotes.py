@@ -13,14 +13,14 @@ from lxml import etree
 from hashell.model.operation import Operation
 from hashell.ra.agent import AgentId
 from hashell.settings import NodeSettings
-from hashell.stack.crmd import effects as fx
+from hashell.stack.crmd import io_effects as fx
 from hashell.stack.crmd.connections import remotes
 from hashell.stack.crmd.connections.remotes import RemoteCallbacks, RemoteConnections
 from hashell.stack.wire.lrmd.messages import generic_notify, new_client_notify, reply, result_event
+from hashell.stack.wire.remote.connection import RemoteStream, make_server_factory
 from hashell.stack.wire.remote.credentials import Credentials
 from hashell.stack.wire.remote.gnutls import Tls
 from hashell.stack.wire.remote.messages import NOTIFY, REPLY, from_remote, number_of, with_remote_header
-from hashell.stack.wire.remote.stream import RemoteStream, make_server_factory
 from tests.patience import DEADLINE
 
 KEY = b"k" * 4096

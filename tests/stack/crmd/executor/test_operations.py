@@ -7,9 +7,9 @@ import pytest
 from hashell.model.cib.document import CallOption
 from hashell.model.operation.history import AgentTraits
 from hashell.ra.agent import AgentId
-from hashell.stack.crmd import effects as fx
+from hashell.stack.crmd import io_effects as fx
 from hashell.stack.crmd.executor.history import agent_of
-from hashell.stack.effects import AskCib, Effect
+from hashell.stack.io_effects import AskCib, Effect
 from tests.simulation.host import ControllerHost
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide

@@ -9,7 +9,7 @@ from hashell.model.operation import Operation, OperationResult
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd.executor.history import Resource
 from hashell.stack.crmd.join.dc import HISTORY_REPLACED
-from hashell.stack.effects import AskCib
+from hashell.stack.io_effects import AskCib
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 

@@ -6,9 +6,9 @@ import pytest
 from lxml import etree
 
 from hashell.model.cib.document import CallOption
-from hashell.stack.crmd import effects as fx
-from hashell.stack.crmd.state_tables import State
-from hashell.stack.effects import AskCib
+from hashell.stack.crmd import io_effects as fx
+from hashell.stack.crmd.state_machine_tables import State
+from hashell.stack.io_effects import AskCib
 from tests.simulation.perfect import PerfectWorld
 from tests.stack.crmd.remote.remotecluster import CONNECTION, OPTIONS, SERVICE, WITHOUT_MONITOR, cluster, records, state
 

@@ -7,9 +7,9 @@ from lxml import etree
 
 from hashell.model.operation import DEFAULT_TIMEOUT_MS, TransitionKey
 from hashell.stack.crmd.core import Controller
-from hashell.stack.crmd.effects import RequestFencing
+from hashell.stack.crmd.io_effects import RequestFencing
 from hashell.stack.crmd.membership.peers import JoinPhase
-from hashell.stack.crmd.state_tables import State
+from hashell.stack.crmd.state_machine_tables import State
 from hashell.stack.crmd.transition.engine import RECHECK_TIMER
 from hashell.stack.crmd.transition.graph import Action, unpack
 from tests.stack.crmd.transition.test_dependent_actions import ONE, R, cluster

@@ -13,7 +13,7 @@ from lxml import etree
 
 import hashell.stack
 from hashell.model.cib.acl import Place, Step, may_write
-from hashell.model.request.apply import OPERATIONS
+from hashell.model.cib_requests.request_processing import OPERATIONS
 from hashell.settings import NodeSettings
 from hashell.stack.attrd.core import AttrdCore
 from hashell.stack.crmd.core import Controller

@@ -11,7 +11,7 @@ from lxml import etree
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import compact
 from hashell.stack.wire.corosync import cpg, quorum
-from hashell.stack.wire.corosync.clients import CmapClient, CpgClient
+from hashell.stack.wire.corosync.ipc_clients import CmapClient, CpgClient
 from hashell.stack.wire.peers import frame as cpgframe
 from hashell.stack.wire.peers.cpg_connection import ClusterLink
 from hashell.stack.wire.peers.frame import ClusterMessage, encode

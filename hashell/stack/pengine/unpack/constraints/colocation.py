@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 from hashell.lightclass import dataclass
 from hashell.model.values.scalars import boolean
 from hashell.model.values.scores import score
-from hashell.stack.pengine.create.colocations import new_colocation
-from hashell.stack.pengine.messages import config_error
+from hashell.stack.pengine.config_diagnostics import config_error
+from hashell.stack.pengine.constructors.colocations import new_colocation
 from hashell.stack.pengine.unpack.constraints.references import (
     Side,
     constraint_role,
@@ -26,7 +26,7 @@ from hashell.stack.pengine.unpack.constraints.references import (
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.state import Resource
+    from hashell.stack.pengine.data_model import Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 _SIDES = (Side("rsc", "rsc-role", "role"), Side("with-rsc", "with-rsc-role", "role"))

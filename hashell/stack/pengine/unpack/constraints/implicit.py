@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.create.colocations import new_colocation
-from hashell.stack.pengine.create.fencing import fencing_op
-from hashell.stack.pengine.create.non_resource_actions import pseudo_singleton
-from hashell.stack.pengine.create.orderings import new_ordering, order_tasks
+from hashell.stack.pengine.constructors.colocations import new_colocation
+from hashell.stack.pengine.constructors.fencing import fencing_op
+from hashell.stack.pengine.constructors.non_resource_actions import pseudo_singleton
+from hashell.stack.pengine.constructors.orderings import new_ordering, order_tasks
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import INF, Act, Rel, Role, Variant
 from hashell.stack.pengine.node_ranking import sorted_by_name
@@ -18,7 +18,7 @@ from hashell.stack.pengine.resource_queries import instance_number
 from hashell.stack.pengine.unpack.location_scores import ban
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Action, Node, Resource
+    from hashell.stack.pengine.data_model import Action, Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 _STARTED_BY = Rel.UNRUNNABLE_FIRST_BLOCKS | Rel.FIRST_IMPLIES_THEN | Rel.FIRST_IMPLIES_THEN_GRAPHED

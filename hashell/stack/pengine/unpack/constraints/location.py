@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.values import patterns
+from hashell.model.values import regular_expressions
 from hashell.model.values.rules import Context, evaluate, substitute
 from hashell.model.values.scores import parse_score, score
+from hashell.stack.pengine.config_diagnostics import config_error
+from hashell.stack.pengine.data_model import Location, Resource, ScoredNode
 from hashell.stack.pengine.enums import ProbeMode, Role
-from hashell.stack.pengine.messages import config_error
 from hashell.stack.pengine.operations.parameters import parameters
 from hashell.stack.pengine.resource_queries import node_attribute
-from hashell.stack.pengine.state import Location, Resource, ScoredNode
 from hashell.stack.pengine.unpack.constraints.references import (
     Side,
     constraint_role,
@@ -63,8 +63,8 @@ def unpack_location(ws: WorkingSet, element: _Element) -> None:
 def _unpack_pattern(ws: WorkingSet, element: _Element, pattern: str) -> None:
     inverted = pattern.startswith("!")
     try:
-        regex = patterns.compile_posix(pattern[1:] if inverted else pattern)
-    except patterns.PatternError as error:
+        regex = regular_expressions.compile_posix(pattern[1:] if inverted else pattern)
+    except regular_expressions.PatternError as error:
         config_error(ws, "constraint", element, id=element.get("id") or "", value=f"'{pattern}': {error}")
         return
     for rsc in ws.resources:
@@ -81,7 +81,7 @@ def _unpack(
     rsc: Resource,
     set_role: str | None,
     set_score: str | None,
-    match: patterns.Match | None = None,
+    match: regular_expressions.Match | None = None,
 ) -> None:
     text = set_score if set_score is not None else element.get("score")
     name = element.get("node")
@@ -107,7 +107,7 @@ def _role(ws: WorkingSet, element: _Element, text: str | None) -> int | None:
 
 
 def _unpack_rule(
-    ws: WorkingSet, element: _Element, rule: _Element, rsc: Resource, match: patterns.Match | None
+    ws: WorkingSet, element: _Element, rule: _Element, rsc: Resource, match: regular_expressions.Match | None
 ) -> None:
     attribute, text = rule.get("score-attribute"), rule.get("score")
     role = _role(ws, element, rule.get("role"))

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING
 
 from hashell.model.values.scalars import boolean, is_true, min_integer
 from hashell.model.values.scores import score
-from hashell.stack.pengine.create.non_resource_actions import pseudo_singleton
-from hashell.stack.pengine.create.orderings import Operation, new_ordering, order_tasks
+from hashell.stack.pengine.config_diagnostics import config_error, config_warning
+from hashell.stack.pengine.constructors.non_resource_actions import pseudo_singleton
+from hashell.stack.pengine.constructors.orderings import Operation, new_ordering, order_tasks
 from hashell.stack.pengine.enums import OrderKind, Rel, Variant
-from hashell.stack.pengine.messages import config_error, config_warning
 from hashell.stack.pengine.unpack.constraints.references import (
     Side,
     expand_tags,
@@ -24,7 +24,7 @@ from hashell.stack.pengine.unpack.constraints.references import (
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.state import Resource
+    from hashell.stack.pengine.data_model import Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 _SIDES = (Side("first", "first-action", "action"), Side("then", "then-action", "action"))

@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.lightclass import dataclass
+from hashell.stack.pengine.config_diagnostics import config_error
 from hashell.stack.pengine.enums import Role, parse_role
-from hashell.stack.pengine.messages import config_error
 from hashell.stack.pengine.unpack.resources.lookup import dereference, find_resource
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.state import Resource
+    from hashell.stack.pengine.data_model import Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 

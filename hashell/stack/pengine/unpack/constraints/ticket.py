@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.create.fencing import fence_node
+from hashell.stack.pengine.config_diagnostics import config_error
+from hashell.stack.pengine.constructors.fencing import fence_node
+from hashell.stack.pengine.data_model import Resource, Ticket, TicketConstraint
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import INF, Role, TicketLoss
-from hashell.stack.pengine.messages import config_error
-from hashell.stack.pengine.state import Resource, Ticket, TicketConstraint
 from hashell.stack.pengine.unpack.constraints.references import (
     Side,
     constraint_role,

@@ -9,9 +9,16 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from hashell.model.values.durations import readable_interval
-from hashell.stack.pengine.create.actions import clear_failcount_op, new_action, new_cancel, op_key, rsc_op, set_reason
-from hashell.stack.pengine.create.fencing import trigger_unfencing
-from hashell.stack.pengine.create.orderings import new_ordering, order_tasks
+from hashell.stack.pengine.constructors.actions import (
+    clear_failcount_op,
+    new_action,
+    new_cancel,
+    op_key,
+    rsc_op,
+    set_reason,
+)
+from hashell.stack.pengine.constructors.fencing import trigger_unfencing
+from hashell.stack.pengine.constructors.orderings import new_ordering, order_tasks
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import Act, DigestResult, Rel, Variant
 from hashell.stack.pengine.node_ranking import is_node_available
@@ -23,7 +30,7 @@ from hashell.stack.pengine.unpack.history.failcounts import failcount
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.data_model import Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 _AS_START = ("migrate_from", "promote")

@@ -10,7 +10,7 @@ from hashell.stack.pengine.unpack.history.entry import Entry, compare_entries
 from hashell.stack.pengine.unpack.history.resource_state import add_running
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.data_model import Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 _MOVING = ("start", "stop", "migrate_to", "migrate_from")

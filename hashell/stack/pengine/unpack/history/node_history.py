@@ -12,10 +12,10 @@ from lxml import etree
 from hashell.model.values.durations import ms_to_s
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer
-from hashell.stack.pengine.create.actions import rsc_op
+from hashell.stack.pengine.config_diagnostics import config_error, config_note
+from hashell.stack.pengine.constructors.actions import rsc_op
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import INF, Role, Variant
-from hashell.stack.pengine.messages import config_error, config_note
 from hashell.stack.pengine.resource_queries import ACTIVE, PENDING, location_nodes
 from hashell.stack.pengine.unpack.history.entry import Entry, active_range, sorted_entries
 from hashell.stack.pengine.unpack.history.resource_state import process_state
@@ -29,7 +29,7 @@ from hashell.stack.pengine.unpack.resources.resource import link_remote, target_
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.data_model import Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.create.actions import rsc_op
-from hashell.stack.pengine.create.fencing import fence_node
+from hashell.stack.pengine.constructors.actions import rsc_op
+from hashell.stack.pengine.constructors.fencing import fence_node
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import INF, Act, MultiplyActive, OnFail, Role, Variant
 from hashell.stack.pengine.resource_queries import is_multiply_active
@@ -16,7 +16,7 @@ from hashell.stack.pengine.unpack.location_scores import ban_everywhere, resourc
 from hashell.stack.pengine.unpack.resources.lookup import set_history_id
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.data_model import Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 

@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING
 from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.operation import effective_rc
 from hashell.model.values.durations import ms_to_s
-from hashell.stack.pengine.create.actions import clear_failcount_op, rsc_op
-from hashell.stack.pengine.create.fencing import can_fence, fencing_op
-from hashell.stack.pengine.create.orderings import new_ordering
+from hashell.stack.pengine.config_diagnostics import config_error, config_warning
+from hashell.stack.pengine.constructors.actions import clear_failcount_op, rsc_op
+from hashell.stack.pengine.constructors.fencing import can_fence, fencing_op
+from hashell.stack.pengine.constructors.orderings import new_ordering
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import INF, OnFail, Rel, Role, Variant
-from hashell.stack.pengine.messages import config_error, config_warning
 from hashell.stack.pengine.operations.digests import uses_container_host_address
 from hashell.stack.pengine.operations.op_config import find_op, op_meta, parse_on_fail, role_after_failure
 from hashell.stack.pengine.unpack.history.config_changes import clear_failcount_if_changed, parameters_changed
@@ -23,7 +23,7 @@ from hashell.stack.pengine.unpack.history.migrations import migrate_from_failure
 from hashell.stack.pengine.unpack.location_scores import ban_everywhere, resource_location
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.data_model import Node, Resource
     from hashell.stack.pengine.unpack.history.entry import Entry
     from hashell.stack.pengine.working_set import WorkingSet
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from hashell.model.values.scalars import boolean
-from hashell.stack.pengine.state import GroupData, Resource
+from hashell.stack.pengine.data_model import GroupData, Resource
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

@@ -11,7 +11,7 @@ from hashell.stack.pengine.enums import Variant
 from hashell.stack.pengine.unpack.resources.resource import is_disabled
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Resource
+    from hashell.stack.pengine.data_model import Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 

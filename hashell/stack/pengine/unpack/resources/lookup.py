@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.messages import config_error
+from hashell.stack.pengine.config_diagnostics import config_error
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.state import Resource
+    from hashell.stack.pengine.data_model import Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 

@@ -12,10 +12,10 @@ from hashell.model.values.nvpairs import apply_blocks
 from hashell.model.values.rules import Context
 from hashell.model.values.scalars import is_true
 from hashell.model.values.scores import INFINITY, parse_score, score
+from hashell.stack.pengine.config_diagnostics import config_error, config_warning
+from hashell.stack.pengine.data_model import Resource
 from hashell.stack.pengine.enums import MultiplyActive, QuorumPolicy, Role, Variant, parse_role
-from hashell.stack.pengine.messages import config_error, config_warning
 from hashell.stack.pengine.operations.parameters import agent_of, blocks_of, parameters
-from hashell.stack.pengine.state import Resource
 from hashell.stack.pengine.unpack.cib_sections import find_unique_element, iter_children_with_id
 from hashell.stack.pengine.unpack.location_scores import resource_location
 from hashell.stack.pengine.unpack.nodes import apply_startup_fencing

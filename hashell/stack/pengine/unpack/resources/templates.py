@@ -6,7 +6,7 @@ from copy import deepcopy
 from typing import TYPE_CHECKING
 
 from hashell.model.query.operations import inherited_operations
-from hashell.stack.pengine.messages import config_error
+from hashell.stack.pengine.config_diagnostics import config_error
 from hashell.stack.pengine.unpack.cib_sections import find_unique_element
 
 if TYPE_CHECKING:

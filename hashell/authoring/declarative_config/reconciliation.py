@@ -1,0 +1,269 @@
+"""Merges the statements of configuration files into a CIB, preserving the settings made at run time."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from copy import deepcopy
+from dataclasses import dataclass, field
+
+from lxml import etree
+
+from hashell.authoring.declarative_config.comparison import Key, compute_signature, identify, index_objects
+from hashell.authoring.declarative_config.runtime_settings import (
+    DAEMON_PROPERTIES,
+    OPERATOR_META,
+    carry_over,
+    find_matching_set,
+    is_runtime_option,
+    list_runtime_constraints,
+)
+from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.cib_object_rendering import Configuration
+from hashell.grammar.diagnostics import CheckWarning
+from hashell.grammar.edit.apply import Mode, apply_statements
+from hashell.grammar.edit.deletion_and_renaming import keep_order
+from hashell.grammar.edit.group_change_warnings import LostRestriction
+from hashell.grammar.edit.legacy_syntax_conversion import convert_legacy
+from hashell.grammar.edit.statement_normalization import statement_error
+from hashell.grammar.ids import IdStore
+from hashell.grammar.syntax_tree import (
+    CONTAINERS,
+    DEFAULT_SET_IDS,
+    PROPERTY_LIKE,
+    RESOURCES,
+    Statement,
+    attributes,
+    detach,
+    keyword_of,
+)
+from hashell.lightclass import replace
+from hashell.model.options.cluster import newer_name
+from hashell.model.values.scalars import is_true
+
+Element = etree._Element
+
+
+@dataclass
+class Leftovers:
+    """The objects and settings that stay in the CIB although the applied configuration files omit them."""
+
+    kept: list[tuple[str, Element | None]] = field(default_factory=list)  #: an object with one nvpair, or as a whole
+    extra: list[str] = field(default_factory=list)  #: ids, and SET.NAME for properties and defaults
+
+
+def reconcile(config: Configuration, statements: Sequence[Statement], *, prune: bool = False) -> Leftovers:
+    """Update a configuration to match crm statements, preserving run-time settings. Raises HashellError.
+
+    `config.root` is replaced with a new document. Objects that already match stay exactly as they are. prune: delete
+    the objects that the statements omit.
+    """
+    leftovers = Leftovers()
+    with config.attempt() as before:
+        current = index_objects(Cib(before))
+        statements = convert_legacy(config, [replace(each, comments=[]) for each in statements])
+        _resolve_sets(config, statements)
+        options = _collect_options(config, statements)
+        named = {identify(each) for each in statements}
+        for statement in statements:
+            if (
+                statement.keyword == "monitor"
+                and Key(statement.element.get("target", "").partition(":")[0]) not in named
+            ):
+                raise statement_error(
+                    statement,
+                    "cannot add the monitor operation: the input files do not define this resource",
+                    "add the resource's primitive statement",
+                )
+        runtime = list_runtime_constraints(config.root)
+        for key, element in index_objects(config).items():
+            if keyword_of(element) in PROPERTY_LIKE:
+                _reconcile_omitted_options(element, options.get(key.name, {}), leftovers, prune=prune)
+                if prune and key not in named and element.find("nvpair") is None:
+                    detach(element)
+            elif key not in named and not key.is_node and element not in runtime:
+                if prune:
+                    remove_object(config, element)
+                else:
+                    leftovers.extra.append(key.name)
+        apply_statements(config, statements, Mode.UPDATE, previous=before)
+        # These settings are restored below.
+        config.notes[:] = [note for note in config.notes if not isinstance(note, LostRestriction)]
+        target, ids = index_objects(config), config.ids()
+        for constraint in list_runtime_constraints(config.root):
+            if (resource := constraint.get("rsc")) and Key(resource) not in target:
+                detach(constraint)
+            elif Key(constraint.get("id", "")) not in named:
+                leftovers.kept.append((constraint.get("id", ""), None))
+        for key, old in current.items():
+            if key in named and key in target:
+                leftovers.kept += [(key.name, pair) for pair in _keep_settings(old, target[key], ids)]
+            elif key.is_node:
+                leftovers.kept += [(key.name, pair) for pair in old.iter("nvpair")]
+        for key, old in current.items():
+            if key in target and old.tag in RESOURCES:
+                leftovers.kept += [(key.name, pair) for pair in _keep_inherited(old, target[key], ids)]
+        config.notes += _warn_of_overrides(target, named, leftovers)
+        _restore_equivalent(config, current)
+        keep_order(config, before)
+    return leftovers
+
+
+def remove_object(config: Cib, element: Element) -> None:
+    """Delete a configuration object, moving any member resources to the top level.
+
+    References to it are left in place, so that validation reports them.
+    """
+    if element.tag in CONTAINERS:
+        config.section("resources").extend(list(element.iterchildren(*RESOURCES)))
+    detach(element)
+
+
+def _resolve_sets(config: Configuration, statements: Sequence[Statement]) -> None:
+    """Choose the attribute set that each `property`, `rsc_defaults` or `op_defaults` statement updates.
+
+    A statement without a set id is given one, so that applying the same file again updates the same set. The existing
+    set's old rule and score are removed here, because applying a statement never removes anything from a set.
+    """
+    named = {identify(each).name for each in statements}
+    for statement in statements:
+        element = statement.element
+        if statement.keyword not in PROPERTY_LIKE or element.get("id-ref"):
+            continue
+        if not element.get("id"):
+            ident = DEFAULT_SET_IDS[statement.keyword]
+            if config.find(ident) is None and element.find("rule") is None:
+                plain = (
+                    each
+                    for each in config.configuration.iterfind(f"{statement.keyword}/*[@id]")
+                    if each.find("rule") is None
+                )
+                ident = next((each.get("id", "") for each in plain if each.get("id") not in named), ident)
+            element.set("id", ident)
+        old = config.find(element.get("id", ""))
+        if old is not None and keyword_of(old) == statement.keyword:
+            etree.strip_elements(old, "rule")
+            old.attrib.clear()
+            old.attrib.update(attributes(element))
+
+
+def _collect_options(config: Configuration, statements: Sequence[Statement]) -> dict[str, dict[str, str]]:
+    """Collect the cluster properties and defaults that crm statements set, grouped by attribute set id.
+
+    Properties that the daemons maintain, which an exported configuration contains, are dropped from the statements.
+    Raises HashellError if two statements disagree.
+    """
+    sets: dict[str, dict[str, str]] = {}
+    for statement in (each for each in statements if each.keyword in PROPERTY_LIKE):
+        values = sets.setdefault(identify(statement).name, {})
+        for pair in statement.element.findall("nvpair"):
+            name, value = pair.get("name", ""), pair.get("value", "")
+            if name in DAEMON_PROPERTIES and (stored := config.query.options().get(name)) is not None:
+                if stored != value:
+                    config.note(
+                        f"property {name} stays {stored}, because the cluster sets it automatically; "
+                        "the value in the input is ignored"
+                    )
+                detach(pair)
+            elif values.setdefault(newer_name(name), value) != value:
+                raise statement_error(statement, f"{name} is set twice, to different values", "remove one of them")
+    return sets
+
+
+def _reconcile_omitted_options(block: Element, specified: dict[str, str], leftovers: Leftovers, *, prune: bool) -> None:
+    """Handle cluster properties or defaults that are in the CIB but not in the files given to `hashell apply`.
+
+    With `prune` they are deleted. Otherwise they are added to `leftovers.extra` for reporting. Options that operators,
+    daemons or agents set at run time are never deleted.
+    """
+    for pair in block.findall("nvpair"):
+        name = pair.get("name", "")
+        if newer_name(name) in specified:
+            continue
+        if is_runtime_option(block, name):
+            leftovers.kept.append((block.get("id", ""), pair))
+        elif prune:
+            detach(pair)
+        else:
+            leftovers.extra.append(f"{block.get('id')}.{name}")
+
+
+def _keep_settings(old: Element, new: Element, ids: IdStore) -> Iterator[Element]:
+    """Copy run-time settings from an object's old definition to its new one, and yield the copied nvpairs.
+
+    These are node attributes and meta attributes such as target-role, unless the new definition sets them.
+    """
+    if old.tag == "node":
+        new.attrib.update([pair for pair in attributes(old) if pair[0] not in new.attrib])
+    elif new.tag not in RESOURCES:
+        return
+    specified = {(block.tag, pair.get("name")) for block in new for pair in block.findall("nvpair")}
+    for block in old.findall("*" if old.tag == "node" else "meta_attributes"):
+        if old.tag != "node" and block.find("rule") is not None and find_matching_set(new, block) is None:
+            continue  # no operator command writes a rule, so this set was removed from the files
+        for pair in block.findall("nvpair"):
+            if (block.tag, pair.get("name")) not in specified and (
+                old.tag == "node" or pair.get("name") in OPERATOR_META
+            ):
+                carry_over(pair, new, ids)
+                yield pair
+
+
+def _keep_inherited(old: Element, new: Element, ids: IdStore) -> Iterator[Element]:
+    """Keep a resource stopped or unmanaged when it leaves the group or clone that made it so.
+
+    The former parent's `target-role`, `is-managed` or `maintenance` setting is copied to the resource, unless the new
+    configuration sets that attribute. Yield each nvpair that was copied.
+    """
+    lineage = [new, *new.iterancestors(*CONTAINERS)]
+    for container in old.iterancestors(*CONTAINERS):
+        if any(each.get("id") == container.get("id") for each in lineage):
+            continue
+        specified = {pair.get("name") for each in lineage for pair in each.iterfind("meta_attributes/nvpair")}
+        for pair in container.iterfind("meta_attributes/nvpair"):
+            name, value = pair.get("name", ""), pair.get("value", "")
+            restricts = {
+                "target-role": value.lower() == "stopped",
+                "is-managed": not is_true(value),
+                "maintenance": is_true(value),
+            }
+            if restricts.get(name) and name not in specified and pair.find("../rule") is None:
+                carry_over(pair, new, ids)
+                yield pair
+
+
+def _warn_of_overrides(target: dict[Key, Element], named: set[Key], leftovers: Leftovers) -> Iterator[CheckWarning]:
+    """Yield a warning for each meta attribute that `apply` keeps although it overrides a setting in the files.
+
+    For example, an operator set target-role=Stopped on a group member. That member stays stopped even though the
+    applied files set Started on the group.
+    """
+    kept = {
+        (owner, pair.get("name", "")): pair.get("value", "")
+        for owner, pair in leftovers.kept
+        if pair is not None and pair.get("name") in OPERATOR_META and Key(owner) in target
+    }
+    for (owner, name), value in kept.items():
+        for container in target[Key(owner)].iterancestors(*CONTAINERS):
+            ident, pair = container.get("id", ""), container.find(f"meta_attributes/nvpair[@name='{name}']")
+            if pair is None or Key(ident) not in named or (ident, name) in kept:
+                continue
+            if pair.get("value", "").lower() != value.lower():
+                message = f"{name}={value} is kept, although the files set {pair.get('value')} for {ident}"
+                yield CheckWarning(
+                    owner=owner, message=message, hint=f"to remove it: resource meta {owner} delete {name}"
+                )
+
+
+def _restore_equivalent(config: Configuration, current: dict[Key, Element]) -> None:
+    """Restore the original XML of each object whose new definition is equivalent, so that the commit skips it."""
+    referenced = config.style().referenced
+    for key, new in index_objects(config).items():
+        old = current.get(key)
+        if (
+            old is not None
+            and len({compute_signature(config.normalised(each), referenced) for each in (old, new)}) == 1
+        ):
+            members = {member.get("id"): member for member in new.iterchildren(*RESOURCES)}
+            new[:] = [members[child.get("id")] if child.tag in RESOURCES else deepcopy(child) for child in old]
+            new.attrib.clear()
+            new.attrib.update(attributes(old))

@@ -1,0 +1,134 @@
+"""Health checks that inspect each host. They use only a POSIX shell, so the host may run any release, or Pacemaker."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from ipaddress import ip_address
+from shlex import quote
+
+from lxml import etree
+
+from hashell.client.host_command_runner import Host, last_line
+from hashell.health.cluster_snapshot import Context
+from hashell.health.host_prerequisites import Requirement, Requirements, list_storage_requirements
+from hashell.health.mounts import list_mount_requirements
+from hashell.health.results import Check, State, conclude
+from hashell.model.diagnostics import HashellError, printable
+from hashell.model.values.ids import base_name
+
+_PASSED = {
+    "agents": "the agents and units are installed",
+    "tools": "the tools for handlers and containers are installed",
+    "files": "the configured programs, files and devices exist",
+    "mounts": "the managed file systems are usable",
+    "storage": "the CIB can be stored",
+    "names": "the names in corosync.conf resolve",
+    "clocks": "the clock is in sync",
+}
+_MARK = "result"
+_COMMAND_NOT_FOUND = "127"
+#: Seconds. Fencing history, failure timeouts and date rules compare the times of different nodes.
+_MAX_SKEW = 10.0
+
+
+def check_hosts(context: Context) -> Iterator[Check]:
+    """Check that each online node has what its resources and the cluster daemons need."""
+    if not context.is_live:
+        return
+    found, tested = inspect_hosts(context, context.access)
+    if any(check.id == "hosts" for check in found):
+        yield from found
+        return
+    where = "every online node" if context.scope.peers else "this node"
+    for id in (id for id in _PASSED if id in tested):
+        yield from conclude(id, (check for check in found if check.id == id), f"{_PASSED[id]} on {where}")
+
+
+def inspect_hosts(context: Context, access: Mapping[str, Host | str]) -> tuple[list[Check], set[str]]:
+    """Check in parallel that each node's host meets the cluster's prerequisites and has an accurate clock.
+
+    `access` maps each node name to a `Host` on which to run commands, or to the reason why login failed. Return the
+    problems found and the ids of all checks that were run.
+    """
+    hosts = {node: host for node, host in access.items() if isinstance(host, Host)}
+    plans = {node: list(_list_requirements(context, node, host)) for node, host in hosts.items()}
+
+    def inspect(node: str) -> list[Check]:
+        host = hosts[node]
+        try:
+            return [*evaluate(host, plans[node]), *(() if host.local else check_clock(host, node))]
+        except HashellError as error:
+            return [_report_unchecked(node, error.diagnostics[0].text())]
+
+    found = [_report_unchecked(node, reason) for node, reason in access.items() if isinstance(reason, str)]
+    with ThreadPoolExecutor(max_workers=16) as pool:
+        found += [check for checks in pool.map(inspect, plans) for check in checks]
+    tested = {each.failure.id for plan in plans.values() for each in plan}
+    tested |= {"clocks" for host in hosts.values() if not host.local}
+    return found, tested
+
+
+def _report_unchecked(node: str, reason: str) -> Check:
+    advice = f"run this as root, and check that this works without a password: ssh {node} true"
+    return Check("hosts", State.UNKNOWN, f"{node} was not inspected: {reason}", advice, node)
+
+
+def _list_requirements(context: Context, node: str, host: Host) -> Iterator[Requirement]:
+    if (known := context.working_set.find_node(node)) is not None:
+        settings = context.settings if known.is_pacemaker_remote() else host.settings
+        requirements = Requirements(context.query, settings, node, known.attrs)
+        for resource in context.cib.iterfind("configuration/resources/*"):
+            if node in context.eligible.get(resource.get("id", ""), ()) and not context.query.is_stopped(resource):
+                yield from requirements.list_for(resource)
+        running = {base_name(view.id) for view in context.board.resources if view.serves and node in view.nodes}
+        for primitive in (each for each in context.query.primitives() if each.get("id") in running):
+            if context.query.agent(primitive).type == "Filesystem":
+                parameters = context.query.parameters(primitive, known.attrs)
+                yield from list_mount_requirements(primitive.get("id", ""), node, parameters)
+    if node in context.list_online("member", "voter"):
+        yield from list_storage_requirements(host.settings, node, len(etree.tostring(context.cib)))
+        links = context.conf.links().values() if context.conf else ()
+        for name in (address for link in links for address in link.values() if not _is_address(address)):
+            message = f"{node} cannot resolve {name}, which corosync.conf names"
+            failure = Check("names", State.PROBLEM, message, f"add {name} to /etc/hosts on {node}", node)
+            yield Requirement(f"getent ahosts -- {quote(name)}", failure)
+
+
+def _is_address(text: str) -> bool:
+    try:
+        ip_address(text)
+    except ValueError:
+        return False
+    return True
+
+
+def evaluate(host: Host, requirements: Sequence[Requirement]) -> Iterator[Check]:
+    """Test a host's requirements in one shell session, and yield a result for each that did not pass.
+
+    Raises HashellError.
+    """
+    tests = {test: str(number) for number, test in enumerate(dict.fromkeys(each.test for each in requirements))}
+    lines = [f"o=$( ({test}) </dev/null); printf '%s ' {_MARK} {n} $? $o; echo" for test, n in tests.items()]
+    result = host.run("sh -s", "\n".join(["set -f; PATH=$PATH:/usr/sbin:/sbin", *lines, ""]).encode())
+    rows = (line.split() for line in result.stdout.decode(errors="replace").splitlines())
+    answers = {row[1]: row[2:] for row in rows if len(row) > 2 and row[0] == _MARK}
+    for test, failure in requirements:
+        code, *detail = answers.get(tests[test], [_COMMAND_NOT_FOUND])
+        if code == _COMMAND_NOT_FOUND:
+            message = f"the {failure.id} check did not run on {failure.node}: {printable(last_line(result.stderr))}"
+            yield replace(failure, state=State.UNKNOWN, message=message, advice="")
+        elif code != "0":
+            yield replace(failure, message=failure.message + (f" ({printable(' '.join(detail))})" if detail else ""))
+
+
+def check_clock(host: Host, node: str) -> Iterator[Check]:
+    """Report clock skew between a node and this host, allowing for ssh latency. Raises HashellError."""
+    before, answer, after = time.time(), last_line(host.run("date +%s").stdout), time.time()
+    if not answer.isdecimal():
+        yield Check("clocks", State.UNKNOWN, f"cannot read the clock of {node}", node=node)
+    elif (skew := max(before - int(answer), int(answer) - after)) > _MAX_SKEW:
+        message = f"the clock of {node} is {skew:.0f} s {'behind' if int(answer) < before else 'ahead of'} this node's"
+        yield Check("clocks", State.PROBLEM, message, "synchronize the clocks with NTP", node)

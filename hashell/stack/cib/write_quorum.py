@@ -1,0 +1,164 @@
+"""Rules for deciding when enough nodes of a partition have stored a CIB change to commit it. No I/O.
+
+docs/internals/commits.md gives the argument for these rules.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from enum import Enum, auto
+
+from hashell.stack.cib.admin_epoch_increments import LEAD
+from hashell.stack.cib.replication_acks import Receipt
+
+
+class Verdict(Enum):
+    """The CIB manager's next step for a change whose client awaits a reply, such as to wait or report success."""
+
+    WAIT = auto()
+    RAISE_TERM = auto()
+    COMMITTED = auto()
+    PROVISIONAL = auto()  #: made without quorum, so a merge may discard it
+    NOT_STORED = auto()
+
+
+@dataclass(slots=True)
+class Partition:
+    """The members and quorum state of this node's cluster partition.
+
+    The node counts exclude voting-only nodes, because those hold no CIB.
+    """
+
+    members: tuple[str, ...] = ()  #: nodes whose CIB manager is in the group
+    configured: int = 0  #: nodes in corosync.conf
+    reachable: int = 0  #: nodes in the Totem membership
+    is_quorate: bool = False
+    is_settled: bool = False  #: the group and the quorum service, which report separately, have had time to agree
+    ran_alone: bool = False  #: it had quorum without a majority of the nodes, and has only grown since
+    base_term: int = 0  #: the local term before the increments of this membership
+
+    @property
+    def majority(self) -> int:
+        return max(self.configured, len(self.members)) // 2 + 1
+
+    @property
+    def has_majority(self) -> bool:
+        return len(self.members) >= self.majority
+
+    @property
+    def is_complete(self) -> bool:
+        return len(self.members) >= self.configured
+
+    @property
+    def has_authority(self) -> bool:
+        """Whether this partition may raise `admin_epoch`, so that its CIB wins when partitions merge."""
+        return self.is_quorate and (self.has_majority or self.ran_alone)
+
+
+@dataclass(frozen=True, slots=True)
+class Tally:
+    """The cluster members' answers about a CIB change, used to decide whether the change is committed.
+
+    Each answer (a receipt) states which CIB the member has in memory and whether it has written that CIB to disk. `own`
+    is this node's receipt, with which the others are compared.
+    """
+
+    partition: Partition
+    own: Receipt
+    receipts: Mapping[str, Receipt]
+
+    @property
+    def matching(self) -> list[Receipt]:
+        return [each for each in self.receipts.values() if each.fingerprint == self.own.fingerprint]
+
+    @property
+    def legacy(self) -> list[Receipt]:
+        return [each for each in self.receipts.values() if each.is_legacy]
+
+    @property
+    def differing(self) -> list[Receipt]:
+        return [each for each in self.receipts.values() if each.fingerprint not in ("", self.own.fingerprint)]
+
+    @property
+    def stored(self) -> int:
+        return sum(each.is_stored for each in self.matching)
+
+    @property
+    def needed(self) -> int:
+        """The number of nodes that must store a CIB change before it counts as committed."""
+        if self.partition.ran_alone:  # nodes that are still joining were not needed before either
+            return min(self.partition.majority, len(self.partition.members) - len(self.differing))
+        return self.partition.majority
+
+    @property
+    def capable(self) -> int:
+        """The number of cluster members that may be able to confirm storing a CIB with a raised `admin_epoch`.
+
+        Members known to run Pacemaker or an older hashell release cannot, and are not counted.
+        """
+        return len(self.partition.members) - len(self.legacy)
+
+    @property
+    def lead(self) -> int:
+        """The amount by which this partition has raised the CIB's `admin_epoch` since the last membership change.
+
+        A higher `admin_epoch` makes this CIB win over those of absent nodes when they return.
+        """
+        return self.own.version.admin_epoch - max(each.base_term for each in self.matching)
+
+    @property
+    def is_outranked(self) -> bool:
+        """Whether a member has a different CIB with a higher version, which will replace the local one."""
+        version = self.own.version
+        return any(each.version > version for each in self.differing) or any(
+            each.version[:2] > version[:2] for each in self.legacy
+        )
+
+    def judge_change(self, term: int, *, needs_disk: bool, waits_for_all: bool) -> Verdict:
+        """Decide whether enough nodes hold a CIB change for it to count as committed.
+
+        The verdict can also be to wait, to fail, or to raise `admin_epoch` first. A higher `admin_epoch` makes this CIB
+        win when partitions merge. `term` is the `admin_epoch` at the time of the change.
+
+        With `needs_disk`, a node counts only once it has written the change to disk. `waits_for_all` means that slow
+        nodes still have time to answer.
+        """
+        partition = self.partition
+        if not partition.has_authority:
+            return self._judge_without_authority(needs_disk=needs_disk)
+        holders = self.stored if needs_disk else len(self.matching)
+        required = min(self.needed, self.capable)
+        if holders == self.capable and (partition.is_complete or self.lead >= LEAD) and not self.is_outranked:
+            return Verdict.COMMITTED
+        if holders >= required and self.capable < self.needed:
+            return Verdict.COMMITTED
+        # A member that lacks the change may still apply an increment that the change overtook, so two must follow.
+        is_covered = self.lead >= LEAD and self.own.version.admin_epoch >= term + LEAD
+        if holders >= required and is_covered and not self.is_outranked:
+            return Verdict.COMMITTED
+        failed = sum(bool(each.error) for each in self.matching)
+        is_answered = holders + (failed if needs_disk else 0) + len(self.differing) == self.capable
+        if waits_for_all and not is_answered:
+            return Verdict.WAIT
+        if self.capable - failed < required:
+            return Verdict.NOT_STORED
+        return Verdict.RAISE_TERM if self.stored >= self.needed and not self.is_outranked else Verdict.WAIT
+
+    def _judge_without_authority(self, *, needs_disk: bool) -> Verdict:
+        if needs_disk and not self.own.is_stored:
+            return Verdict.NOT_STORED if self.own.error else Verdict.WAIT
+        return Verdict.WAIT if self.partition.is_quorate and not self.partition.is_settled else Verdict.PROVISIONAL
+
+    def judge_departure(self) -> Verdict:
+        """Decide whether `admin_epoch` must be raised further so that a departed node's CIB cannot win on rejoin.
+
+        Return RAISE_TERM to increment it now, or WAIT if the peers must first catch up with this CIB. Return COMMITTED
+        if no further increment is needed or possible.
+        """
+        # Without a majority the absent node may run alone later. Its first commit must then outrank an idle copy.
+        wanted = LEAD if self.partition.has_majority else LEAD - 1
+        if self.lead >= wanted or self.capable < self.needed:
+            return Verdict.COMMITTED
+        has_joined = all(each.version == self.own.version for each in self.matching) and not self.is_outranked
+        return Verdict.RAISE_TERM if has_joined and self.stored >= self.needed else Verdict.WAIT

@@ -1,0 +1,123 @@
+"""The executor's running agents, each in a cancellable task."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import os
+import time
+from collections.abc import Callable, Coroutine
+from typing import Any
+
+from hashell.lightclass import replace
+from hashell.model.agent_result_codes import ExecStatus
+from hashell.model.cluster_log_events import EventId
+from hashell.model.operation import OperationResult
+from hashell.ra.agent import AgentJob
+from hashell.ra.redaction import redact_assignments, redact_values
+from hashell.ra.registry import AgentRegistry, agent_working_directory
+from hashell.ra.results import exit_reason, process_outcome
+from hashell.ra.subprocess_runner import RunningProcess
+from hashell.settings import NodeSettings
+from hashell.stack.internal_errors import report_task_failure
+from hashell.stack.io_effects import KillRun, RunAgent
+from hashell.stack.lrmd.agent_log import AgentLog
+from hashell.stack.lrmd.io_effects import RunAlert
+
+log = logging.getLogger(__name__)
+
+
+class AgentRuns:
+    """Runs resource and alert agents for the executor, and passes each result to a callback exactly once."""
+
+    def __init__(
+        self, settings: NodeSettings, registry: AgentRegistry, on_end: Callable[[int, OperationResult], None]
+    ) -> None:
+        self._settings = settings
+        self._registry = registry
+        self._on_end = on_end
+        self._agent_log = AgentLog()
+        self._tasks: dict[int, asyncio.Task[None]] = {}
+
+    def start(self, asked: RunAgent) -> None:
+        self._begin(asked.run, self._operation(asked))
+
+    def start_alert(self, asked: RunAlert) -> None:
+        self._begin(asked.run, self._alert(asked))
+
+    def kill(self, asked: KillRun) -> None:
+        if (task := self._tasks.get(asked.run)) is not None:
+            task.cancel()
+
+    async def close(self) -> None:
+        """Kill the running agents. Services that they started keep running, as on an executor restart."""
+        tasks = list(self._tasks.values())
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+
+    def _begin(self, run: int, work: Coroutine[Any, Any, None]) -> None:
+        task = asyncio.create_task(work)
+        self._tasks[run] = task
+        task.add_done_callback(lambda done: self._ended(run, done))
+
+    def _ended(self, run: int, task: asyncio.Task[None]) -> None:
+        """Handle an agent task that ended without a result, by reporting its cancellation or its exception."""
+        if self._tasks.get(run) is task:
+            if task.cancelled():
+                self._finish(run, OperationResult(0, ExecStatus.CANCELLED))
+            else:
+                del self._tasks[run]
+                report_task_failure(task)
+
+    def _finish(self, run: int, result: OperationResult) -> None:
+        self._tasks.pop(run, None)
+        self._on_end(run, result)
+
+    async def _operation(self, asked: RunAgent) -> None:
+        job = asked.job
+        secrets = self._registry.read_secrets(job)  # now, because they may change while the agent runs
+        try:
+            result = await self._registry.run(job)
+        except Exception as error:
+            log.exception("internal error in the executor during the %s operation of %s", job.action, job.resource)
+            result = OperationResult(1, ExecStatus.ERROR, f"Internal error of the executor: {error}")
+        if job.action != "meta-data":
+            result = self._log_output(job, result, secrets)
+        if result.status != ExecStatus.DONE or result.rc not in (0, 8) or (result.rc and not job.interval):
+            log.info(
+                "%s of %s: rc %d, status %s%s",
+                job.action,
+                job.resource,
+                result.rc,
+                ExecStatus(result.status).name.lower(),
+                f" ({result.reason})" if result.reason else "",
+            )
+        self._finish(asked.run, result)
+
+    def _log_output(self, job: AgentJob, result: OperationResult, secrets: list[str]) -> OperationResult:
+        """Log what the agent printed, and return the result with its output and exit reason redacted."""
+        output = result.output and redact_values(result.output, job.params, secrets)
+        event = EventId.AGENT_OUTPUT.create(resource=job.resource, action=job.action)
+        for level, text in self._agent_log.select(job, replace(result, output=output), time.monotonic()):
+            log.log(level, "%s", text, extra={"event": event})
+        if result.reason and result.reason == exit_reason(result.output):
+            # Extracted again, because its length limit may have cut a secret in two.
+            return replace(result, reason=redact_assignments(exit_reason(output)), output=output)
+        return replace(result, output=output)
+
+    async def _alert(self, asked: RunAlert) -> None:
+        given = {k: v.replace("\0", "") for k, v in asked.env.items() if "=" not in k and "\0" not in k}
+        # Alert agents run as the unprivileged cluster user. Without root, there is nothing to drop.
+        user = self._settings.user if os.geteuid() == 0 else None
+        try:
+            process = await RunningProcess.begin(
+                [asked.path],
+                env={**os.environ, **given},
+                cwd=agent_working_directory(self._settings),
+                user=user or None,
+            )
+            result = process_outcome(await process.wait(asked.timeout), asked.timeout)
+        except (OSError, KeyError, ValueError) as error:
+            result = OperationResult(1, ExecStatus.ERROR, f"{asked.path} cannot be started: {error}")
+        self._finish(asked.run, result)

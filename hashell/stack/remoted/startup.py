@@ -1,0 +1,31 @@
+"""Startup of hashell-remoted: loads its settings, creates its directories and runs the daemon."""
+
+from __future__ import annotations
+
+import os
+import sys
+from pathlib import Path
+
+from hashell.model.diagnostics import HashellError
+from hashell.settings import NodeSettings
+from hashell.stack.daemon_process_setup import run_daemon
+from hashell.stack.remoted import daemon
+from hashell.stack.safe_python_launcher import sanitize_path
+from hashell.stack.supervisor.directories import make_remote_directories
+from hashell.stack.supervisor.settings_file import read_settings
+from hashell.stack.wire.ipc.connection_files import remove_stale_dirs
+
+
+def serve(file: str) -> int:
+    """Run the remote node daemon with a settings file or the system defaults, and return its exit code."""
+    sanitize_path(os.environ)
+    try:
+        settings = read_settings(Path(file)) if file else NodeSettings()
+        make_remote_directories(settings)
+    except HashellError as error:
+        print(f"hashell-remoted: {error}", file=sys.stderr)
+        return int(error.exit_code)
+    os.umask(os.umask(0) | 0o022)
+    os.chdir("/")
+    remove_stale_dirs(settings)
+    return run_daemon(settings, "remoted", daemon.main)

@@ -1,0 +1,269 @@
+"""Previews of an action's effects on resources, simulated on a copy of the CIB for the confirmation dialog."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Callable, Collection, Sequence
+from copy import deepcopy
+from functools import partial
+from typing import TYPE_CHECKING
+
+from hashell.api.cib_edits_for_actions import Action, cib_edit_for, rollback_edit
+from hashell.client.cluster_selection import Source
+from hashell.client.tickets import put_ticket, ticket_attributes
+from hashell.client.undo.reversible_config_diff import Change
+from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.edit.nodes import clear_node_attribute
+from hashell.grammar.edit.nvpairs import set_parameter
+from hashell.lightclass import dataclass
+from hashell.model.lease_policy.failover_before_fencing import running_histories
+from hashell.model.lease_policy.unclean_nodes import is_member
+from hashell.model.shell_command_side_effects import CommandTraits
+from hashell.model.values.ids import base_name
+from hashell.status.dashboard.status_from_cib import build_board
+from hashell.status.membership.lease import read_expired_leases
+from hashell.status.membership.ring_status import RingView
+from hashell.status.simulation.cib_status_writer import as_if_down, as_if_up
+from hashell.status.simulation.failure_cleanup import without_failures
+from hashell.status.simulation.fault_tolerance import FaultSimulator
+from hashell.status.simulation.outage_prediction import describe_partition_risk, fencing_warnings_for_stop
+from hashell.status.simulation.resource_impact_text import describe_no_effects, effects, format_name_list
+from hashell.status.time_formats import host_now
+from hashell.status.why.explain import explain_resource
+from hashell.tui.cluster_changes.shell_command import dry_run_command
+from hashell.tui.cluster_changes.user_lockout_detection import CibPrediction, predict_lockout
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+# Effects implied by the action itself, which the preview omits. Promote is absent because it names no node.
+_IMPLIED_EFFECTS = {"stop": ("Stop",), "move": ("Move", "Migrate"), "demote": ("Demote",)}
+# Actions that are expected to change something. If nothing would change, the preview explains why.
+_EXPECTED_TO_CHANGE = ("start", "stop", "move", "promote", "demote")
+
+Silent = Collection[int]  # ids of lost nodes whose traffic is known to be blocked
+
+
+@dataclass(frozen=True)
+class PlannedChange:
+    """A cluster change that awaits the user's confirmation, with functions to preview it.
+
+    The field `tells` is a function that describes the change's effects in sentences. The field `leaves` is a function
+    that predicts the resulting CIB. The field `returns` is true if the change can be rolled back automatically, which
+    is possible only for configuration edits.
+    """
+
+    tells: Callable[[_Element, Silent], list[str]]
+    leaves: CibPrediction
+    returns: bool
+
+
+def planned_action(action: Action, ring: RingView | None = None) -> PlannedChange:
+    """Prepare the preview of an action requested in the terminal UI, such as stopping a resource.
+
+    The result also states whether the action can be rolled back automatically. A resource move cannot, because its
+    location constraint is temporary.
+    """
+    returns = cib_edit_for(action) is not None and action.verb != "move"
+    return PlannedChange(partial(forecast, action, ring=ring), partial(after_action, action, ring=ring), returns)
+
+
+def planned_command(command: str, meant: CommandTraits, ring: RingView | None = None) -> PlannedChange:
+    """Return a PlannedChange with which to preview the effects of a hashell command.
+
+    `ring` is the current cluster membership. Its votes are used to predict whether the command would cost quorum.
+    """
+    returns = meant.edits or meant.name == "resource ban"
+    tells = partial(forecast_command, command, meant, ring=ring)
+    return PlannedChange(tells, partial(after_command, command, meant, ring=ring), returns)
+
+
+def planned_undo(change: Change) -> PlannedChange:
+    """Prepare the preview of rolling back a configuration change."""
+    return PlannedChange(partial(forecast_undo, change), lambda cib: _edit_copy(cib, rollback_edit(change)), True)
+
+
+def forecast(action: Action, cib: _Element, silent: Silent = (), ring: RingView | None = None) -> list[str]:
+    """Describe an action's effects in at least one short sentence. Raises HashellError if the simulation fails."""
+    subject = "" if action.verb in ("standby", "fence", "ticket") else action.subject
+    wanted = after_action(action, cib, ring)
+    said = effects(cib, wanted, subject, _IMPLIED_EFFECTS.get(action.verb, ()), silent)
+    if action.verb == "fence" and (unknown := describe_partition_risk(cib, [action.subject])):
+        return [unknown, *said]
+    if not said and action.verb in _EXPECTED_TO_CHANGE and not effects(cib, wanted, silent=silent):
+        asked = action.argument if action.verb == "move" else ""
+        return [f"nothing would change: {explain_resource(wanted, subject, asked, silent=silent).in_short()}"]
+    if action.verb == "standby" and action.argument == "on":
+        said += _describe_stuck_resources(cib, action.subject)
+    if action.verb == "cleanup":
+        said = _qualify_cleanup_effects(said)
+    return said or (["nothing else changes"] if action.verb in _IMPLIED_EFFECTS else describe_no_effects(cib))
+
+
+def _qualify_cleanup_effects(said: list[str]) -> list[str]:
+    """Add a caveat to the predicted effects of a resource cleanup: the cause of the failure must be fixed."""
+    return [f"if the cause is gone: {'; '.join(said)}"] if said else []
+
+
+def _describe_stuck_resources(cib: _Element, node: str) -> list[str]:
+    """Return a note that names the unmanaged resources that will not move away from a node in standby.
+
+    A resource can become unmanaged after a failed stop, for example.
+    """
+    views = build_board(cib).resources
+    stays = [view.id for view in views if view.kind == "primitive" and node in view.nodes and not view.managed]
+    return [f"{format_name_list(stays)} will not leave it"] if stays else []
+
+
+def after_action(action: Action, cib: _Element, ring: RingView | None = None) -> _Element:
+    """Return a copy of the CIB as it would be after the action."""
+    match action.verb:
+        case "fence":
+            return _without_nodes(cib, [action.subject], ring, killed=True)
+        case "ticket":
+            wanted = deepcopy(cib)
+            put_ticket(wanted, action.subject, ticket_attributes(action.argument, time.time()))
+            return wanted
+        case "cleanup":
+            return without_failures(cib, action.subject)
+    return _edit_copy(cib, cib_edit_for(action))
+
+
+async def preview_change(planned: PlannedChange, cib: _Element, source: Source | None) -> list[str]:
+    """Describe a change's effects, including any loss of the user's own connection. Raises HashellError."""
+    said = await asyncio.to_thread(planned.tells, cib, await read_expired_leases(source, cib))
+    cut = await predict_lockout(planned.leaves, cib, source)
+    if cut is None:
+        return said
+    back = (
+        "the change is rolled back unless you confirm it afterwards"
+        if planned.returns
+        else "you will have to reconnect"
+    )
+    return [*said, f"{cut.words}: {back}"]
+
+
+def forecast_undo(change: Change, cib: _Element, silent: Silent = ()) -> list[str]:
+    """Describe the effects of a rollback, assuming that resources which failed before the change fail again."""
+    wanted = _edit_copy(cib, rollback_edit(change))
+    failed = [failure.partition(":")[0] for failure in change.failed]
+    for name in failed:
+        wanted = _edit_copy(wanted, cib_edit_for(Action("stop", name)))
+    said = effects(cib, wanted, silent=silent) or describe_no_effects(cib)
+    return [f"if {format_name_list(failed)} cannot run again: {'; '.join(said)}"] if failed else said
+
+
+def forecast_command(
+    command: str, meant: CommandTraits, cib: _Element, silent: Silent = (), ring: RingView | None = None
+) -> list[str]:
+    """Predict a hashell command's effects on the cluster, and return them as sentences. Raises HashellError.
+
+    A command that changes only the CIB is tried on a copy of the CIB. Other commands are never run. The effects of some
+    of them, such as `cluster stop`, are simulated instead.
+    """
+    match meant.name, meant.arguments:
+        case "cluster stop", ("--all",):
+            return ["all nodes stop, and every service with them"]
+        case "node fence" | "cluster kill" | "cluster stop", nodes if nodes and not _has_options(nodes):
+            without = _without_nodes(cib, nodes, ring, killed=meant.name != "cluster stop")
+            said = [
+                describe_partition_risk(cib, nodes),
+                *_unfenceable_warnings(without, nodes),
+                *effects(cib, without, silent=silent),
+            ]
+            return [*filter(None, said)] or describe_no_effects(cib)
+        case "node clearstate", (node,) if unknown := describe_partition_risk(
+            cib, [node], "its services may run twice"
+        ):
+            return [unknown]
+        case "site ticket", (verb, ticket) if verb in ("grant", "revoke", "standby", "activate"):
+            return forecast(Action("ticket", ticket, verb), cib, silent)
+        case "resource refresh", _:
+            return ["the cluster probes the resources, and starts any that should be running"]
+        case "cluster start", nodes if not _has_options(nodes):
+            return effects(cib, as_if_up(cib, nodes)[0], silent=silent) or describe_no_effects(cib)
+    after = after_command(command, meant, cib)
+    if after is None:
+        about = [f"the command will {meant.summary}"] if meant.summary else []
+        return [*about, "its effects on services cannot be simulated"]
+    said = effects(cib, after, silent=silent)
+    if meant.name == "resource cleanup":
+        said = _qualify_cleanup_effects(said)
+    return said or describe_no_effects(cib)
+
+
+def after_command(command: str, meant: CommandTraits, cib: _Element, ring: RingView | None = None) -> _Element | None:
+    """Predict the CIB that a shell command would produce, without changing the cluster.
+
+    Return None if the command cannot be simulated. Raises HashellError.
+    """
+    match meant.name, meant.arguments:
+        case "node clearstate", (node,):
+            return as_if_down(cib, [node])
+        case "resource cleanup", names:
+            return without_failures(cib, *names)
+        case "resource move" | "resource ban", (name, node) if not node.startswith("-"):
+            return after_action(Action(meant.name.split()[1], name, node), cib)
+        case "node fence" | "cluster kill" | "cluster stop", nodes if nodes and not _has_options(nodes):
+            return _without_nodes(cib, nodes, ring, killed=meant.name != "cluster stop")
+    return asyncio.run(dry_run_command(command, cib)) if meant.edits else None
+
+
+def _has_options(words: Sequence[str]) -> bool:
+    return any(word.startswith("-") for word in words)
+
+
+def _without_nodes(cib: _Element, names: Sequence[str], ring: RingView | None, *, killed: bool) -> _Element:
+    """Return a copy of the CIB that simulates stopping or fencing the named nodes.
+
+    Nodes that are online are put in standby, so that the scheduler moves their resources. The quorum flag is cleared if
+    the remaining nodes would lack quorum.
+
+    Set `killed` if the nodes go down abruptly. Resources such as virtual machines then cannot live-migrate away first.
+    """
+    members = _members(cib)
+    working = tuple(name for name in names if name in members)
+    voters = [name for name in names if ring is not None and name in ring.voters]
+    away = [name for name in names if name not in members and name not in voters]
+    wanted = as_if_down(cib, away) if away else deepcopy(cib)
+    for name in working:
+        wanted = _edit_copy(wanted, cib_edit_for(Action("standby", name, "on")))
+        if killed:  # maintenance mode no longer holds resources on a dead node
+            wanted = _edit_copy(wanted, partial(clear_node_attribute, name=name, attribute="maintenance"))
+    if killed:
+        wanted = _edit_copy(wanted, partial(_disable_migration, names=working))
+    if (working or voters) and not FaultSimulator(cib, 0, host_now(), ring).has_quorum_without(names):
+        wanted.set("have-quorum", "0")
+    return wanted
+
+
+def _unfenceable_warnings(cib: _Element, names: Sequence[str]) -> list[str]:
+    """Return a warning for each node that can no longer be fenced once the given nodes are off.
+
+    This needs a separate check, because the preview simulates a stopped node by putting it in standby. Unlike a stopped
+    node, a standby node can still fence other nodes.
+    """
+    return [
+        warning.message for warning in fencing_warnings_for_stop(cib, [name for name in names if name in _members(cib)])
+    ]
+
+
+def _members(cib: _Element) -> set[str]:
+    return {state.get("uname", "") for state in cib.iterfind("status/node_state") if is_member(state)}
+
+
+def _disable_migration(cib: Cib, names: Collection[str]) -> None:
+    """Disable live migration for all resources running on these nodes."""
+    states = [state for state in cib.root.iterfind("status/node_state") if state.get("uname") in names]
+    if cib.configuration.find(".//nvpair[@name='allow-migrate']") is not None:
+        for name in {base_name(each.get("id", "")): None for state in states for each in running_histories(state)}:
+            if cib.find(name) is not None:
+                set_parameter(cib, name, "allow-migrate", "false", tag="meta_attributes")
+
+
+def _edit_copy(cib: _Element, edit: Callable[[Cib], object] | None) -> _Element:
+    copy = Cib(deepcopy(cib))
+    if edit is not None:
+        edit(copy)
+    return copy.root

@@ -1,0 +1,180 @@
+"""Read-only monitoring of a cluster over SSH (`ssh:[USER@]HOST`).
+
+The remote host runs `hashell monitor --stream`, which sends the cluster status as a series of XML documents. If hashell
+is not installed there, a shell loop polls Pacemaker's tools instead.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import shlex
+import time
+from collections.abc import Callable
+
+from lxml import etree
+
+from hashell.client.diagnostics import Refused
+from hashell.client.fencing.history import FencingEvent
+from hashell.lightclass import replace
+from hashell.model.diagnostics import HashellError
+from hashell.status.dashboard.hung_controller import ANSWER_SECONDS, with_hung_controller
+from hashell.status.dashboard.snapshot import Snapshot
+from hashell.status.live.snapshot_reader import Reader
+from hashell.status.live.status_stream_format import (
+    Frames,
+    HungController,
+    decode_hung_controller,
+    decode_ring,
+    fencing_of,
+)
+from hashell.status.membership.ring_status import RingView
+
+PREFIX = "ssh:"
+# Sends a heartbeat every half second, because the monitor reports a gap of one second. It also pings the DC in the
+# background: an `asked` frame marks the start, and an `answer` frame carries the exit code.
+_LOOP = """\
+if command -v hashell >/dev/null 2>&1; then exec hashell monitor --stream; fi
+command -v cibadmin >/dev/null || { echo "neither hashell nor Pacemaker's tools are in the PATH there" >&2; exit 5; }
+while cibadmin --query && printf '\\000'; do
+    stonith_admin --history='*' --output-as=xml 2>/dev/null; printf '\\000'
+    [ "$asking" ] || { crmadmin -D -t SECONDS >/dev/null 2>&1 & asking=$!; printf '<asked/>\\000'; }
+    for pause in 1 2 3 4; do
+        sleep 0.5; printf '\\000'
+        [ "$asking" ] && ! kill -0 "$asking" 2>/dev/null && {
+            wait "$asking"; printf '<answer code="%s"/>\\000' "$?"; asking=
+        }
+    done
+done
+""".replace("SECONDS", f"{ANSWER_SECONDS:.0f}")
+_READ_BYTES = 1 << 16
+# A ping that fails at least this many seconds before its deadline has not timed out.
+_EARLY = 0.5
+
+
+class SshSnapshotSource:
+    """A source of cluster status snapshots that reads them from another host through an ssh process."""
+
+    def __init__(self, host: str, process: asyncio.subprocess.Process) -> None:
+        self._host, self._process = host, process
+        self._frames = Frames(host)
+        self._cib: etree._Element | None = None
+        self._fencing: tuple[FencingEvent, ...] = ()
+        self._silent: HungController | None = None
+        self._ring: RingView | None = None
+        self._asked = 0.0, ""  # the last ping: epoch seconds and the DC's name
+        self._came = asyncio.Event()
+        self._pulse = asyncio.Event()
+        self._callback: Callable[[], None] = lambda: None
+        self._reader = Reader()
+        self._complaint = asyncio.ensure_future(self._read_last_error())
+
+    async def first(self) -> None:
+        """Wait until the remote host has sent its first CIB over ssh.
+
+        Raises HashellError with ssh's error output if the connection ends before that.
+        """
+        while self._cib is None:
+            if not await self._more():
+                raise HashellError(Refused(what=f"connecting to {self._host}", reason=await self._reason()))
+
+    async def snapshot(self) -> Snapshot:
+        assert self._cib is not None
+        shot = await asyncio.to_thread(self._reader.read, self._cib, self._fencing, self._ring)
+        return shot if self._silent is None else replace(shot, board=with_hung_controller(shot.board, *self._silent))
+
+    def on_change(self, callback: Callable[[], None]) -> None:
+        self._callback = callback
+
+    async def alive(self) -> None:
+        self._pulse.clear()
+        await self._pulse.wait()
+
+    async def wait_lost(self) -> str:
+        while await self._more():
+            pass
+        return f"{self._host}: {await self._reason()}"
+
+    async def close(self) -> None:
+        with contextlib.suppress(ProcessLookupError):
+            self._process.terminate()
+        await self._process.wait()
+        self._complaint.cancel()
+
+    async def _more(self) -> bool:
+        """Read and process the next chunk of the status stream from ssh. Return False at the end of the stream."""
+        assert self._process.stdout is not None
+        data = await self._process.stdout.read(_READ_BYTES)
+        if data:
+            self._pulse.set()
+        for frame in self._frames.feed(data):
+            if frame is None:
+                continue
+            self._take(frame)
+            self._callback()
+        return bool(data)
+
+    def _take(self, frame: etree._Element) -> None:
+        match frame.tag:
+            case "cib":
+                self._cib = frame
+            case "asked":
+                self._asked = time.time(), self._dc()
+            case "answer":
+                began, dc = self._asked
+                is_late = frame.get("code") != "0" and time.time() - began > ANSWER_SECONDS - _EARLY
+                known = self._silent if self._silent is not None and self._silent[0] == dc else (dc, int(began))
+                self._silent = known if is_late and dc and dc == self._dc() else None
+            case _:
+                self._fencing = fencing_of(frame)
+                if frame.tag == "fence_history":  # sent by hashell, which pings the DC itself
+                    self._silent, self._ring = decode_hung_controller(frame), decode_ring(frame)
+
+    def _dc(self) -> str:
+        """Return the name of the DC according to the CIB, or ""."""
+        id = self._cib.get("dc-uuid") if self._cib is not None else None
+        nodes = self._cib.iterfind("configuration/nodes/node") if self._cib is not None else ()
+        return next((node.get("uname", "") for node in nodes if node.get("id") == id), "")
+
+    async def _read_last_error(self) -> str:
+        """Read ssh's stderr to the end and return its last non-empty line."""
+        assert self._process.stderr is not None
+        last = ""
+        async for line in self._process.stderr:
+            last = line.decode("utf-8", "replace").strip() or last
+        return last
+
+    async def _reason(self) -> str:
+        code = await self._process.wait()
+        said = await self._complaint
+        return said or f"ssh ended with exit code {code}"
+
+
+async def connect_by_ssh(host: str) -> SshSnapshotSource:
+    """Open a snapshot stream. Raises HashellError if passwordless login fails or the host runs no cluster."""
+    try:
+        process = await asyncio.create_subprocess_exec(
+            "ssh",
+            "-T",
+            "-o",
+            "BatchMode=yes",
+            "-o",
+            "ConnectTimeout=10",
+            "-o",
+            "ServerAliveInterval=5",
+            "--",
+            host,
+            f"exec sh -c {shlex.quote(_LOOP)}",
+            stdin=asyncio.subprocess.DEVNULL,
+            stdout=asyncio.subprocess.PIPE,
+            stderr=asyncio.subprocess.PIPE,
+        )
+    except FileNotFoundError:
+        raise HashellError(Refused(what=f"connecting to {host}", reason="ssh is not installed here")) from None
+    shots = SshSnapshotSource(host, process)
+    try:
+        await shots.first()
+    except BaseException:
+        await shots.close()
+        raise
+    return shots

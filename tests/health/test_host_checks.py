@@ -1,0 +1,187 @@
+"""The checks of hosts, run against temporary directories."""
+
+from __future__ import annotations
+
+import os
+import sys
+import time
+from pathlib import Path
+from unittest.mock import AsyncMock, Mock
+
+import pytest
+from lxml import etree
+
+from hashell.client.fencing.devices import FenceDevice, NodeFencing
+from hashell.client.host_command_runner import Host
+from hashell.deploy.migration.version_skew import Release
+from hashell.health import cross_node_consistency, fence_devices, fencing, host_checks, network
+from hashell.health.cluster_snapshot import Context
+from hashell.health.host_prerequisites import Requirement, Requirements, list_storage_requirements
+from hashell.health.mounts import list_mount_requirements
+from hashell.health.node_or_resource_checks import inspect_subject
+from hashell.health.results import Check, State
+from hashell.model.query import CibQuery
+from hashell.ra import pacemaker_tool_wrappers
+from hashell.settings import NodeSettings
+from hashell.stack.corosyncconf.text_reader import CorosyncText
+from hashell.status.membership.lease import LeaseView
+from tests.health.conftest import Settle
+
+HOST = Host("node1", NodeSettings(), local=True)
+DRBD = 'class="ocf" provider="linbit" type="drbd"'
+
+
+def inspect(resources: str, directory: Path, id: str) -> list[str]:
+    query = CibQuery(etree.XML(f"<cib><configuration><resources>{resources}</resources></configuration></cib>"))
+    requirements = Requirements(query, NodeSettings(ocf_root=directory), "node1", {}, directory)
+    wanted = [each for one in query.primitives() for each in requirements.list_for(one) if each.failure.id == id]
+    return [check.message for check in host_checks.evaluate(HOST, wanted) if check.state is State.PROBLEM]
+
+
+def build_primitive(agent: str, name: str, value: object) -> str:
+    return (
+        f'<primitive id="{agent}" class="ocf" provider="heartbeat" type="{agent}">'
+        f'<instance_attributes><nvpair name="{name}" value="{value}"/></instance_attributes></primitive>'
+    )
+
+
+def pretend_live(context: Context, **access: Host | str) -> Context:
+    context.is_live, context.access, context.conf = True, access, None
+    return context
+
+
+@pytest.mark.parametrize(
+    ("resources", "tool"),
+    [
+        (f'<clone id="c"><primitive id="r" {DRBD}/></clone>', "cibadmin"),
+        (f'<template id="t" {DRBD}/><primitive id="r" template="t"/>', "cibadmin"),
+        ('<primitive id="r" class="stonith" type="fence_scsi"/>', "corosync-cmapctl"),
+    ],
+)
+def test_missing_tool_is_reported_until_it_is_installed(tmp_path: Path, resources: str, tool: str) -> None:
+    assert tool in inspect(resources, tmp_path, "tools")[0]
+    pacemaker_tool_wrappers.install(sys.executable, tmp_path)
+    assert not inspect(resources, tmp_path, "tools")
+
+
+def test_agent_must_be_executable(tmp_path: Path) -> None:
+    agent = tmp_path / "resource.d/linbit/drbd"
+    agent.parent.mkdir(parents=True)
+    agent.touch()
+    assert inspect(f'<primitive id="r" {DRBD}/>', tmp_path, "agents")
+    agent.chmod(0o755)
+    assert not inspect(f'<primitive id="r" {DRBD}/>', tmp_path, "agents")
+
+
+def test_file_is_required_unless_it_is_on_cluster_storage(tmp_path: Path) -> None:
+    (tmp_path / "link").symlink_to(tmp_path / "shared")
+    path = tmp_path / "link/it's $(echo a) *.conf"
+    server = build_primitive("nginx", "configfile", path)
+    assert str(path) in inspect(server, tmp_path, "files")[0]
+    assert inspect(server + build_primitive("Filesystem", "directory", tmp_path / "share"), tmp_path, "files")
+    assert not inspect(server + build_primitive("Filesystem", "directory", tmp_path / "shared"), tmp_path, "files")
+
+
+def test_cib_must_fit_on_the_disk(tmp_path: Path) -> None:
+    settings = NodeSettings(state_dir=tmp_path, ring_dir=tmp_path / "none", agent_dir=tmp_path / "none", user="")
+    settings.cib_dir.mkdir()
+    for size, expected in ((1000, []), (2**60, [State.PROBLEM])):
+        found = host_checks.evaluate(HOST, list(list_storage_requirements(settings, "node1", size)))
+        assert [check.state for check in found] == expected
+
+
+def test_a_test_that_cannot_run_is_unknown() -> None:
+    (check,) = host_checks.evaluate(HOST, [Requirement("/no/such/program", Check("agents", State.PROBLEM, "missing"))])
+    assert check.state is State.UNKNOWN
+
+
+@pytest.mark.parametrize(("offset", "count"), [(0, 0), (600, 1), (-600, 1)])
+def test_clock_skew(monkeypatch: pytest.MonkeyPatch, offset: int, count: int) -> None:
+    monkeypatch.setattr(host_checks, "time", Mock(time=lambda: time.time() + offset))
+    assert len(list(host_checks.check_clock(HOST, "node1"))) == count
+
+
+def test_the_odd_key_is_named_without_its_digest() -> None:
+    digests = {"a": b"1111", "b": b"2222", "c": b"2222", "d": b""}
+    nodes = {name: Mock(run=Mock(return_value=Mock(stdout=digest))) for name, digest in digests.items()}
+    found = list(cross_node_consistency.compare_key(nodes, Path("/key")))
+    assert [check.node for check in found] == ["a", "d"] and "1111" not in str(found)
+
+
+def test_nothing_is_ok_for_all_nodes_while_one_is_unreachable(settle: Settle, monkeypatch: pytest.MonkeyPatch) -> None:
+    context = pretend_live(settle(), node1=HOST, node2="no route to host")
+    monkeypatch.setattr(cross_node_consistency.version_skew, "query_releases", lambda _: [Release("node1", "1.0.1")])
+    monkeypatch.setattr(host_checks, "evaluate", lambda *_: [])
+    found = [*host_checks.check_hosts(context), *cross_node_consistency.check_releases(context)]
+    assert [(check.state, check.node) for check in found] == [(State.UNKNOWN, "node2")]
+
+
+def test_one_survivor_suffices_for_a_fence_device() -> None:
+    device, bad, good = FenceDevice("power", "fence_x"), Check("d", State.PROBLEM, ""), Check("d", State.OK, "")
+    target = NodeFencing("node1", (device,))
+    assert [check.state for check in fence_devices.assess(target, {device: [bad, good]})] == [State.NOTE]
+    assert list(fence_devices.assess(target, {device: [bad, bad]})) == [bad, bad]
+
+
+@pytest.mark.parametrize(
+    ("two_node", "delay", "races"), [(1, "node1:0s", True), (0, "0s", False), (1, "node1:5s", False)]
+)
+def test_fence_race(settle: Settle, two_node: int, delay: str, races: bool) -> None:
+    context = pretend_live(settle(f"primitive second stonith:fence_embedded params pcmk_delay_base={delay}"))
+    context.conf = CorosyncText(f"quorum {{\n two_node: {two_node}\n}}\n")
+    assert ("fence-race" in [check.id for check in fencing.check_fencing(context)]) is races
+
+
+def test_lease_advice(settle: Settle, monkeypatch: pytest.MonkeyPatch) -> None:
+    context = pretend_live(settle("property fencing-lease=no"))
+    for lease, state, advice in (
+        (LeaseView("none", "an option is against it"), State.NOTE, "fencing-lease=auto"),
+        (LeaseView("muted", stale=("192.0.2.7",)), State.PROBLEM, "--forget 192.0.2.7"),
+    ):
+        monkeypatch.setattr(network, "expected_lease", AsyncMock(return_value=lease))
+        (check,) = network.check_lease(context)
+        assert check.state is state and advice in check.advice
+
+
+@pytest.mark.parametrize(
+    ("options", "mount", "usage", "expected"),
+    [
+        ("", "ext4 rw,errors=remount-ro", "echo 900 4096 1000 50 9", []),
+        ("", "ext4 ro,relatime", "echo 900 4096 1000 50 9", ["read-only"]),
+        ("", "xfs rw", "echo 5 4096 1000 50 0", ["full", "inodes"]),
+        ("", "fuse rw", "echo 0 512 0 0 0", []),
+        ("", "iso9660 ro", "echo 0 2048 1000 0 0", []),
+        ("noatime,ro", "ext4 ro", "echo 0 4096 1000 50 9", []),
+        ("", "nfs rw", "false", ["UNKNOWN", "UNKNOWN"]),
+    ],
+)
+def test_managed_file_system(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, options: str, mount: str, usage: str, expected: list[str]
+) -> None:
+    for name, command in (("findmnt", f"echo {mount}"), ("stat", usage)):
+        (tmp_path / name).write_text(f"#!/bin/sh\n{command}\n")
+        (tmp_path / name).chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
+    wanted = list(list_mount_requirements("data", "node1", {"directory": "/it's here", "options": options}))
+    assert all(word in str(check) for word, check in zip(expected, host_checks.evaluate(HOST, wanted), strict=True))
+
+
+def test_latent_faults_are_limited_to_the_subject(settle: Settle, monkeypatch: pytest.MonkeyPatch) -> None:
+    resources = (
+        "primitive web Dummy params config=/no/web.conf\nprimitive db Dummy\nprimitive ip Dummy\ngroup site web ip\n"
+    )
+    context = pretend_live(settle(f"{resources}location off site -inf: node3"))
+    monkeypatch.setattr(context, "connect", lambda names, _: dict.fromkeys(names, HOST))
+    both = {"node1", "node2"}
+    for subject, nodes in (("site", both), ("ip", both), ("node2", {"node2"}), ("db", set()), ("nosuch", set())):
+        assert {check.node for check in inspect_subject(context, subject) if check.id == "files"} == nodes
+
+
+@pytest.mark.parametrize(
+    ("secauth", "cipher", "state"),
+    [("", "", State.NOTE), ("on", "none", State.NOTE), ("on", "", State.OK), ("", "aes128", State.OK)],
+)
+def test_signing_is_not_encryption(monkeypatch: pytest.MonkeyPatch, secauth: str, cipher: str, state: State) -> None:
+    values = {"totem.crypto_hash": "sha256", "totem.secauth": secauth, "totem.crypto_cipher": cipher}
+    monkeypatch.setattr(network, "read_map", lambda _, keys: {key: values.get(key) for key in keys})
+    assert next(network.check_network(Mock(connection=Mock(run=lambda result: result)))).state is state

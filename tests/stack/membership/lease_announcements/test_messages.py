@@ -1,0 +1,66 @@
+"""What ring daemons tell each other: later releases may say more, and garbage says nothing."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+
+import pytest
+
+from hashell.stack.lease.core import Terms
+from hashell.stack.membership.lease_announcements.messages import decode, encode
+
+LOST, DOUBLES = ((2, 0.308),), ("10.0.0.7",)
+TERMS = Terms(
+    7, (1, 12), 0.308, 0.35, 0.01, (1, 2, 3), ((1, 4), (3, 8)), ("10.0.0.1", "fd00::1"), LOST, DOUBLES
+)  # fmt: skip
+
+
+def test_terms_come_through() -> None:
+    assert decode(encode(TERMS)) == TERMS
+
+
+def test_a_lease_is_never_told_shorter_than_it_is() -> None:
+    told = decode(encode(Terms(lease=0.1234561)))
+    assert told is not None and told.lease >= 0.1234561
+
+
+def test_earlier_releases_say_nothing_of_the_lost() -> None:
+    told = json.loads(encode(TERMS))
+    del told["lost"], told["doubles"]
+    assert decode(json.dumps(told).encode()) == replace(TERMS, lost=(), doubles=())
+
+
+def test_fields_of_later_releases_do_no_harm() -> None:
+    assert decode(json.dumps({**json.loads(encode(TERMS)), "version": 2, "more": [1]}).encode()) == TERMS
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"version": 0},
+        {"version": "1"},
+        {"lease_us": -1},
+        {"lease_us": 1e5},
+        {"lease_us": True},
+        {"lease_us": 1 << 62},
+        {"nodes": None},
+        {"nodes": ["1"]},
+        {"ring": [1]},
+        {"company": [1]},
+        {"company": [[1, 2, 3]]},
+        {"addresses": [1]},
+        {"addresses": ["\n"]},
+        {"doubles": [1]},
+        {"lost": [2]},
+        {"lost": {"2": 1}},
+        {"lost": [[2, -1]]},
+    ],
+)
+def test_what_makes_no_sense_is_ignored(change: dict[str, object]) -> None:
+    assert decode(json.dumps({**json.loads(encode(TERMS)), **change}).encode()) is None
+
+
+@pytest.mark.parametrize("data", [b"", b"\xff", b"[]", b"{}", b"[" * 100000, b" " * (1 << 19), b'{"version": 1'])
+def test_garbage_is_ignored(data: bytes) -> None:
+    assert decode(data) is None

@@ -102,7 +102,7 @@ def move_and_wait(context: Context, request: MoveRequest, seconds: float) -> Non
         messages = context.run(move.end(settled=code is ExitCode.OK))
     except HashellError:
         with uninterrupted():
-            context.run(move.take_back())
+            context.run(move.roll_back())
         raise
     except KeyboardInterrupt:
         context.tell(*context.run(move.leave()))

@@ -35,7 +35,7 @@ class Move:
     The callback `edit` adds the location constraints to a CIB. `node` is the target node. If it is "", the resource may
     move to any node that is not in `away_from`.
 
-    Call `begin`, wait until the cluster is idle, and then call `end`. If a step raises HashellError, call `take_back`
+    Call `begin`, wait until the cluster is idle, and then call `end`. If a step raises HashellError, call `roll_back`
     to restore the previous constraints. To stop waiting and let the cluster finish the move on its own, call `leave`.
     """
 
@@ -64,7 +64,7 @@ class Move:
         self._begun = True
         await self._cluster.change(self._edit)
 
-    async def take_back(self) -> None:
+    async def roll_back(self) -> None:
         """Remove a resource move's temporary location constraints, and restore those that existed before.
 
         This is safe even if the move was interrupted while being set up. Constraints that are meant to stay

@@ -95,11 +95,11 @@ def press_all() -> None:
 def test_taking_back_is_not_broken_off(key: signal.Signals, ends: list[int]) -> None:
     done: list[str] = []
 
-    def take_back() -> None:
+    def roll_back() -> None:
         press_all()
         done.append("taken back")
 
-    with pytest.raises(KeyboardInterrupt), all_or_nothing(Told(), take_back):
+    with pytest.raises(KeyboardInterrupt), all_or_nothing(Told(), roll_back):
         signal.raise_signal(key)
         done.append("went on")
     assert done == ["taken back"] and ends == [key] * (key != signal.SIGINT)
@@ -108,11 +108,11 @@ def test_taking_back_is_not_broken_off(key: signal.Signals, ends: list[int]) -> 
 def test_an_error_is_taken_back_just_so(ends: list[int]) -> None:
     told = Told()
 
-    def take_back() -> None:
+    def roll_back() -> None:
         press_all()
         raise HashellError(CommandFailed(message="node2 is gone"))
 
-    with pytest.raises(HashellError, match="the first"), all_or_nothing(told, take_back):
+    with pytest.raises(HashellError, match="the first"), all_or_nothing(told, roll_back):
         raise HashellError(CommandFailed(message="the first"))
     assert "rollback incomplete: node2 is gone" in told[0] and not ends
 

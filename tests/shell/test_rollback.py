@@ -142,7 +142,7 @@ async def test_the_monitor_and_the_shell_share_the_record(two: Hashell, cib_file
     assert two("configure", "rollback").code == 0 and "target-role" not in cib_file.read_text()
     last = operator.last(parse(cib_file.read_bytes()))
     assert last is not None and last.command == "configure primitive b", "what was rolled back is not taken back again"
-    await operator.take_back(last)
+    await operator.roll_back(last)
     assert "primitive b" not in two("configure", "show").out
 
 

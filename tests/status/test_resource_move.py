@@ -75,7 +75,7 @@ async def test_what_did_not_arrive_is_taken_back(place: CibFile) -> None:
     await move.begin()
     with pytest.raises(HashellError, match="did not move there: it is on node2"):
         await move.end(settled=True)
-    await move.take_back()
+    await move.roll_back()
     assert constraints(place) == [("cli-prefer-db", "node3")]
 
 
@@ -84,7 +84,7 @@ async def test_who_does_not_wait_leaves_the_constraint_until_the_resource_is_the
     await move.begin()
     told = [str(each) for each in await move.leave()]
     assert "db is still moving to node1, so cli-prefer-db stays" in told[0] and "resource clear db" in told[0]
-    await move.take_back()
+    await move.roll_back()
     assert constraints(place) == [("cli-prefer-db", "node1")]
 
     arrived = to(place, "db", "node2")
@@ -98,11 +98,11 @@ async def test_a_slow_stop_does_not_throw_the_move_away(place: CibFile) -> None:
     await move.begin()
     with pytest.raises(HashellError, match="still moving"):
         await move.end(settled=False)
-    await move.take_back()
+    await move.roll_back()
     assert constraints(place) == [("cli-prefer-db", "node1")]
 
 
-async def test_a_move_that_never_began_has_nothing_to_take_back(place: CibFile) -> None:
-    await to(place, "db", "node1").take_back()
+async def test_a_move_that_never_began_has_nothing_to_roll_back(place: CibFile) -> None:
+    await to(place, "db", "node1").roll_back()
     assert await to(place, "db", "node1").leave() == []
     assert constraints(place) == [("cli-prefer-db", "node3")]

@@ -99,7 +99,7 @@ class Recorder:
     def undone(self, cib: etree._Element) -> list[float]:
         return []
 
-    async def take_back(self, change: Change, tell: ProgressCallback) -> None:
+    async def roll_back(self, change: Change, tell: ProgressCallback) -> None:
         if self.refuse:
             raise HashellError(Refused(what=change.command, reason="the cluster says no"))
         self.changes.remove(change)

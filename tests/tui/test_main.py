@@ -79,7 +79,7 @@ async def test_what_is_taken_back_is_as_it_was_and_the_rest_stays(source: FileSo
     change = operator.last(parse(source.path.read_bytes()))
     assert change is not None and configuration(source.path.read_text()) != configuration(before)
     await operator.carry_out(Action("standby", "node3", "on"))
-    await operator.take_back(change)
+    await operator.roll_back(change)
     await operator.carry_out(Action("standby", "node3", "off"))
     assert configuration(source.path.read_text()) == configuration(before)
 
@@ -92,7 +92,7 @@ async def test_what_was_changed_again_is_not_taken_back(source: FileSource) -> N
     before = source.path.read_text()
     assert change is not None
     with pytest.raises(HashellError, match="target-role of db is now Started, but was to be deleted"):
-        await operator.take_back(change)
+        await operator.roll_back(change)
     assert source.path.read_text() == before
 
 

@@ -435,7 +435,7 @@ class ClusterActions(MonitorBase):
         assert operator is not None
 
         async def work(tell: ProgressCallback) -> bool:
-            await operator.take_back(change, tell)
+            await operator.roll_back(change, tell)
             await self.feeds[self.views.index(view)].catch_up()
             return True
 

@@ -49,7 +49,7 @@ class ChangeExecutor(Protocol):
     def undone(self, cib: Element) -> list[float]:
         """Return the timestamps (epoch seconds) of the configuration changes that this user later rolled back."""
 
-    async def take_back(self, change: Change, tell: ProgressCallback) -> None:
+    async def roll_back(self, change: Change, tell: ProgressCallback) -> None:
         """Roll back a change, preserving later changes by others."""
 
     async def run(self, command: str, tell: ProgressCallback | None) -> str:
@@ -119,7 +119,7 @@ class ClusterChangeExecutor:
         except OSError as error:
             raise HashellError(Refused(what=f"reading {record.path}", reason=str(error.strerror))) from None
 
-    async def take_back(self, change: Change, tell: ProgressCallback = _ignore_progress) -> None:
+    async def roll_back(self, change: Change, tell: ProgressCallback = _ignore_progress) -> None:
         cluster = await open_cluster(self._source)
         cluster.purpose, cluster.takes_back = "monitor: undo", (change.ident,)
         try:
@@ -157,7 +157,7 @@ async def _move(cluster: Cluster, action: Action, edit: Callable[[Cib], object],
         await move.begin()
         await move.end(settled=await wait_until_idle(cluster, tell))
     except HashellError:
-        await move.take_back()
+        await move.roll_back()
         raise
     except asyncio.CancelledError:
         said = [part for each in await move.leave() for part in (each.text(), each.remedy())]

@@ -268,13 +268,13 @@ class PlainMonitor:
             return
         question = f"Undo: {change_label(last)}?"
 
-        async def take_back(tell: ProgressCallback) -> str:
-            await operator.take_back(last, tell)
+        async def roll_back(tell: ProgressCallback) -> str:
+            await operator.roll_back(last, tell)
             return ""
 
         planned = planned_undo(last)
         if await self._confirm(question, "\n".join(describe_rollback(last, describe_user())), planned, ""):
-            self._follow(ROLLBACK, take_back, planned)
+            self._follow(ROLLBACK, roll_back, planned)
 
     async def _shell(self, command: str) -> None:
         """Run a hashell command. One that makes changes needs confirmation, and is refused in read-only mode."""

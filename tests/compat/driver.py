@@ -17,7 +17,7 @@ import hashell
 from hashell.cli import main
 from hashell.shell.commandtable.root import root_level
 
-#: Where the release lists spellings that its help omits: a module of `hashell.shell.commands`, and its tables.
+#: Where release 1.0.0 lists spellings that its help omits: a module of `hashell.shell.commands`, and its tables.
 TABLES = {
     "cluster init": "setupoptions _BOTH _INIT",
     "cluster join": "setupoptions _BOTH _JOIN",
@@ -40,16 +40,25 @@ def run(line: str) -> tuple[int, str, str]:
     return code, out.getvalue(), err.getvalue()
 
 
+def find_undeclared_options(path, command) -> list[str]:
+    """Return a command's options in release 1.0.0, which has them only in help texts and tables."""
+    text = command.help if command.name == "report" else command.help.partition("\n\n")[0]
+    if tables := TABLES.get(" ".join((*path, command.name)), "").split():
+        module = importlib.import_module(f"hashell.shell.commands.{tables[0]}")
+        text += repr([getattr(module, table) for table in tables[1:]])
+    options = [] if command.statement else re.findall(r"(?<=[ \['|])--?[A-Za-z][\w-]*", text)
+    options += ["-y", "--yes", "-F", "--force"] * command.confirmed
+    return options
+
+
 def list_options() -> dict[str, list[str]]:
     found = {}
     for path, level in root_level().walk():
         for command in level.commands:
-            text = command.help if command.name == "report" else command.help.partition("\n\n")[0]
-            if tables := TABLES.get(" ".join((*path, command.name)), "").split():
-                module = importlib.import_module(f"hashell.shell.commands.{tables[0]}")
-                text += repr([getattr(module, table) for table in tables[1:]])
-            options = [] if command.statement else re.findall(r"(?<=[ \['|])--?[A-Za-z][\w-]*", text)
-            options += ["-y", "--yes", "-F", "--force"] * command.confirmed
+            if hasattr(command, "all_options"):
+                options = [name for option in command.all_options() for name in option.names]
+            else:
+                options = find_undeclared_options(path, command)
             found |= {" ".join((*path, name)): options for name in (command.name, *command.aliases)}
     return found
 

@@ -1,4 +1,4 @@
-"""The commands, options, exit codes, JSON keys and stored state of release 1.0.0 work with the current code."""
+"""The commands, options, exit codes, JSON keys and stored state of earlier releases work with the current code."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from hashell.shell.commandtable.root import root_level
 from tests.hashellcommand import CIB, Result
 from tests.status.clusters import cluster
 
-RELEASE = "18083fb83af5cd20f9341619ed841d2b2401cc20"
+RELEASES = {"1.0.0": "18083fb83af5cd20f9341619ed841d2b2401cc20", "1.1.0": "ba27750bc9022542abbf2b4302fd610d6dcf87b3"}
 REPO = Path(__file__).resolve().parents[2]
 
 ON_FILE = """\
@@ -130,14 +130,15 @@ def list_paths(value: Any, path: str) -> Iterator[str]:
         yield f"{path} is {type(value).__name__.replace('float', 'int')}"
 
 
-@pytest.fixture(scope="module")
-def release(tmp_path_factory: pytest.TempPathFactory) -> Path:
+@pytest.fixture(scope="module", params=RELEASES)
+def release(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a directory with the released package."""
+    commit = RELEASES[request.param]
     try:
-        archive = subprocess.run(["git", "archive", RELEASE, "hashell"], cwd=REPO, capture_output=True, check=True)
+        archive = subprocess.run(["git", "archive", commit, "hashell"], cwd=REPO, capture_output=True, check=True)
     except (OSError, subprocess.CalledProcessError):
         give_up = pytest.fail if os.environ.get("CI") else pytest.skip
-        give_up(f"needs git and commit {RELEASE[:8]}; use a full clone, or run `git fetch --unshallow`")
+        give_up(f"needs git and commit {commit[:8]}; use a full clone, or run `git fetch --unshallow`")
     directory = tmp_path_factory.mktemp("release")
     subprocess.run(["tar", "-x", "-C", directory], input=archive.stdout, check=True)
     return directory

@@ -5,7 +5,7 @@ from __future__ import annotations
 import shutil
 import subprocess
 
-from tests.compat.test_release import RELEASE
+from tests.compat.test_release import RELEASES
 from tests.lab.harness import peerlab
 from tests.lab.harness.peerlab import Host
 
@@ -15,7 +15,9 @@ _LIBRARY = peerlab.HOST_LIB.lstrip("/")
 def install_release(host: Host) -> None:
     """Install the released version from the repository's history."""
     unpack = 'rm -r "$2/hashell" && git archive "$1" hashell | tar -x -C "$2"'
-    subprocess.run(["sh", "-c", unpack, "sh", RELEASE, str(host.root / _LIBRARY)], cwd=peerlab.REPO, check=True)
+    subprocess.run(
+        ["sh", "-c", unpack, "sh", RELEASES["1.0.0"], str(host.root / _LIBRARY)], cwd=peerlab.REPO, check=True
+    )
 
 
 def install_checkout(host: Host) -> None:

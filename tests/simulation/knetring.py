@@ -22,16 +22,16 @@ _MEMBERS = (1, 2, 3)
 _DATAGRAM = 1472  #: bytes, on Ethernet
 
 
-class KnetNetwork(RingNetwork):
-    """Three nodes with the corosync.conf of a new cluster that has this token timeout. They do not crash here."""
+class KnetLinks(RingNetwork):
+    """A network that carries the ring's packets over knet. A node's links survive its crash."""
 
-    def __init__(self, seed: int, token_ms: int, links: int = 1) -> None:
-        super().__init__(seed, _MEMBERS, partial(_ring, token_ms))
+    def connect(self, token_ms: int, links: int = 1) -> None:
+        """Create the links, with the ping times of a new cluster that has this token timeout."""
         self.cut: set[int] = set()  #: the numbers of the links on which nothing arrives
         self.pings_only: set[int] = set()  #: and of those which look well, but swallow the data
-        self.cores = {n: self._core(n, links, max(token_ms / 2, MIN_PING_TIMEOUT_MS) / 1000) for n in _MEMBERS}
+        self.cores = {n: self._core(n, links, max(token_ms / 2, MIN_PING_TIMEOUT_MS) / 1000) for n in self.members}
         for n, core in self.cores.items():
-            self.at(self.random.random() * core.step, partial(self._tick, n))
+            self.at(self.random.random() * core.step, partial(self._tick_links, n))
 
     @property
     def downs(self) -> int:
@@ -40,7 +40,7 @@ class KnetNetwork(RingNetwork):
         return sum(link.counters.downs for link in links)
 
     def _core(self, node: int, links: int, timeout: float) -> KnetCore:
-        usual = config(node, len(_MEMBERS), links)
+        usual = config(node, len(self.members), links)
         timed = tuple(replace(link, ping_interval=timeout / 2, ping_timeout=timeout) for link in usual.links)
         transmit, deliver = partial(self._transmit, node), partial(self._deliver, node)
         return KnetCore(replace(usual, links=timed), transmit, deliver, lambda *_: None, bytes)
@@ -56,10 +56,10 @@ class KnetNetwork(RingNetwork):
     def _later(self, node: int, delay: float, action: Callable[[], None]) -> None:
         self.at(delay, partial(self._running, node, action))
 
-    def _tick(self, node: int) -> None:
+    def _tick_links(self, node: int) -> None:
         core = self.cores[node]
         core.tick(self.now)
-        self._later(node, core.step, partial(self._tick, node))
+        self._later(node, core.step, partial(self._tick_links, node))
         self._later(node, core.short_step, partial(self._retry_pings, node, self.now + core.step))
 
     def _retry_pings(self, node: int, until: float) -> None:
@@ -86,6 +86,14 @@ class KnetNetwork(RingNetwork):
 
     def _deliver(self, target: int, data: bytes, address: str) -> None:
         self.at(0.0, self._arrival(int(address.rpartition(".")[2]), target, data))
+
+
+class KnetNetwork(KnetLinks):
+    """Three nodes with the corosync.conf of a new cluster that has this token timeout."""
+
+    def __init__(self, seed: int, token_ms: int, links: int = 1) -> None:
+        super().__init__(seed, _MEMBERS, partial(_ring, token_ms))
+        self.connect(token_ms, links)
 
 
 def _ring(token_ms: int, node: int) -> RingConfig:

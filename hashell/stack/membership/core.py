@@ -111,7 +111,8 @@ class RingNode:
         self._brisk = False
         self._early_holders: set[int] = set()  # members that have announced support in the current ring
         self._token = 0.0
-        self._silent_until = 0.0
+        self._silent_until = 0.0  # when the leases of nodes that left this node's ring have expired
+        self._absent_until = 0.0  # the same for nodes that were absent when minorities merged into a majority
         self.parted = 0.0  # arrival time of the previous ring's last token
         self._untold: tuple[tuple[int, ...], RingId] | None = None  # new ring not yet reported to the services
         self.sent: dict[int, int] = {}  #: service messages by id
@@ -320,10 +321,12 @@ class RingNode:
         self._out.append(SyncState(True))
         self._untold = members, ring
         if self._is_merged_majority(members):
-            self._silent_until = max(self._silent_until, self._now + self.silence)
-        if self._now < self._silent_until:
+            self._absent_until = max(self._absent_until, self._now + self.silence)
+        is_complete = set(members) == set(self.config.totem.members)
+        report_at = self._silent_until if is_complete else max(self._silent_until, self._absent_until)
+        if self._now < report_at:
             self.sync.expect()
-            self._out.append(SetTimer(_TIMER_SILENCE, self._silent_until - self._now))
+            self._out.append(SetTimer(_TIMER_SILENCE, report_at - self._now))
         else:
             self._report_new_ring()
 

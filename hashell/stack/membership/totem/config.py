@@ -17,6 +17,7 @@ _LEASE_IDLE_ROTATIONS = (
     3  # with leases, rotations without new messages until the ring is idle; all members are up to date by then
 )
 _TRIES = 8  # attempts to forward the token before it counts as lost
+_LEASE_MINORITY_MERGE = 0.03  # with leases, seconds between the merge detect messages of a ring without a majority
 _COMMON_HOLD = 0.05
 _COMMON_JOIN = 0.03
 _JOINS = 2  # joins per grace period, so that one may be lost
@@ -39,6 +40,7 @@ class TotemConfig:
     send_join: float = 0.0  #: already drawn at random by the caller
     consensus: float = 3.6
     merge: float = 0.2
+    minority_merge: float = 0.0  #: replaces `merge` in a ring without a majority, unless 0
     fail_recv_const: int = 2500
     seqno_unchanged_const: int = 30
     may_hold_early: bool = False  #: whether the members may agree on fewer rotations than `seqno_unchanged_const`
@@ -118,6 +120,8 @@ class TotemConfig:
 
         The ring also counts as idle sooner. Otherwise the token would circulate 30 more times at real-time priority
         after each message, just when the nodes are busiest handling a failure.
+
+        A minority searches for other rings more often, because its virtual IPs are blocked until it merges.
         """
         least = min(self.hold, max(self.brisk_hold, self.token / _HOLDS))
         hold = min(self.hold, max(least, min(_LEASE_IDLE_HOLD, 2 * self.token / _HOLDS)))
@@ -132,6 +136,7 @@ class TotemConfig:
             seqno_unchanged_const=min(self.seqno_unchanged_const, _LEASE_IDLE_ROTATIONS),
             may_hold_early=False,
             join=min(self.join, shorter / _JOINS),
+            minority_merge=min(self.merge, _LEASE_MINORITY_MERGE),
             shorter_patience=shorter,
         )
 

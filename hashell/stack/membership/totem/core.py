@@ -119,7 +119,7 @@ class Totem(Recovery):
             if self.state in (State.GATHER, State.COMMIT):
                 self._send_join()
                 self._set("hurried" if self.hurried else "join")
-        elif name == "send_join":
+        elif name in ("send_join", "former_members"):  # receiving its own join makes this node check for consensus
             if self.state is State.GATHER:
                 self._send_join()
         elif name in ("consensus", "patience"):
@@ -227,6 +227,8 @@ class Totem(Recovery):
             self._send_join()
         self._set("join")
         self._set("consensus")
+        if self.state is State.OPERATIONAL and minus(self.last_majority, self.memb_list):
+            self._set("former_members")
         self._cancel_token_timers()
         for name in ("merge", "hold", "standstill", "sync", "patience"):
             self._cancel(name)
@@ -351,9 +353,18 @@ class Totem(Recovery):
             self.failed_to_recv = False
             self.proc_list = [self.me]
             self.failed_list = []
-        elif self.me != min(minus(self.proc_list, self.failed_list), default=0):
+        elif self.me != min(minus(self.proc_list, self.failed_list), default=0) or self._awaits_former_members():
             return
         self.commit_enter(self.commit_create())
+
+    def _awaits_former_members(self) -> bool:
+        """Return whether to delay a merge briefly, because more members of the last majority may be about to answer.
+
+        After a network dropout, all nodes return at once. A commit token for the first few would be dropped by those
+        that have heard of more nodes, which costs a token timeout. A ring that excludes a node is never delayed.
+        """
+        waiting = self._running.get("former_members", False)
+        return waiting and not self.failed_list and bool(minus(self.last_majority, self.proc_list))
 
     def _subset(self, join: Join) -> bool:
         if len(join.proc) > len(self.proc_list) or len(join.failed) > len(self.failed_list):

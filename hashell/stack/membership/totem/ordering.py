@@ -269,7 +269,7 @@ class Ordering(RingState):
     def _note_idle(self, token: OrfToken) -> None:
         if token.seq == self.last_seq:
             if not self._running.get("merge"):
-                self._set("merge")
+                self._set("merge" if self._has_majority() else "minority_merge")
             self.seq_unchanged += 1
         else:
             self._cancel("merge")

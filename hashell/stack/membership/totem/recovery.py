@@ -51,6 +51,7 @@ class Recovery(Ordering):
         self._cancel("send_join")
         self._cancel("consensus")
         self._cancel("patience")
+        self._cancel("former_members")
         self.ring_id = token.ring
         self.out.append(StoreRingId(token.ring.seq))
         self.token_ring_id_seq = token.ring.seq
@@ -218,6 +219,8 @@ class Recovery(Ordering):
         left = minus(self.memb_list, self.trans_memb_list)
         joined = minus(self.new_memb_list, self.trans_memb_list)
         self.memb_list = list(self.new_memb_list)
+        if self._has_majority():
+            self.last_majority = list(self.memb_list)
         self.last_released = 0
         self.set_retrans_flg = False
         self.upper.transitional(tuple(self.trans_memb_list), tuple(left), self.ring_id)

@@ -124,6 +124,8 @@ def timers(config: TotemConfig) -> dict[str, SetTimer]:
         "consensus": SetTimer("consensus", config.consensus),
         "patience": SetTimer("patience", config.grace_period),
         "merge": SetTimer("merge", config.merge),
+        "minority_merge": SetTimer("merge", config.minority_merge or config.merge),
+        "former_members": SetTimer("former_members", min(config.grace_period, config.merge)),
         # A link that loses pings is down for more than a token timeout, and its packets come when it is up again.
         "standstill": SetTimer("standstill", config.token + config.consensus),
         "sync": SetTimer("sync", config.sync_timeout),
@@ -149,6 +151,7 @@ class RingState:
         self.proc_list: list[int] = []
         self.failed_list: list[int] = []
         self.memb_list: list[int] = []
+        self.last_majority: list[int] = []  #: the members of this node's last ring that had a majority
         self.new_memb_list: list[int] = []
         self.trans_memb_list: list[int] = []
         self.origins: list[RingId] = []  #: the last ring of each new member
@@ -229,6 +232,10 @@ class RingState:
     def _formed_lately(self, now: float) -> bool:
         return now - self._formed_at < _REST + 2 * (self.config.token + self.config.consensus)
 
+    def _has_majority(self) -> bool:
+        """Return whether the last installed ring has more than half of the configured nodes."""
+        return 2 * len(self.memb_list) > len(self.config.members)
+
     def _is_backing_off(self, sender: int) -> bool:
         """Return whether to ignore the node `sender` for now, because it has repeatedly failed to join the ring.
 
@@ -237,7 +244,7 @@ class RingState:
         merge.
         """
         more = self._left_out.get(sender, 0) - _TRIES
-        if self.state is not State.OPERATIONAL or more < 0 or 2 * len(self.memb_list) <= len(self.config.members):
+        if self.state is not State.OPERATIONAL or more < 0 or not self._has_majority():
             return False
         return self.token_seen - self._formed_at < min(_REST, _FIRST_REST * (1 << min(more, 8)))
 

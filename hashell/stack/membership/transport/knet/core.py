@@ -12,6 +12,9 @@ A flapping link answers often enough to stay up, but loses the token. A link tha
 avoided ("shunned") for a while: it stays up, but carries data only as a last resort. Because pings take time to reveal
 this, a repeated unicast packet (a retransmitted token) is sent over all links that are up.
 
+A node that has lost the majority of its peers needs them back quickly and together. It sends the pings that bring
+such a link up back to back, and the first ping from a lost peer makes it ping all lost peers.
+
     link     pong (3rd)     no pong for the timeout      data, after a first pong
     down     up, find MTU   -                            up at once
     up       measure        down, window forgotten       -
@@ -107,6 +110,7 @@ class KnetCore:
         self.seq = 0
         self.data_mtu = 0
         self._since_resync = 0
+        self._has_pinged_lost_peers = False  # since the last tick
         self.configure(config)
 
     def configure(self, config: KnetConfig) -> None:
@@ -237,6 +241,8 @@ class KnetCore:
         elif isinstance(frame, Ping) and frame.type == PING:
             peer.window.ping(frame.seq, bool(frame.timed))
             self._send(link, Ping(PONG, self.me, frame.link, frame.time, frame.seq, frame.timed).encode())
+            if not peer.active and not link.pong_seen:
+                self._ping_lost_peers(now)
         elif isinstance(frame, Ping):
             self._pong(peer, link, frame.time, now)
 
@@ -282,10 +288,28 @@ class KnetCore:
     def _pong(self, peer: Peer, link: Link, stamp: bytes, now: float) -> None:
         if not link.note_pong(stamp, now) or link.connected:
             return
+        is_urgent = link.is_urgent and not peer.active
+        if not is_urgent and not link.is_scheduled_ping(stamp):
+            return
         if link.pongs >= link.config.pong_count:
             self._up(peer, link, now)
-        else:
-            link.pongs += 1
+            return
+        link.pongs += 1
+        if is_urgent:
+            self._ping(link, now, repeated=True)
+
+    def _ping_lost_peers(self, now: float) -> None:
+        """Ping the peers whose links have all gone down, at most once per tick, because the network may be back."""
+        if self._has_pinged_lost_peers:
+            return
+        self._has_pinged_lost_peers = True
+        for link in self._find_lost_links():
+            self._ping(link, now, repeated=True)
+
+    def _find_lost_links(self) -> list[Link]:
+        """Return the links that were up earlier and lead to peers that are now unreachable."""
+        unreachable = (peer for peer in self.peers.values() if not peer.active)
+        return [link for peer in unreachable for link in peer.links.values() if link.counters.downs]
 
     def _pmtud(self, link: Link, frame: Pmtud, now: float) -> None:
         if frame.type == PMTUD:
@@ -302,6 +326,7 @@ class KnetCore:
         Call this every `self.step` seconds. Shortly after each call, call `insist` to resend the pings that got no
         reply.
         """
+        self._has_pinged_lost_peers = False
         for peer in self.peers.values():
             for link in peer.links.values():
                 if now >= link.next_ping:
@@ -373,6 +398,10 @@ class KnetCore:
         self._log("info", f"link: host: {peer.node} link: {link.number} is down")
         self._link_changed(link)
         self._select_links(peer)
+        nodes = [self.me, *self.peers]
+        if 2 * sum(map(self.reachable, nodes)) <= len(nodes):
+            for lost in self._find_lost_links():
+                lost.is_urgent = True
 
     def _select_links(self, peer: Peer) -> None:
         """Select the links that carry data to a peer, according to the link mode."""

@@ -39,6 +39,7 @@ class Link:
         "target",
         "config",
         "connected",
+        "is_urgent",
         "pongs",
         "pong_seen",
         "last_pong",
@@ -60,6 +61,7 @@ class Link:
         self.config = config
         self.target = target
         self.connected = False
+        self.is_urgent = False  #: down since a time at which this node reached no majority
         self.pongs = 0
         self.pong_seen = False
         self.last_pong = 0.0
@@ -122,6 +124,10 @@ class Link:
             self.asked_at = now
         self.unanswered += 1
 
+    def is_scheduled_ping(self, stamp: bytes) -> bool:
+        """Return whether the ping with this timestamp was sent at the regular ping interval."""
+        return _entry(self._history, stamp) is not None
+
     def note_pong(self, stamp: bytes, now: float) -> bool:
         """Record the reply to a ping on this link. Return False if it is late, duplicated or unsolicited."""
         seconds, nanoseconds = _TIME.unpack(stamp)
@@ -160,6 +166,7 @@ class Link:
 
     def up(self, now: float) -> None:
         self.connected = True
+        self.is_urgent = False
         self.counters.ups += 1
         self.last_pong = self.backoff_at = now
         self.unanswered = 0

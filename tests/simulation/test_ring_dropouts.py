@@ -77,11 +77,12 @@ def test_the_address_resumes_after_one_membership_change(cluster, size, voters):
         assert net.count_rings() == [count + 1 for count in rings], seconds
 
 
-def test_a_holder_that_returns_slightly_after_the_others_keeps_its_address(cluster):
+@pytest.mark.parametrize("seconds", [0.4, 0.5, 1])
+def test_a_holder_that_returns_slightly_after_the_others_keeps_its_address(cluster, seconds):
     net = cluster(1, 3).boot()
-    net.drop_out(1)
+    net.drop_out(seconds)
     net.partition((1, 2))
-    assert net.run_until(lambda: net.node(1).totem.memb_list == [1, 2], 0.3)
+    net.run(0.18)
     net.heal()
     assert net.run_until(net.holder.speaks, RESUMES_WITHIN)
     net.assert_undisturbed()

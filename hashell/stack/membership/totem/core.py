@@ -129,6 +129,8 @@ class Totem(Recovery):
                 self._set("patience")
             else:
                 self._consensus_expired()
+        elif name == "isolation":
+            self.was_isolated = True
         elif name in ("standstill", "sync"):
             self._handle_no_progress(name)
         elif name == "merge":
@@ -227,13 +229,17 @@ class Totem(Recovery):
             self._send_join()
         self._set("join")
         self._set("consensus")
-        if self.state is State.OPERATIONAL and minus(self.last_majority, self.memb_list):
+        if self.state is not State.OPERATIONAL:
+            self._cancel("isolation")
+        elif self._has_majority():
+            self._set("isolation")
+        elif self.last_majority:
             self._set("former_members")
         self._cancel_token_timers()
         for name in ("merge", "hold", "standstill", "sync", "patience"):
             self._cancel(name)
         self.consensus = [self.me]
-        self.hurried = False
+        self.hurried = self.was_isolated = False
         self.token_held = False
         self.state = State.GATHER
         self._log("debug", f"entering GATHER state from {reason}({GATHER_REASONS.get(reason, '?')})")
@@ -339,13 +345,16 @@ class Totem(Recovery):
         node to run this timer, because Corosync members adopt that node's list of failed nodes. A minority waits for
         the full consensus timeout instead, because it gains nothing from forming a ring sooner and may itself be at
         fault.
+
+        If the majority itself was slow to answer, the network has dropped out and its links may return one by one. The
+        remaining nodes then get a whole consensus timeout.
         """
         if self.state is not State.GATHER or self.hurried or not self.config.allows_early_exclusion:
             return
         here = sum(x in self.consensus for x in self.memb_list)
         if 2 * here > len(self.memb_list) and 2 * len(self.consensus) > len(self.config.members):
             self.hurried = True
-            self._set("patience")
+            self._set("consensus" if self.was_isolated else "patience")
             self._set("hurried")
 
     def _commit_if_representative(self) -> None:

@@ -47,11 +47,8 @@ class Recovery(Ordering):
         self._fill_entry(token)
         self.token_target = token.addr[token.memb_index % len(token.addr)]
         self._send_commit(token)
-        self._cancel("join")
-        self._cancel("send_join")
-        self._cancel("consensus")
-        self._cancel("patience")
-        self._cancel("former_members")
+        for name in ("join", "send_join", "consensus", "patience", "former_members", "isolation"):
+            self._cancel(name)
         self.ring_id = token.ring
         self.out.append(StoreRingId(token.ring.seq))
         self.token_ring_id_seq = token.ring.seq

@@ -125,6 +125,7 @@ def timers(config: TotemConfig) -> dict[str, SetTimer]:
         "patience": SetTimer("patience", config.grace_period),
         "merge": SetTimer("merge", config.merge),
         "minority_merge": SetTimer("merge", config.minority_merge or config.merge),
+        "isolation": SetTimer("isolation", 2 * config.grace_period),
         "former_members": SetTimer("former_members", min(config.grace_period, config.merge)),
         # A link that loses pings is down for more than a token timeout, and its packets come when it is up again.
         "standstill": SetTimer("standstill", config.token + config.consensus),
@@ -181,6 +182,7 @@ class RingState:
         self.waiting_trans_ack = True
         self.failed_to_recv = False
         self.hurried = False  # a majority has answered, so the grace period is running
+        self.was_isolated = False  # no majority answered soon after the token was lost
         self.saved = False
         self.old_aru = self.old_high = 0
         self.token_held = False

@@ -44,6 +44,21 @@ def test_a_link_without_answers_goes_down_and_up_again() -> None:
     assert wire.got[2] == [data]
 
 
+@pytest.mark.parametrize("cut", [{1, 2, 3}, {3}])
+def test_only_a_node_without_a_majority_brings_links_up_after_one_ping(cut: set[int]) -> None:
+    wire = Wire(3)
+    wire.run(4)
+    wire.drop = lambda link, source, target, packet: bool(cut & {source, target})
+    wire.run(2)
+    wire.drop = lambda *packet: False
+    wire.now += 1
+    wire.cores[3].tick(wire.now)
+    wire.deliver()
+    assert {node for node, core in wire.cores.items() if all(map(core.reachable, wire.cores))} == cut
+    data = wire.message(3, 0, 100)
+    assert wire.got[1] == wire.got[2] == [data]
+
+
 def test_the_absence_of_a_node_is_no_loss_on_its_link() -> None:
     wire = Wire()
     wire.run(4)

@@ -289,7 +289,7 @@ class KnetCore:
         if not link.note_pong(stamp, now) or link.connected:
             return
         is_urgent = link.is_urgent and not peer.active
-        if not is_urgent and not link.is_scheduled_ping(stamp):
+        if stamp == link.extra_ping and not is_urgent:  # it only lets data from the peer bring the link up
             return
         if link.pongs >= link.config.pong_count:
             self._up(peer, link, now)
@@ -304,6 +304,7 @@ class KnetCore:
             return
         self._has_pinged_lost_peers = True
         for link in self._find_lost_links():
+            link.extra_ping = time_bytes(now)
             self._ping(link, now, repeated=True)
 
     def _find_lost_links(self) -> list[Link]:

@@ -40,6 +40,7 @@ class Link:
         "config",
         "connected",
         "is_urgent",
+        "extra_ping",
         "pongs",
         "pong_seen",
         "last_pong",
@@ -62,6 +63,7 @@ class Link:
         self.target = target
         self.connected = False
         self.is_urgent = False  #: down since a time at which this node reached no majority
+        self.extra_ping = b""  #: the timestamp of the last ping that a lost peer's return prompted
         self.pongs = 0
         self.pong_seen = False
         self.last_pong = 0.0
@@ -123,10 +125,6 @@ class Link:
         if not self.unanswered:
             self.asked_at = now
         self.unanswered += 1
-
-    def is_scheduled_ping(self, stamp: bytes) -> bool:
-        """Return whether the ping with this timestamp was sent at the regular ping interval."""
-        return _entry(self._history, stamp) is not None
 
     def note_pong(self, stamp: bytes, now: float) -> bool:
         """Record the reply to a ping on this link. Return False if it is late, duplicated or unsolicited."""

@@ -26,8 +26,8 @@ def time_bytes(now: float) -> bytes:
     return _TIME.pack(seconds, round((now - seconds) * 1e9))
 
 
-def _entry(pings: deque[list[float]], stamp: bytes) -> list[float] | None:
-    return next((entry for entry in reversed(pings) if time_bytes(entry[0]) == stamp), None)
+def _find_unanswered(pings: deque[list[float]], stamp: bytes) -> list[float] | None:
+    return next((entry for entry in reversed(pings) if not entry[1] and time_bytes(entry[0]) == stamp), None)
 
 
 class Link:
@@ -129,9 +129,9 @@ class Link:
     def note_pong(self, stamp: bytes, now: float) -> bool:
         """Record the reply to a ping on this link. Return False if it is late, duplicated or unsolicited."""
         seconds, nanoseconds = _TIME.unpack(stamp)
-        regular = _entry(self._history, stamp)
-        entry = regular or _entry(self._repeats, stamp)
-        if entry is None or entry[1]:
+        regular = _find_unanswered(self._history, stamp)
+        entry = regular or _find_unanswered(self._repeats, stamp)
+        if entry is None:
             return False
         took = max(0.0, now - (seconds + nanoseconds / 1e9))
         entry[1] = now

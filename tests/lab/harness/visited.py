@@ -14,6 +14,7 @@ import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
+from itertools import pairwise
 from pathlib import Path
 
 from tests.lab.harness import peerlab
@@ -54,11 +55,13 @@ class Ring:
 
     transport: str = "knet"
     token: int = 300
+    totem: tuple[str, ...] = ()  #: further lines of the totem section
 
     def conf(self, count: int, voters: tuple[int, ...] = ()) -> str:
         crypto = "yes" if self.transport == "knet" else "no"
         text = peerlab.peerlab("conf", str(count), self.transport, str(self.token), crypto)
-        text = text.replace(f"    token: {self.token}\n", f"    token: {self.token}\n    token_coefficient: 0\n")
+        more = "".join(f"    {line}\n" for line in ("token_coefficient: 0", *self.totem))
+        text = text.replace(f"    token: {self.token}\n", f"    token: {self.token}\n{more}")
         if self.transport == "knet" and self.token < _LEAST_KNET:
             text = text.replace("nodelist {", f"totem {{\n    interface {{\n{_PINGS}    }}\n}}\nnodelist {{")
         for number in voters:
@@ -93,6 +96,12 @@ class Takeover:
 
 def load() -> float:
     return os.getloadavg()[0]
+
+
+def find_longest_gap(visits: Iterable[Visit], since: float) -> float:
+    """Return the longest time without an answer from `since` until the last of the visits."""
+    times = sorted([since, *(visit.answered for visit in visits if visit.answered > since)])
+    return max(later - earlier for earlier, later in pairwise(times))
 
 
 class Power:
@@ -227,6 +236,18 @@ class VisitedLab:
         )
         last = [one for one in self.visits() if one.host == host.name][-1]
         return Takeover(host.name, first.host, first.answered - last.answered, first.answered - lost, busy)
+
+    def drop_out(self, seconds: float) -> float:
+        """Isolate all hosts from each other, but not from the client. Return how long the dropout really lasted."""
+        self._set_isolation("on")
+        began = time.monotonic()
+        time.sleep(seconds)
+        self._set_isolation("off")
+        return time.monotonic() - began
+
+    def _set_isolation(self, state: str) -> None:
+        batch = "".join(f"link set dev {PREFIX}v{host.number} isolated {state}\n" for host in self.hosts)
+        subprocess.run(["bridge", "-batch", "-"], input=batch, text=True, check=True)
 
     def move(self, host: Host) -> None:
         """Have the service on this host, and free to leave it."""

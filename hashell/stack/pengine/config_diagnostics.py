@@ -24,6 +24,7 @@ _WORDING: dict[str, tuple[str, str]] = {
     "reference": ("{id} refers to the id '{value}', which does not exist", "correct the reference"),
     "template": ("Resource {id} cannot use template '{value}'", "name an existing template of the same kind"),
     "resource": ("Resource {id} is invalid and ignored: {value}", "correct or remove it"),
+    "bundle-setting": ("Bundle {id}: {value}", "correct the bundle"),
     "option": ("Resource {id}: '{value}' is not a valid {name}; using the default", "correct the value"),
     "instances": (
         "Resource {id} cannot have {value} instances; using {name}",

@@ -10,7 +10,7 @@ import pytest
 
 import hashell.stack.pengine
 from hashell.stack.pengine.config_diagnostics import ConfigProblem
-from tests.stack.pengine.cibs import cib, decide, primitive, ran, state
+from tests.stack.pengine.cibs import cib, decide, place, primitive, ran, state
 
 FOLDER = Path(hashell.stack.pengine.__file__).parent
 
@@ -56,3 +56,17 @@ def test_a_failure_timeout_that_conflicts_with_blocking_is_reported_as_ignored()
     )
     texts = [each.text() for each in decide(cib(resource, nodes=1, states=status)).messages]
     assert "Resource a: failure-timeout is ignored because it conflicts with on-fail=block" in texts
+
+
+@pytest.mark.parametrize(
+    ("per_host", "mapping", "message"),
+    [
+        (2, "", "replicas-per-host above 1 needs ip-range-start; using 1 instead"),
+        (1, '<port-mapping id="p" port=""/>', "ignoring a port-mapping with no port or range"),
+    ],
+)
+def test_a_bundle_that_still_runs_is_not_called_ignored(per_host: int, mapping: str, message: str) -> None:
+    container = f'<podman image="i" replicas-per-host="{per_host}"/><network control-port="3121">{mapping}</network>'
+    result = decide(cib(f'<bundle id="b">{container}{primitive("web")}</bundle>'))
+    assert [each.text() for each in result.working_set.messages] == [f"Bundle b: {message}"]
+    assert place(result, "b-podman-0")

@@ -125,7 +125,9 @@ def _unpack_network(ws: WorkingSet, rsc: Resource, launch: ContainerSettings, ne
         if source:
             launch.ports.append(Port(source, target or source))
         else:
-            config_error(ws, "resource", mapping, id=rsc.id, value="a port-mapping needs a port or a range")
+            config_error(
+                ws, "bundle-setting", mapping, id=rsc.id, value="ignoring a port-mapping with no port or range"
+            )
 
 
 def _unpack_storage(launch: ContainerSettings, storage: _Element | None) -> bool:
@@ -154,7 +156,7 @@ def _implicit_clone(
         if rsc.bundle.nreplicas_per_host > 1:
             config_error(
                 ws,
-                "resource",
+                "bundle-setting",
                 rsc.xml,
                 id=rsc.id,
                 value="replicas-per-host above 1 needs ip-range-start; using 1 instead",

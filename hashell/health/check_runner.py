@@ -60,7 +60,7 @@ def run_checks(context: Context) -> Iterator[Check]:
         return
     for id, check in _CHECKS.items():
         try:
-            yield from (result for result in check(context) if not _repeats_write_error(context, result))
+            yield from (result for result in check(context) if not _is_superseded(context, result))
         except HashellError as error:
             cause = error.diagnostics[0]
             yield Check(id, State.UNKNOWN, f"the {id} check could not be completed: {cause.text()}", cause.remedy())
@@ -72,7 +72,9 @@ def run_checks(context: Context) -> Iterator[Check]:
         yield Check("scope", State.NOTE, "the fence devices were not queried, as requested")
 
 
-def _repeats_write_error(context: Context, check: Check) -> bool:
-    """Return whether a host's finding concerns a CIB directory whose failed write the status already reports."""
+def _is_superseded(context: Context, check: Check) -> bool:
+    """Return whether a host check's result repeats or contradicts a failed or stalled CIB write in the status."""
+    if check.id == "storage" and check.state is State.OK:
+        return any(report.has_write_problem for report in context.board.storage)
     failing = (report.node for report in context.board.storage if report.error)
     return check.node in failing and is_about_cib_directory(check)

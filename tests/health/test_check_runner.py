@@ -16,7 +16,7 @@ from hashell.health import check_runner, failover
 from hashell.health.check_runner import run_checks
 from hashell.health.cluster_snapshot import Context, Scope
 from hashell.health.host_prerequisites import list_storage_requirements
-from hashell.health.results import Report, State
+from hashell.health.results import Check, Report, State
 from hashell.lightclass import replace
 from hashell.stack.wire.cib.storage_error_report import StorageReport
 from hashell.status.dashboard.problem_detection import problems_of
@@ -176,3 +176,14 @@ def test_a_full_cib_directory_is_reported_once(settle: Settle, monkeypatch: pyte
     checks = list(run_checks(context))
     assert {check.node for check in checks if "/cib " in check.message} == {"node2"}
     assert {check.node for check in checks if "/ring " in check.message} == {"node1", "node2"}
+
+
+@pytest.mark.parametrize(("error", "stall", "passes"), [("", 0, True), ("", 12, False), ("I/O error", 0, False)])
+def test_storage_passes_only_while_writes_succeed(
+    settle: Settle, monkeypatch: pytest.MonkeyPatch, error: str, stall: int, passes: bool
+) -> None:
+    context = settle()
+    context.board = replace(context.board, storage=(StorageReport("node1", error, stalled_seconds=stall),))
+    passed = Check("storage", State.OK, "the CIB can be stored")
+    monkeypatch.setitem(check_runner._CHECKS, "hosts", lambda _: [passed])
+    assert (passed in run_checks(context)) == passes

@@ -18,6 +18,7 @@ from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.ids import base_name
+from hashell.status.dashboard.informational_notices import explain_pending_nodes
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.status_model import Board
 from hashell.status.fencing_reasons import FencingReasons, diagnose_fencing
@@ -64,6 +65,7 @@ def wait_for_transition(
     goals: Sequence[Goal] | None = None,
     *,
     optional: Collection[str] = (),
+    until_joined: bool = False,
 ) -> ExitCode:
     """Wait until the DC has finished its transition, and return the exit code OK or TIMEOUT.
 
@@ -74,7 +76,8 @@ def wait_for_transition(
     HashellError is also raised if a goal was missed, or if a changed resource is not in its configured state. For a CIB
     file, return OK at once.
 
-    `optional` names resources that cause a warning instead of an error if they do not start.
+    `optional` names resources that cause a warning instead of an error if they do not start. With `until_joined`,
+    the wait also lasts until no node is pending.
     """
     if context.is_file:
         return ExitCode.OK
@@ -90,17 +93,21 @@ def wait_for_transition(
             context.note(f"  {words}")
 
     deadline, idle_since = time.monotonic() + seconds, None
+    pending: dict[str, str] = {}
     while context.run(follow_transition(context.cluster(), deadline - time.monotonic(), on_state=on_wait)):
         cib = context.cib()
         _refuse_stalled_transition(cib)
         board, idle_since = context.board(), idle_since or time.monotonic()
+        if until_joined and (pending := explain_pending_nodes(board)):
+            on_wait("; ".join(pending.values()))
+            continue
         required = _exempt_resources(board, optional)
         unmet = find_unmet_goals(cib, required, goals or ())
         may_resolve = unmet and (all(each.is_pending for each in unmet) or _is_outdated(context, cib))
         if may_resolve and time.monotonic() < idle_since + _PENDING_SECONDS:
             on_wait(f"{unmet[0].message} yet")
             continue
-        context.note("the cluster has settled")
+        context.note(_describe_idle_cluster(board))
         for each in find_unmet_goals(cib, board, [Goal(name, State.CONFIGURED) for name in optional]):
             if not each.is_pending:
                 context.tell(Warned(message=each.message, hint=f"`why {each.name}` shows the reason"))
@@ -114,10 +121,19 @@ def wait_for_transition(
             )
             raise HashellError(*(error.diagnostics[0] for error in errors))
         return ExitCode.OK
-    context.tell(
-        Warned(message=f"the cluster was still busy after {seconds:.0f} s", hint="`status` shows the pending actions")
-    )
+    if pending and (pending := explain_pending_nodes(context.board())):  # they may have joined since the DC was idle
+        message, hint = f"{', '.join(pending)} did not join within {seconds:.0f} s", f"see `why {min(pending)}`"
+    else:
+        message, hint = f"the cluster was still busy after {seconds:.0f} s", "`status` shows the pending actions"
+    context.tell(Warned(message=message, hint=hint))
     return ExitCode.TIMEOUT
+
+
+def _describe_idle_cluster(board: Board) -> str:
+    """Return the final message of a wait. A DC is also idle while pending nodes or missing quorum block its work."""
+    obstacles = [] if board.have_quorum else ["this partition has no quorum"]
+    obstacles += explain_pending_nodes(board).values()
+    return f"the cluster is idle, but {'; '.join(obstacles)}" if obstacles else "the cluster has settled"
 
 
 def _exempt_resources(board: Board, names: Collection[str]) -> Board:
@@ -175,8 +191,11 @@ def _refuse_new_failures(before: Board, after: Board) -> None:
         )
 
 
-def wait_for_startup(context: Context, seconds: float) -> ExitCode:
-    """Wait until the cluster accepts connections, then until it is idle. Raises HashellError."""
+def wait_for_startup(context: Context, seconds: float, *, until_joined: bool = False) -> ExitCode:
+    """Wait until the cluster accepts connections, then until it is idle. Raises HashellError.
+
+    With `until_joined`, the wait also lasts until no node is pending.
+    """
     deadline = time.monotonic() + seconds
     while True:
         try:
@@ -186,4 +205,5 @@ def wait_for_startup(context: Context, seconds: float) -> ExitCode:
                 raise
             time.sleep(_POLL_SECONDS)
         else:
-            return wait_for_transition(context, take_baseline(context), max(1.0, deadline - time.monotonic()))
+            baseline, left = take_baseline(context), max(1.0, deadline - time.monotonic())
+            return wait_for_transition(context, baseline, left, until_joined=until_joined)

@@ -126,7 +126,7 @@ def _operation_commands() -> tuple[Command, ...]:
                 "[NODE]\ncrash_test --split-brain [-y]\ncrash_test --fence-node [-y] NODE\n\nAsks for confirmation, "
                 "injects the fault, and reports each state change until the cluster has\nrecovered, for at most "
                 "three minutes. -l kills the daemon repeatedly for 20 s. --split-brain\nisolates this node for 30 s "
-                "and needs root.", ("crash-test",),
+                "and needs root. Nodes that were not online before the test need not\ncome online.", ("crash-test",),
                 grave=
                     "This injects a real fault into the running cluster.",
                     example="crash_test -y --kill-controld node1",
@@ -174,6 +174,8 @@ def cluster_level() -> Level:
                 "status",
                 tells=True, example="status", needs="embedded", crmsh="same"),
         Command("wait_for_startup", "cluster.lifecycle:wait", "wait until the cluster has started and is idle",
-                (Argument("SECONDS", optional=True),), "wait_for_startup [SECONDS]", ("wait-for-startup", "wait"),
+                (Argument("SECONDS", optional=True),),
+                "wait_for_startup [SECONDS]\n\nWaits until the DC is idle and no node is pending, but not for offline "
+                "nodes or quorum.\nExits with 124 after SECONDS (default: 60).", ("wait-for-startup", "wait"),
                 example="wait_for_startup 60", needs="embedded", crmsh="same"),
     ))  # fmt: skip

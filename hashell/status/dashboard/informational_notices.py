@@ -203,6 +203,17 @@ def describe_pending_node(node: str, puts_down: Sequence[str]) -> str:
     )
 
 
+def explain_pending_nodes(board: Board) -> dict[str, str]:
+    """Return, by name, why each pending node has not joined, with the fencing deadline if it runs no controller."""
+    return {
+        node.name: f"{missing.text} ({missing.deadline})"
+        if (missing := node.missing_controller) and not node.puts_down
+        else describe_pending_node(node.name, node.puts_down)
+        for node in board.nodes
+        if node.state == "pending"
+    }
+
+
 def _rejoin_notices(board: Board) -> Iterator[Problem]:
     for node in (each for each in board.nodes if each.puts_down):
         name = node.name

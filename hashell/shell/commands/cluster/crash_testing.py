@@ -7,7 +7,6 @@ import os
 import signal
 import subprocess
 import time
-from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -41,6 +40,10 @@ _SPLIT = "--split-brain"
 _SPLIT_SECONDS = 30
 _LEAST_SECONDS = 5.0
 _SECONDS = 180.0
+# How long each poll waits for the DC to report that it is idle.
+_IDLE_SECONDS = 5.0
+# Consecutive polls that must find the cluster recovered.
+_CALM_POLLS = 4
 
 
 def crash_test(session: Session, words: Arguments) -> ExitCode:
@@ -68,8 +71,7 @@ def crash_test(session: Session, words: Arguments) -> ExitCode:
             with contextlib.suppress(HashellError):  # the daemon has not restarted yet
                 _kill(session, options[0], names)
     session.connection.count_change()
-    before = {r.key: r.nodes for r in board.resources if r.nodes}
-    return _watch(session, before, _LEAST_SECONDS + _SPLIT_SECONDS * (options[0] == _SPLIT))
+    return _watch(session, board, _LEAST_SECONDS + _SPLIT_SECONDS * (options[0] == _SPLIT))
 
 
 def _isolate_host(session: Session) -> None:
@@ -146,7 +148,7 @@ def _process_name(pid: int) -> str:
         return ""
 
 
-def _watch(session: Session, before: dict[str, tuple[str, ...]], least: float) -> ExitCode:
+def _watch(session: Session, before: Board, least: float) -> ExitCode:
     """Print cluster state changes during a crash test, until the cluster recovers or the test times out.
 
     `least` is the minimum time to watch, in seconds.
@@ -160,7 +162,7 @@ def _watch(session: Session, before: dict[str, tuple[str, ...]], least: float) -
             seen = state
             session.note(f"{time.monotonic() - began:5.1f} s  {state}")
         calm = calm + 1 if well else 0
-        if calm >= 10 and time.monotonic() - began > least:
+        if calm >= _CALM_POLLS and time.monotonic() - began > least:
             session.out(f"recovered after at most {time.monotonic() - began:.0f} s")
             return ExitCode.OK
         time.sleep(0.3)
@@ -168,24 +170,33 @@ def _watch(session: Session, before: dict[str, tuple[str, ...]], least: float) -
     return ExitCode.ERROR
 
 
-def _check_recovery(session: Session, before: dict[str, tuple[str, ...]]) -> tuple[str, bool]:
-    look: Callable[[], Board] = lambda: session.board()  # noqa: E731
+def _check_recovery(session: Session, before: Board) -> tuple[str, bool]:
+    """Return a summary of the cluster's state, and whether the cluster has recovered to its state `before` the fault.
+
+    The DC must confirm the recovery, because the CIB keeps showing a healthy cluster while no controller updates it.
+    """
     try:
-        board = look()
+        state, is_restored = _compare_status(before, session.board())
+        if is_restored and not session.run(session.cluster().wait_idle(_IDLE_SECONDS)):
+            return "waiting for a DC to be elected or to finish its actions", False
     except HashellError as error:
         session.end_line()
         return error.diagnostics[0].text(), False
-    bad = [f"{n.name} {n.state}" for n in board.nodes if not n.healthy]
-    running = {r.key for r in board.resources if r.nodes}
-    stopped = [key for key in before if key not in running]
-    state = "; ".join(
-        filter(
-            None,
-            (
-                f"DC {board.dc or 'none'}",
-                ", ".join(bad) or "all nodes online",
-                f"stopped: {', '.join(stopped)}" if stopped else "",
-            ),
-        )
-    )
-    return state, bool(board.dc) and not bad and not stopped
+    return state, is_restored
+
+
+def _compare_status(before: Board, board: Board) -> tuple[str, bool]:
+    """Summarize `board`, and return whether it has a DC and every node and resource that was available `before`."""
+    from hashell.status.dashboard.informational_notices import explain_pending_nodes
+
+    pending = explain_pending_nodes(board)
+    earlier = {node.name: node.state for node in before.nodes}
+    unavailable = [node for node in board.nodes if not node.healthy]
+    nodes = [pending.get(node.name, f"{node.name} {node.state}") for node in unavailable]
+    running = {view.key for view in board.resources if view.nodes}
+    stopped = [view.key for view in before.resources if view.nodes and view.key not in running]
+    parts = [f"DC {board.dc or 'none'}", ", ".join(nodes) or "all nodes online"]
+    if stopped:
+        parts.append(f"stopped: {', '.join(stopped)}")
+    are_nodes_back = all(node.state == earlier.get(node.name) and node.state != "UNCLEAN" for node in unavailable)
+    return "; ".join(parts), bool(board.dc) and are_nodes_back and not stopped

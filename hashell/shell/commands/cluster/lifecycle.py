@@ -382,7 +382,7 @@ def wait(session: Session, words: list[str]) -> ExitCode:
     if running_pid(settings) and nodes_to_ask(settings):
         session.note("this host is a voter and is running; there are no resources to wait for")
         return ExitCode.OK
-    return wait_for_startup(session, float(text))
+    return wait_for_startup(session, float(text), until_joined=True)
 
 
 def _set_autostart(session: Session, words: Arguments, verb: str) -> ExitCode:

@@ -15,6 +15,7 @@ from hashell.stack.wire.corosync.ipc_clients import CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.status.membership.lease import expected_lease
 from hashell.status.membership.membership_queries import quorum, read_excluded_nodes, read_map, read_membership
+from hashell.status.membership.suspended_leases import list_suspended_leases
 from hashell.status.membership.troubleshooting_advice import CANNOT_JOIN
 
 _CRYPTO = ("totem.transport", "totem.secauth", "totem.crypto_hash", "totem.crypto_cipher")
@@ -76,7 +77,13 @@ def check_lease(context: Context) -> Iterator[Check]:
     lease = context.connection.run(expected_lease(context.source)) if context.has_real_hosts else None
     if lease is None:
         return
-    lease = lease.under(context.cib)
+    suspended = list_suspended_leases(context.cib) if lease.under(context.cib).held else []
+    lease = lease.under(context.cib, context.local_name)
+    for each in suspended:
+        if each.is_dc or each.node != context.local_name:
+            subject, scope = (f"the DC {each.node}", "all") if each.is_dc else (each.node, "its")
+            message = f"{subject} has no lease, so {scope} resources fail over only after fencing: {each.reason}"
+            yield Check("lease", State.NOTE, message, f"`{each.command}` changes that", each.node)
     names = {node.id: node.name for node in context.board.nodes}
     for nodeid, address in lease.doubles:
         node = names.get(str(nodeid), f"node {nodeid}")
@@ -86,6 +93,8 @@ def check_lease(context: Context) -> Iterator[Check]:
         message = f"traffic from {address} is blocked here, because this node was isolated"
         yield Check("lease", State.PROBLEM, message, _STALE_ADVICE.format(address), context.local_name)
     if lease.state != "muted":
+        if any(each.is_dc for each in suspended):
+            return
         can_have_lease = len(names) + len(context.board.voters) > 2
         advice = f"`{lease.remedy()}` changes that" if lease.remedy() and can_have_lease else ""
         yield Check("lease", State.OK if lease.held else State.NOTE, lease.text(), advice)

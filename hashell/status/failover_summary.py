@@ -5,14 +5,22 @@ A resource either starts elsewhere as soon as the node's fencing lease expires, 
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass
-from hashell.model.lease_policy import Obstacle, ObstacleReason, coverage_of
+from hashell.model.lease_policy import Coverage, Obstacle, ObstacleReason, coverage_of
 from hashell.model.lease_policy.agent_classification import Trait, trait_of
+from hashell.model.lease_policy.failover_before_fencing import active_histories
+from hashell.model.lease_policy.runtime_obstacles import (
+    find_active_without_lease,
+    find_member_to_unfence,
+    uses_unfencing,
+)
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_primitives, is_fencing_enabled
 from hashell.model.values.scalars import integer
+from hashell.status.membership.suspended_leases import SuspendedLease, list_suspended_leases
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -34,9 +42,12 @@ _BECAUSE = {
     ObstacleReason.REFUSED: "because {id} opts out with fencing-lease",
     ObstacleReason.NO_ADDRESS: "because {id} is not tied to a virtual IP",
     ObstacleReason.REMOTE: "because {id} runs Pacemaker Remote",
-    ObstacleReason.UNFENCING: "because {id} involves unfencing",
+    ObstacleReason.REMOTE_ADDRESS: "because {id} may run on a remote or guest node, which has no lease",
+    ObstacleReason.ACTIVE_WITHOUT_LEASE: "because it or a resource tied to it is active on {id}, which has no lease",
+    ObstacleReason.UNFENCING: "because {id} has not been unfenced yet",
 }
 _REMEDIES = {
+    ObstacleReason.REMOTE_ADDRESS: "`configure location {id}-on-members {id} rule -inf: '#kind' ne cluster` changes that",
     ObstacleReason.UNKNOWN: "if {id} keeps no data on shared disks: `resource meta {id} set fencing-lease yes`",
     ObstacleReason.REQUIRES: "`resource meta {id} delete requires` restores the default",
     ObstacleReason.REFUSED: "`resource meta {id} delete fencing-lease` restores the default",
@@ -58,12 +69,18 @@ class Takeover:
     starts: float = 0.0
     servers: float = 0.0  # the part of `starts` that cloning would save
     untimed: tuple[str, ...] = ()  # servers whose start time has not been measured yet
+    suspended: SuspendedLease | None = None  # a node whose lack of a lease delays the failover
+    is_delay_certain: bool = True  # False if it does so only when it becomes the DC
 
     def text(self, lease: LeaseView) -> str:
         """Describe what happens to the resource when its node is lost, and how to change that."""
         if not lease.spare:
             return "stays down when its node is lost: the cluster would lose quorum until a node returns"
         if lease.held and self.covered:
+            if self.suspended:
+                return self._describe_suspension(self.suspended)
+            if not lease.seconds:  # the queried node has no lease, so the duration is unknown
+                return "fails over before fencing when its node is lost (lease)"
             seconds = lease.seconds + _DISPATCH_SECONDS + self.starts
             more = f" plus the start time of {' '.join(self.untimed)}" if self.untimed else ""
             return f"is unavailable for about {seconds:.1f} s{more} when its node is lost (lease)"
@@ -79,6 +96,16 @@ class Takeover:
             ]
         return f"waits for {self.device or 'fencing'} when its node is lost, {'; '.join(filter(None, reasons))}"
 
+    def _describe_suspension(self, lease: SuspendedLease) -> str:
+        if self.is_delay_certain:
+            verb, node = "waits", f"the DC {lease.node}" if lease.is_dc else lease.node
+        else:
+            verb, node = "may wait", f"{lease.node} may become the DC and"
+        return (
+            f"{verb} for {self.device or 'fencing'} when its node is lost, because {node} has no lease: "
+            f"{lease.reason}; `{lease.command}` changes that"
+        )
+
     def advice(self) -> str:
         """Return advice on making this resource fail over faster, or "" if there is little to gain.
 
@@ -90,8 +117,11 @@ class Takeover:
         return ""
 
 
-def takeovers(cib: _Element) -> dict[str, Takeover]:
-    """Return the failover behaviour of each top-level primitive and group by id; empty if fencing is disabled."""
+def takeovers(cib: _Element, expired: Collection[int] = ()) -> dict[str, Takeover]:
+    """Return the failover behaviour of each top-level primitive and group by id; empty if fencing is disabled.
+
+    `expired` holds the ids of the lost nodes whose leases have expired.
+    """
     configuration = cib.find("configuration")
     query = CibQuery(cib)
     if configuration is None or not is_fencing_enabled(query):
@@ -100,18 +130,52 @@ def takeovers(cib: _Element) -> dict[str, Takeover]:
     devices = [each.get("id", "") for each in find_fence_primitives(query)]
     device = devices[0] if len(devices) == 1 else ""
     took = _start_times(cib) if coverage.covered else {}
+    obstacles = coverage.waiting | _find_runtime_obstacles(cib, coverage, expired)
+    suspended = list_suspended_leases(cib)
+    hosts = {each.get("id"): state for state in cib.iterfind("status/node_state") for each in active_histories(state)}
     found = {}
     for top in configuration.iterfind("resources/*"):
         members = [top] if top.tag == "primitive" else top.findall("primitive") if top.tag == "group" else []
         ids = [member.get("id", "") for member in members if not query.is_fence_device(member)]
         if ids:
-            covered = all(id in coverage.covered for id in ids)
-            waiting = next((coverage.waiting[id] for id in ids if id in coverage.waiting), None)
+            waiting = next((obstacles[id] for id in ids if id in obstacles), None)
+            covered = waiting is None and all(id in coverage.covered for id in ids)
+            delay = _find_delaying_node(cib, hosts.get(ids[0]), suspended if covered else [])
             serving = [each.get("id", "") for each in members if trait_of(query.agent(each)) is Trait.HARMLESS]
             servers, untimed = sum(took.get(id, 0.0) for id in serving), tuple(id for id in serving if id not in took)
             starts = sum(took.get(id, 0.0) for id in ids)
-            found[top.get("id", "")] = Takeover(top.get("id", ""), covered, device, waiting, starts, servers, untimed)
+            found[top.get("id", "")] = Takeover(
+                top.get("id", ""), covered, device, waiting, starts, servers, untimed, *delay
+            )
     return found
+
+
+def _find_runtime_obstacles(cib: _Element, coverage: Coverage, expired: Collection[int]) -> dict[str, Obstacle]:
+    """Map the covered resources that would wait for fencing in the cluster's current state to the reason."""
+    if uses_unfencing(cib) and (node := find_member_to_unfence(cib)):
+        return dict.fromkeys(coverage.covered, Obstacle(ObstacleReason.UNFENCING, node))
+    nodes = find_active_without_lease(cib, set(map(str, expired)))
+    return {
+        id: Obstacle(ObstacleReason.ACTIVE_WITHOUT_LEASE, nodes[min(active)])
+        for chain in coverage.chains
+        if (active := chain & nodes.keys())
+        for id in chain
+    }
+
+
+def _find_delaying_node(
+    cib: _Element, host: _Element | None, suspended: list[SuspendedLease]
+) -> tuple[SuspendedLease | None, bool]:
+    """Return the suspended lease that delays a failover from the node state `host`, and whether that is certain.
+
+    Both the lost node and the DC need a lease. If the DC itself is lost, any node may succeed it.
+    """
+    for each in sorted(suspended, key=lambda each: each.is_dc):
+        if each.is_dc or (host is not None and each.node == host.get("uname")):
+            return each, True
+    if suspended and (host is None or host.get("id") == cib.get("dc-uuid")):
+        return suspended[0], False
+    return None, True
 
 
 def changed_takeovers(before: _Element, after: _Element, lease: LeaseView) -> list[str]:
@@ -122,8 +186,8 @@ def changed_takeovers(before: _Element, after: _Element, lease: LeaseView) -> li
     now, then = lease.under(before), lease.under(after)
     if not now.held and not then.held:
         return []
-    old = {id: _comparison_key(each, now) for id, each in takeovers(before).items()}
-    new = takeovers(after).items()
+    old = {id: _comparison_key(each, now) for id, each in takeovers(before, lease.silent).items()}
+    new = takeovers(after, lease.silent).items()
     return [f"{id} {each.text(then)}" for id, each in new if old.get(id) != _comparison_key(each, then)]
 
 
@@ -132,7 +196,7 @@ def _comparison_key(takeover: Takeover, lease: LeaseView) -> tuple[object, ...]:
 
     Failover durations are left out, so that a difference in timing alone does not count as a change.
     """
-    return lease.held, lease.reason, takeover.covered, takeover.obstacle
+    return lease.held, lease.reason, takeover.covered, takeover.obstacle, takeover.suspended
 
 
 def _start_times(cib: _Element) -> dict[str, float]:

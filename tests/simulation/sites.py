@@ -64,11 +64,11 @@ DATABASE = Site(
 
 
 def add_remote_node(site: Site) -> Site:
-    """Return the site with a remote node that runs only `JOB`. A remote node disables fast failover."""
+    """Return the site with a remote node that runs only `JOB`."""
     connection = _primitive(REMOTE, "remote").replace("heartbeat", "pacemaker")
     constraints = (
         f'<rsc_location id="job-remote" rsc="{JOB}" node="{REMOTE}" score="INFINITY"/>'
         f'<rsc_location id="only-job" rsc-pattern="!^{JOB}$" node="{REMOTE}" score="-INFINITY"/>'
     )
     resources = site.resources + connection + _primitive(JOB)
-    return replace(site, resources=resources, constraints=site.constraints + constraints, covered=frozenset())
+    return replace(site, resources=resources, constraints=site.constraints + constraints)

@@ -55,16 +55,41 @@ def without_node(text: str, lease: LeaseView) -> str:
 @pytest.mark.parametrize(
     ("more", "reason"),
     [
-        ("primitive own systemd:own meta is-managed=false", "own is not managed; `resource manage own` changes that"),
-        ("node n2 attributes maintenance=true", "node n2 is in maintenance; `node ready n2` changes that"),
+        ("rsc_defaults is-managed=false", "all resources are not managed"),
         ("property fencing-lease=no", "fencing-lease=no; `configure property fencing-lease=auto` changes that"),
-        ("primitive far ocf:pacemaker:remote", "because far runs Pacemaker Remote"),
+        ("primitive far ocf:pacemaker:remote", "ip rule -inf: '#kind' ne cluster` changes that"),
     ],
 )
 def test_nothing_is_promised_where_everything_waits(more: str, reason: str) -> None:
     assert "unavailable for about 0.4 s" in without_node(SITE, LEASE)
     said = without_node(f"{SITE}{more}", LEASE)
     assert said.startswith("waits for fencing when its node is lost") and said.endswith(reason)
+
+
+@pytest.mark.parametrize(
+    ("host", "dc", "expected"),
+    [
+        (1, 3, "is unavailable for about 0.6 s"),
+        (
+            2,
+            3,
+            "waits for fencing when its node is lost, because n2 has no lease: old is not managed; `resource manage",
+        ),
+        (1, 2, "waits for fencing when its node is lost, because the DC n2 has no lease"),
+        (1, 1, "may wait for fencing when its node is lost, because n2 may become the DC"),
+    ],
+)
+def test_a_suspended_lease_is_reported_where_it_delays_the_failover(host: int, dc: int, expected: str) -> None:
+    histories = [history("old", "stop"), history("old")]
+    histories[host - 1] += history("ip") + STARTED
+    root = cib(f"{SITE}primitive old IPaddr2 meta is-managed=false", HERE, *histories)
+    root.set("dc-uuid", str(dc))
+    assert takeovers(root)["site"].text(LEASE.under(root)).startswith(expected)
+
+
+def test_a_member_that_awaits_unfencing_is_named() -> None:
+    said = without_node(f"{SITE}primitive fabric stonith:fence_scsi meta provides=unfencing", LEASE)
+    assert said.endswith("because n2 has not been unfenced yet")
 
 
 def test_nothing_is_promised_while_a_lease_is_of_no_use() -> None:

@@ -8,11 +8,14 @@ host. Such a service is *covered* by the lease. The rules are:
   is covered entirely or not at all: an address without its database is useless, and an NFS client would conclude that
   its files are gone.
 - A chain is covered if it has a virtual IP and all its other resources are known to be stateless
-(`agent_classification.py`). Storage, databases, promotable resources, containers and unknown agents wait for fencing,
-because the cluster cannot see whether they write to a shared disk. - A clone already runs on the other nodes and needs
-no failover. A chain that depends on a clone is covered unless the clone must wait. The clone's instances then start
-early too, since the chain would wait for them. - An explicit `requires` always applies. A resource with `quorum` or
-`nothing` never waits for fencing, so it prevents coverage only if it is storage. With `fencing`, the chain waits.
+  (`agent_classification.py`). Storage, databases, promotable resources, containers and unknown agents wait for
+  fencing, because the cluster cannot see whether they write to a shared disk.
+- A clone already runs on the other nodes and needs no failover. A chain that depends on a clone is covered unless the
+  clone must wait. The clone's instances then start early too, since the chain would wait for them.
+- An explicit `requires` always applies. A resource with `quorum` or `nothing` never waits for fencing, so it prevents
+  coverage only if it is storage. With `fencing` or `unfencing`, the chain waits.
+- A chain waits if its address can run on a remote node (`remote_placement.py`), and in some states of the cluster
+  (`runtime_obstacles.py`).
 
 The result reaches the scheduler as `requires=quorum` in its input. The stored configuration is never changed.
 """

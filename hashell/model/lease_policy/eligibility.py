@@ -6,12 +6,11 @@ from enum import StrEnum
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass, field
-from hashell.model.cib.node_kinds import NodeKind, remote_nodes
 from hashell.model.lease_policy.agent_classification import Trait, trait_of
 from hashell.model.lease_policy.dependency_chains import Chains
+from hashell.model.lease_policy.remote_placement import RemotePlacement
 from hashell.model.lease_policy.required_settings import allows_leases
 from hashell.model.lease_policy.resource_overrides import Overrides
-from hashell.model.query import CibQuery
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -24,11 +23,13 @@ class ObstacleReason(StrEnum):
     PROMOTABLE = "promotable"
     BUNDLE = "bundle"
     NAMESPACE = "namespace"
+    REMOTE = "remote"
     UNKNOWN = "unknown"
     REQUIRES = "requires"
     REFUSED = "refused"
     NO_ADDRESS = "no-address"
-    REMOTE = "remote"
+    REMOTE_ADDRESS = "remote-address"
+    ACTIVE_WITHOUT_LEASE = "active-without-lease"
     UNFENCING = "unfencing"
 
 
@@ -36,7 +37,8 @@ class ObstacleReason(StrEnum):
 class Obstacle:
     """The reason why a resource cannot fail over before fencing, and the id of the resource responsible.
 
-    That is the resource itself, or one linked to it by groups or constraints.
+    That is the resource itself, or one linked to it by groups or constraints. For `ACTIVE_WITHOUT_LEASE` and
+    `UNFENCING`, it is a node name.
     """
 
     why: ObstacleReason
@@ -52,7 +54,7 @@ class Coverage:
 
     covered: dict[str, str] = field(default_factory=dict)  # resource -> its virtual IP resource
     waiting: dict[str, Obstacle] = field(default_factory=dict)
-    beneath: set[str] = field(default_factory=set)  # cloned primitives that a covered resource depends on
+    chains: list[frozenset[str]] = field(default_factory=list)  # covered chains, with the clones they depend on
 
 
 def coverage_of(cib: _Element) -> Coverage:
@@ -64,11 +66,11 @@ def coverage_of(cib: _Element) -> Coverage:
     configuration = cib.find("configuration")
     if configuration is None or not allows_leases(configuration.find("crm_config")):
         return found
-    of_all = _find_global_obstacle(configuration)
     chains, overrides = Chains(configuration), Overrides(configuration)
+    remote = RemotePlacement(configuration, chains)
     for members, clones in chains.all():
         members = [id for id in members if not chains.query.is_fence_device(chains.primitives[id])]
-        obstacle, addresses = (of_all, []) if of_all else _assess_chain(chains, overrides, [*members, *clones])
+        obstacle, addresses = _assess_chain(chains, overrides, remote, [*members, *clones])
         address = next((id for id in addresses if id not in chains.cloned), "")
         for id in members:
             if obstacle is None and address:
@@ -76,7 +78,7 @@ def coverage_of(cib: _Element) -> Coverage:
             else:
                 found.waiting[id] = obstacle or Obstacle(ObstacleReason.NO_ADDRESS, id)
         if obstacle is None and address:
-            found.beneath.update(clones)
+            found.chains.append(frozenset((*members, *clones)))
     return found
 
 
@@ -89,7 +91,9 @@ def find_covered(cib: _Element) -> dict[str, str]:
     return coverage_of(cib).covered
 
 
-def _assess_chain(chains: Chains, overrides: Overrides, ids: list[str]) -> tuple[Obstacle | None, list[str]]:
+def _assess_chain(
+    chains: Chains, overrides: Overrides, remote: RemotePlacement, ids: list[str]
+) -> tuple[Obstacle | None, list[str]]:
     """Check whether resources that depend on each other may fail over before their lost node is fenced.
 
     Return (obstacle, ids of the virtual IP resources among them). The obstacle is the main reason why they must wait
@@ -101,11 +105,15 @@ def _assess_chain(chains: Chains, overrides: Overrides, ids: list[str]) -> tuple
         trait = trait_of(chains.query.agent(element))
         if trait is Trait.ADDRESS:
             addresses.append(id)
+            if remote.allows(id):
+                obstacles.append(Obstacle(ObstacleReason.REMOTE_ADDRESS, id))
         clone = chains.cloned.get(id)
         if clone is not None and chains.query.is_promotable(clone):
             why: ObstacleReason | None = ObstacleReason.PROMOTABLE
         elif trait is Trait.ADDRESS and overrides.has_namespace(element):
             why = ObstacleReason.NAMESPACE
+        elif id in remote.providers:
+            why = ObstacleReason.REMOTE
         else:
             why = _obstacle(element, trait, overrides.requires(element), overrides.lease(element))
         if why is not None:
@@ -130,20 +138,3 @@ def _obstacle(element: _Element, trait: Trait, requires: set[str], lease: set[st
     if lease and lease != {"yes"}:
         return ObstacleReason.REFUSED
     return ObstacleReason.UNKNOWN if trait is Trait.UNKNOWN and not requires and not lease else None
-
-
-def _find_global_obstacle(configuration: _Element) -> Obstacle | None:
-    """Return a reason why all resources must wait for fencing instead of failing over on lease expiry, or None.
-
-    The possible reasons are that the cluster uses unfencing, or has remote or guest nodes. In such a cluster, only the
-    scheduler can determine which nodes need fencing.
-    """
-    for node in remote_nodes(configuration):
-        if node.kind is not NodeKind.BUNDLE:  # a bundle node delays only its own resources
-            return Obstacle(ObstacleReason.REMOTE, node.name)
-    for pair in configuration.iter("nvpair"):
-        if pair.get("name") in ("provides", "requires") and pair.get("value") == "unfencing":
-            query = CibQuery(configuration)
-            users = (each for each in query.primitives() if pair in query.meta(each).sources())
-            return Obstacle(ObstacleReason.UNFENCING, next(users, pair).get("id", ""))
-    return None

@@ -57,12 +57,9 @@ def has_unmanaged_setting(element: _Element) -> bool:
 
     The cluster would not restart such a resource, so an expiring fencing lease must not block its traffic.
     """
-    return find_unmanaged_setting(element) is not None
+    return any(map(is_unmanaged_setting, element.iter("nvpair")))
 
 
-def find_unmanaged_setting(element: _Element) -> _Element | None:
-    """Return the first nvpair under the element that disables is-managed or enables maintenance, or None."""
-    left_when = {"is-managed": False, "maintenance": True}
-    return next(
-        (e for e in element.iter("nvpair") if is_true(e.get("value")) is left_when.get(e.get("name", ""))), None
-    )
+def is_unmanaged_setting(pair: _Element) -> bool:
+    """Return whether an nvpair disables is-managed or enables maintenance."""
+    return (pair.get("name"), is_true(pair.get("value"))) in (("is-managed", False), ("maintenance", True))

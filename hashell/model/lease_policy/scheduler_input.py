@@ -19,6 +19,12 @@ from hashell.model.lease_policy.failover_before_fencing import (
 )
 from hashell.model.lease_policy.pending_stops import avoid_stopping_instances
 from hashell.model.lease_policy.resource_overrides import Overrides
+from hashell.model.lease_policy.runtime_obstacles import (
+    find_active_without_lease,
+    find_member_to_unfence,
+    find_remote_node_ids,
+    uses_unfencing,
+)
 from hashell.model.lease_policy.unclean_nodes import any_failure_fences, find_possibly_unclean, is_member
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import is_fencing_enabled
@@ -41,6 +47,8 @@ class SchedulerInputPreparer:
         self._stamp: tuple[str | None, ...] = ()
         self.covered: frozenset[str] = frozenset()  # resources that may fail over on the lease alone
         self._eased: frozenset[str] = frozenset()
+        self._chains: list[frozenset[str]] = []
+        self._uses_unfencing = False
         self._movable: frozenset[str] = frozenset()
         self._strict = False  # any failure can cause fencing
 
@@ -66,21 +74,27 @@ class SchedulerInputPreparer:
     def ease(self, cib: _Element, silent: Collection[int]) -> bool:
         """Let eligible resources fail over before fencing, by setting requires=quorum in the scheduler's input.
 
-        `silent` holds the ids of the nodes whose fencing leases have expired. Nothing is changed if any other node may
-        be unclean, because that node could still be serving clients. Returns whether early failover was allowed.
+        `silent` holds the ids of the nodes whose fencing leases have expired. Nothing is changed if any other cluster
+        node may be unclean, because that node could still be serving clients. A remote node delays only the chains that
+        are active on it. Returns whether early failover was allowed.
         """
         if not silent or not is_true(cib.get("have-quorum")):
             return False
         self.analyse_configuration(cib)
-        doubtful = find_possibly_unclean(cib, strict=self._strict)
+        doubtful = find_possibly_unclean(cib, strict=self._strict) - find_remote_node_ids(cib)
         if not self.covered or not doubtful or not doubtful <= {str(node) for node in silent}:
             return False
-        for element in _find_resources(cib, self._eased):
+        if self._uses_unfencing and find_member_to_unfence(cib):
+            return False
+        unblocked = find_active_without_lease(cib, set(map(str, silent))).keys()
+        chains = [chain for chain in self._chains if unblocked.isdisjoint(chain)]
+        eased = self._eased if chains == self._chains else _select_eased(cib, chains)
+        for element in _find_resources(cib, eased):
             # No id-ref: like Pacemaker's, the scheduler does not resolve references from inside a clone.
             word = f"{element.get('id')}-lease"
             block = etree.SubElement(element, "meta_attributes", id=word)
             etree.SubElement(block, "nvpair", id=f"{word}-requires", name="requires", value="quorum")
-        return True
+        return bool(chains)
 
     def taken_over(self, cib: _Element, returning: Collection[int] = ()) -> list[_Element]:
         """Return the lost nodes' operation histories for resources that have already failed over to another node.
@@ -117,11 +131,17 @@ class SchedulerInputPreparer:
         coverage = coverage_of(cib)
         self.covered = frozenset(coverage.covered)
         # An address waits for all instances of its web server, including one starting on a node that just joined.
-        self._eased = frozenset(_find_default_requires(cib, self.covered | coverage.beneath))
+        self._chains, self._eased = coverage.chains, _select_eased(cib, coverage.chains)
+        self._uses_unfencing = uses_unfencing(cib)
         # Without fencing, the scheduler already ignores the resources of a lost node.
         self._movable = frozenset(find_early_failover_candidates(cib) if is_fencing_enabled(CibQuery(cib)) else ())
         self._strict = any_failure_fences(cib)
         self._stamp = stamp if None not in stamp[:2] else ()
+
+
+def _select_eased(cib: _Element, chains: Iterable[frozenset[str]]) -> frozenset[str]:
+    """Return the ids of the resources that need requires=quorum for these chains to start before fencing."""
+    return frozenset(_find_default_requires(cib, {id for chain in chains for id in chain}))
 
 
 def _find_default_requires(cib: _Element, ids: Collection[str]) -> Iterator[str]:

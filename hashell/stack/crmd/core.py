@@ -35,6 +35,7 @@ from hashell.stack.crmd.election import Member
 from hashell.stack.crmd.executor.start_dependency_check import REFUSAL_TIMER
 from hashell.stack.crmd.failover.lease_recovery import HELD, MUTED
 from hashell.stack.crmd.failover.lease_recovery import TIMER as LEASE_RECOVERY_TIMER
+from hashell.stack.crmd.failover.lease_request import TIMER as LEASE_REQUEST_TIMER
 from hashell.stack.crmd.failover.on_demand_planner import BELATED_TIMER
 from hashell.stack.crmd.failover.planner import QUIET_TIMER
 from hashell.stack.crmd.fencing.late_results import FencingTiming
@@ -207,6 +208,8 @@ class Controller(StateMachine):
             self.startup.read_options()
             self.standing.reconfigured()
             self.belated.look()
+        else:
+            self.startup.lease_request.handle_status_change(diff)
         if self._history_replaced(notification, diff):
             self.lrm.write_again()
         self.preparation.settle()
@@ -428,6 +431,7 @@ class Controller(StateMachine):
             RECORD_TIMER: self.fencing.write_again,
             RETRY_TIMER: self.scheduling.retry,
             LEASE_RECOVERY_TIMER: self.lease_recovery.end_lease_wait,
+            LEASE_REQUEST_TIMER: self.startup.lease_request.check_suspension,
             REFUSAL_TIMER: self.lrm.start_guard.answer,
             REJOIN_TIMER: self.rejoining.look,
             SHUTDOWN_REQUEST_TIMER: self._verify_shutdown_request,

@@ -5,10 +5,10 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.model.cib.document import CallOption
-from hashell.model.lease_policy.required_settings import allows_leases, has_unmanaged_setting, ignores_quorum
 from hashell.model.operation.history import was_active
 from hashell.model.text.xml_format import xpath_literal
-from hashell.stack.crmd.io_effects import OpenIpc, WantLease
+from hashell.stack.crmd.failover.lease_request import LeaseRequest
+from hashell.stack.crmd.io_effects import OpenIpc
 from hashell.stack.crmd.options import Options
 from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.state_machine_tables import State
@@ -16,8 +16,6 @@ from hashell.stack.election.core import Election
 from hashell.stack.io_effects import SetTimer
 
 _NO_SUCH_SECTION = -6
-# Attributes that can make a resource or node unmanaged, anywhere in the CIB.
-_UNMANAGED_XPATH = "//nvpair[@name='is-managed' or @name='maintenance']"
 
 
 class Startup:
@@ -31,7 +29,7 @@ class Startup:
         self._stop_wanted = False
         self._left_behind = False
         self.leaves = False  # this controller was started only to shut its node down
-        self._hands_off = False
+        self.lease_request = LeaseRequest(context)
 
     def query_initial_state(self) -> None:
         """Request the CIB data that a starting controller needs: feature set, cluster options and local history.
@@ -52,18 +50,12 @@ class Startup:
             self._left_behind |= any(was_active(resource) for resource in lrm.iter("lrm_resource"))
 
     def read_options(self) -> None:
-        """Read the cluster options from the CIB, and check whether any resource is unmanaged.
+        """Read the cluster options from the CIB, and check whether this node should hold a fencing lease.
 
-        This runs at start-up and after configuration changes. Fencing leases are disabled while anything is unmanaged.
-        An expired lease blocks a virtual IP's traffic, and the cluster would never recover an unmanaged resource from
-        that state.
+        This runs at start-up and after configuration changes.
         """
-        self.ctx.cib("cib_query", _UNMANAGED_XPATH, None, CallOption.XPATH, self._managed_read)
+        self.lease_request.check_suspension()
         self.ctx.cib("cib_query", "crm_config", None, 0, self._options_read)
-
-    def _managed_read(self, rc: int, found: etree._Element | None) -> None:
-        if rc in (0, _NO_SUCH_SECTION):
-            self._hands_off = found is not None and has_unmanaged_setting(found)
 
     def _options_read(self, rc: int, crm_config: etree._Element | None) -> None:
         if rc not in (0, _NO_SUCH_SECTION):
@@ -71,7 +63,7 @@ class Startup:
         else:
             self.ctx.options = Options.read(crm_config)
             self.election.timeout_seconds = self.ctx.options.election_timeout
-            self.ctx.emit(WantLease(allows_leases(crm_config) and not self._hands_off, ignores_quorum(crm_config)))
+            self.lease_request.set_options(crm_config)
         first, self._configured = not self._configured, True
         if first and self._stop_wanted:
             self._begin_shutdown()

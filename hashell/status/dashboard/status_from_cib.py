@@ -255,7 +255,8 @@ def _find_missing_lease(cib: etree._Element, lease: LeaseView | None) -> LeaseVi
     wanted = CibQuery(cib).options().get("fencing-lease", "").lower() == "auto"
     if lease is None or lease.held or not (wanted or lease.state == "muted"):
         return None
-    return lease.under(cib)
+    configured = lease.under(cib)
+    return None if configured.held else configured
 
 
 def node_state(node: Node) -> str:

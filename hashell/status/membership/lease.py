@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING
 
 from hashell.client.cluster_selection import LiveSource, Source
 from hashell.lightclass import dataclass, replace
-from hashell.model.lease_policy.required_settings import find_forbidding_option, find_unmanaged_setting
+from hashell.model.lease_policy.required_settings import find_forbidding_option
+from hashell.model.lease_policy.suspension import Suspensions
 from hashell.model.lease_policy.unclean_nodes import is_member
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_fencing_method
@@ -17,6 +18,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync.ipc_clients import CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.status.membership.membership_queries import RING_QUERY_TIMEOUT, quorum, read_map
+from hashell.status.membership.suspended_leases import describe_cause, list_suspended_leases
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -62,12 +64,13 @@ class LeaseView:
     def held(self) -> bool:
         return self.state == "held" and not self.reason
 
-    def under(self, cib: _Element) -> LeaseView:
+    def under(self, cib: _Element, node: str = "") -> LeaseView:
         """Return this node's fencing lease state as it would be with the configuration in `cib`.
 
         If a setting such as `no-quorum-policy=ignore` disables leases, the result's `reason` field names that setting.
+        Without the name of this `node`, only settings that affect all nodes count.
         """
-        against, command = _find_lease_obstacle(cib)
+        against, command = _find_lease_obstacle(cib, node)
         if against and self.state != "muted":
             spare = self.spare or against == "no-quorum-policy=ignore"
             return replace(self, state="none", reason=against, command=command, spare=spare)
@@ -77,7 +80,8 @@ class LeaseView:
         """Return the nodes whose fencing leases have expired, or would expire if the given nodes were lost."""
         states = cib.iterfind("status/node_state")
         before = {state.get("uname", "") for state in states if integer_of(state, "id") in self.silent}
-        return before | set(lost if self.held else ())
+        is_suspended = any(each.is_dc or each.node in lost for each in list_suspended_leases(cib))
+        return before | set(lost if self.under(cib).held and not is_suspended else ())
 
     def remedy(self) -> str:
         """Return the hashell command to suggest when this node has no valid fencing lease, or "" if none helps."""
@@ -114,8 +118,8 @@ def uses_dlm(query: CibQuery) -> bool:
     )
 
 
-def _find_lease_obstacle(cib: _Element) -> tuple[str, str]:
-    """Find a setting in the CIB that disables fencing leases, and return (description, command to change it).
+def _find_lease_obstacle(cib: _Element, node: str) -> tuple[str, str]:
+    """Find a setting that disables all leases or that of `node`, and return (description, command to change it).
 
     The command is "" if none can be suggested. Both strings are "" if no setting disables leases.
     """
@@ -126,22 +130,9 @@ def _find_lease_obstacle(cib: _Element) -> tuple[str, str]:
         refused = name in _FENCING and not has_fencing_method(CibQuery(cib))
         refused |= name == "no-quorum-policy" and uses_dlm(CibQuery(cib))
         return option, "" if refused else f"configure property {name}={_PERMITTING_VALUES[name]}"
-    left = find_unmanaged_setting(cib)
-    if left is None:
-        return "", ""
-    above = (each for each in left.iterancestors() if each.get("id") and not each.tag.endswith("attributes"))
-    owner = next(above, None)
-    if owner is not None and owner.get("uname"):
-        return f"node {owner.get('uname')} is in maintenance", f"node ready {owner.get('uname')}"
-    if owner is not None and owner.tag == "template":
-        query = CibQuery(cib)
-        owner = next((each for each in query.primitives() if left in query.meta(each).sources()), owner)
-    maintained = left.get("name") == "maintenance"
-    state = "in maintenance" if maintained else "not managed"
-    if owner is None:
-        return f"all resources are {state}", ""
-    id = owner.get("id")
-    return f"{id} is {state}", f"resource maintenance {id} off" if maintained else f"resource manage {id}"
+    suspensions = Suspensions(cib)
+    cause = suspensions.find_cause(node) if node else suspensions.cluster_wide
+    return describe_cause(cause) if cause else ("", "")
 
 
 async def read_lease(settings: NodeSettings) -> LeaseView | None:

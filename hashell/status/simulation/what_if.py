@@ -103,7 +103,7 @@ def _describe_down(survival: FaultSimulator, outcome: Outcome) -> Iterator[str]:
 
 def _takeovers(survival: FaultSimulator, outcome: Outcome, lease: LeaseView) -> Iterator[str]:
     """Describe whether each recoverable resource on the lost nodes fails over immediately or waits for fencing."""
-    found = takeovers(survival.cib)
+    found = takeovers(survival.cib, lease.silent)
     for top in survival.usual.resources:
         struck = any(current_or_planned_node(leaf) in outcome.loss.nodes for leaf in top.leaves())
         if top.id in found and struck and not outcome.has_no_place_for(top):

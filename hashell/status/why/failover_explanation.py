@@ -20,7 +20,7 @@ def takeover_answers(cib: _Element, name: str, lease: LeaseView) -> list[Answer]
 
     The list has at most one item, and is empty if quorum is already lost.
     """
-    found = takeovers(cib)
+    found = takeovers(cib, lease.silent)
     above = [each.get("id", "") for each in cib.iterfind("configuration/resources/group") if _has(each, name)]
     takeover = next((found[id] for id in (name, *above) if id in found), None)
     if takeover is None or (cib.get("have-quorum") == "0" and not lease.under(cib).spare):

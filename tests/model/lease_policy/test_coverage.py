@@ -11,7 +11,7 @@ from lxml import etree
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.edit.apply import Mode, apply_statements
 from hashell.grammar.parse.parser import CrmParser
-from hashell.model.lease_policy import Obstacle, ObstacleReason, SchedulerInputPreparer, coverage_of, find_covered
+from hashell.model.lease_policy import ObstacleReason, SchedulerInputPreparer, coverage_of, find_covered
 from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import new_working_set
 from hashell.stack.pengine.unpack import unpack_cluster
@@ -125,19 +125,6 @@ def test_a_service_without_an_address_waits() -> None:
 )
 def test_some_clusters_have_no_use_for_a_lease(text: str) -> None:
     assert not find_covered(cib(SITE + text)) and not coverage_of(cib(SITE + text)).waiting
-
-
-@pytest.mark.parametrize(
-    ("text", "obstacle"),
-    [
-        ("primitive far ocf:pacemaker:remote", Obstacle(ObstacleReason.REMOTE, "far")),
-        ("primitive vm VirtualDomain meta remote-node=guest", Obstacle(ObstacleReason.REMOTE, "guest")),
-        ("primitive fabric stonith:fence_scsi meta provides=unfencing", Obstacle(ObstacleReason.UNFENCING, "fabric")),
-    ],
-)
-def test_in_some_clusters_everything_waits(text: str, obstacle: Obstacle) -> None:
-    found = coverage_of(cib(SITE + text))
-    assert not found.covered and found.waiting["web"] == obstacle
 
 
 def said(root: etree._Element, silent: Collection[int]) -> dict[str, bool]:

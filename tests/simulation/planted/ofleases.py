@@ -117,7 +117,7 @@ FAULTS = (
         "everything-counts-as-covered",
         "model.lease_policy.scheduler_input",
         "SchedulerInputPreparer.ease",
-        "in _find_resources(cib, self._eased)",
+        "in _find_resources(cib, eased)",
         'in cib.iterfind("configuration/resources/*")',
         "refusing_device",
     ),

@@ -13,7 +13,7 @@ OTHER = "a lease needs 3 nodes"
 
 def lease(text: str, view: LeaseView) -> LeaseView:
     """What a node's lease is with this configuration."""
-    return view.under(cib(text))
+    return view.under(cib(text), "n2")
 
 
 @pytest.mark.parametrize(
@@ -22,7 +22,7 @@ def lease(text: str, view: LeaseView) -> LeaseView:
         ("property fencing-lease=no", "fencing-lease=no"),
         ("property stonith-enabled=false", "stonith-enabled=false"),
         ("property no-quorum-policy=freeze", "no-quorum-policy=freeze"),
-        ("primitive web nginx meta maintenance=true", "web is in maintenance"),
+        ("primitive web IPaddr2 meta maintenance=true", "web is in maintenance"),
         ("rsc_defaults is-managed=false", "all resources are not managed"),
     ],
 )
@@ -38,7 +38,7 @@ def test_where_nothing_is_against_it_any_more_there_will_be_one() -> None:
 
 
 def test_the_command_that_helps_is_one_of_the_shell() -> None:
-    assert lease("primitive web nginx meta is-managed=no", LeaseView("held")).remedy() == "resource manage web"
+    assert lease("primitive web IPaddr2 meta is-managed=no", LeaseView("held")).remedy() == "resource manage web"
     assert lease("property maintenance-mode=on", LeaseView("held")).remedy() == "maintenance off"
     assert not LeaseView("held").remedy() and not LeaseView("none", OTHER).remedy()
 

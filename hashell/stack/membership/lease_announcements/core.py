@@ -160,8 +160,8 @@ class RingLease:
         age = raw - self._installed
         mute = lease.missing() if age > TERMS_TIMEOUT else ()
         lease.obstacle = self.refusal or (f"{self.name_of(mute[0])} has no lease" if mute else "")
-        if not self.wanted:
-            # Clients match the end of this text.
+        if not (self.wanted or self.refusal or (mute and lease.others)):
+            # Clients match the end of this text, and conclude that only the configuration prevents a lease.
             lease.obstacle = "fencing is off, something is in maintenance, or an option is against it"
         # Require two consecutive ticks, because after a reload the votes are updated shortly after the node list.
         goes_on = (self.node.quorate or self.alone) and self._is_ready()

@@ -546,7 +546,7 @@ def test_a_controller_of_another_kind_that_comes_later_finds_the_service_once() 
 @pytest.mark.parametrize(
     ("name", "value", "usual"), [("is-managed", "false", "true"), ("maintenance", "true", "false")]
 )
-def test_nobody_falls_silent_while_a_service_is_left_alone(name: str, value: str, usual: str) -> None:
+def test_only_the_host_of_an_unmanaged_service_suspends_its_lease(name: str, value: str, usual: str) -> None:
     """The cluster would not start it again."""
     world = SlowDevice()
     assert [world.hosts[n].wants_lease for n in world.up()] == [True] * 3
@@ -554,7 +554,7 @@ def test_nobody_falls_silent_while_a_service_is_left_alone(name: str, value: str
         meta = f'<meta_attributes id="x"><nvpair id="x1" name="{name}" value="{text}"/></meta_attributes>'
         world.configure("resources", f'<resources><group id="site">{meta}</group></resources>')
         world.run(1)
-        assert [world.hosts[n].wants_lease for n in world.up()] == [leased] * 3
+        assert [world.hosts[n].wants_lease for n in world.up()] == [True, leased, True]
 
 
 def test_what_a_member_puts_down_is_started_again() -> None:

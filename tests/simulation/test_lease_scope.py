@@ -1,0 +1,159 @@
+"""Fast failover beside maintenance, unfencing and remote nodes. The judge checks for duplicate addresses throughout."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+
+import pytest
+
+from tests.simulation.breeding import Copy
+from tests.simulation.cluster import Layout
+from tests.simulation.cluster_scenario import WITH_REMOTE, ClusterScenario
+from tests.simulation.node import Node
+from tests.simulation.sites import COLD, Site, pairs
+
+DELAYS = (0.0, 0.05, 0.15, 0.4)  #: from a commit to the partition; a lease changes within the last of them
+
+
+class Scenario(ClusterScenario):
+    """A calm cluster of three nodes whose fence device then fails, so that only the lease can move an address."""
+
+    def __init__(self, site: Site = COLD, layout: Layout | None = None) -> None:
+        super().__init__(6, rounds=0, site=site, layout=layout or Layout(3))
+        self.begin()
+        self.cluster.slow, self.cluster.power.failing = 0.0, 1.0
+        self.dc = self.stories._dc()
+        self.second, self.third = (node for node in self.cluster.nodes.values() if node is not self.dc)
+
+    def prefer(self, resource: str, node: Node, score: int = 100_000) -> None:
+        self.cluster.judge.touch(*self.cluster.nodes)
+        location = f'<rsc_location id="{resource}-{score}" rsc="{resource}" node="{node.name}" score="{score}"/>'
+        self.cluster.configure(self.dc.id, "constraints", f"<constraints>{location}</constraints>")
+        self.net.run(2.0)
+
+    def set_maintenance(self, id: str, value: str) -> None:
+        tag = "group" if id == "site" else "primitive"
+        meta = f'<meta_attributes id="{id}-rest">{pairs(id, maintenance=value)}</meta_attributes>'
+        self.cluster.configure(self.dc.id, "resources", f'<resources><{tag} id="{id}">{meta}</{tag}></resources>')
+
+    def list_unleased(self) -> list[Node]:
+        self.net.run(2.0)
+        return [node for node in self.cluster.nodes.values() if node.machine.filter.deadline is None]
+
+    def list_senders(self, address: str = "vip") -> list[Node]:
+        return [node for node in self.cluster.nodes.values() if node.machine.filter.speaks(address)]
+
+    def isolate(self, node: Node) -> bool:
+        """Cut a node off, and return whether another one takes over `vip` within two seconds."""
+        self.stories._cut_off(node)
+        return self.net.run_until(lambda: self.list_senders() not in ([], [node]), 2.0)
+
+
+@pytest.fixture(scope="module")
+def calm() -> Scenario:
+    scenario = Scenario()
+    scenario.prefer("site", scenario.second)
+    scenario.prefer("a", scenario.second)
+    scenario.prefer("b", scenario.third)
+    return scenario
+
+
+def run_in_copy(steps: Callable[[], None]) -> None:
+    assert Copy(steps).result()[1] == ""
+
+
+@pytest.mark.parametrize(("resource", "heir"), [("a", "third"), ("b", "dc"), ("b", "third")])
+def test_maintenance_of_another_resource_does_not_delay_failover(calm: Scenario, resource: str, heir: str) -> None:
+    def steps() -> None:
+        calm.prefer("site", getattr(calm, heir), 500)
+        calm.set_maintenance(resource, "true")
+        assert calm.list_unleased() == ([calm.third] if resource == "b" else [])
+        assert calm.isolate(calm.second)
+        assert calm.list_senders() == [getattr(calm, heir)]
+        calm.peace()
+
+    run_in_copy(steps)
+
+
+def test_a_node_in_maintenance_keeps_sending_while_isolated(calm: Scenario) -> None:
+    def steps() -> None:
+        calm.cluster.tell_attribute(calm.dc, calm.second, "maintenance", "true")
+        assert calm.list_unleased() == [calm.second]
+        assert not calm.isolate(calm.second)
+        assert calm.list_senders() == [calm.second]
+
+    run_in_copy(steps)
+
+
+def test_a_dc_without_a_lease_waits_for_fencing(calm: Scenario) -> None:
+    def steps() -> None:
+        calm.prefer("b", calm.dc)
+        calm.set_maintenance("b", "true")
+        assert calm.list_unleased() == [calm.dc]
+        assert not calm.isolate(calm.second)
+        calm.peace()
+
+    run_in_copy(steps)
+
+
+def test_maintenance_that_ends_during_a_partition_starts_nothing_early(calm: Scenario) -> None:
+    def steps() -> None:
+        calm.set_maintenance("site", "true")
+        assert calm.list_unleased() == [calm.second]
+        calm.isolate(calm.second)
+        calm.set_maintenance("site", "false")
+        calm.net.run(4.0)
+        assert calm.cluster.holders("vip") == [calm.second.name] and calm.list_senders() == [calm.second]
+        calm.peace()
+        assert not calm.list_unleased()
+
+    run_in_copy(steps)
+
+
+@pytest.mark.parametrize("delay", DELAYS)
+@pytest.mark.parametrize(("before", "after"), [("false", "true"), ("true", "false")])
+def test_a_partition_may_race_with_maintenance(calm: Scenario, before: str, after: str, delay: float) -> None:
+    def steps() -> None:
+        calm.set_maintenance("site", before)
+        calm.net.run(2.0)
+        calm.set_maintenance("site", after)
+        calm.net.run(delay)
+        calm.isolate(calm.second)
+        calm.net.heal()
+        calm.net.run(5.0)
+        print("RACE", after, delay, calm.cluster.holders("vip"), [n.name for n in calm.list_senders()], flush=True)
+        assert calm.cluster.holders("vip") == [node.name for node in calm.list_senders()], "it is active but blocked"
+        calm.set_maintenance("site", "false")
+        calm.peace()
+        assert len(calm.list_senders()) == 1 and not calm.list_unleased()
+
+    run_in_copy(steps)
+
+
+@pytest.mark.parametrize("is_older", [False, True], ids=["current", "older_release"])
+def test_an_address_fails_over_from_the_host_of_a_remote_connection(
+    is_older: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A returning node of release 1.0 or 1.1 considers nothing covered in such a cluster."""
+    if is_older:
+        monkeypatch.setattr("hashell.stack.crmd.failover.lease_recovery.find_covered", lambda _cib: {})
+    scenario = Scenario(layout=WITH_REMOTE)
+    host = scenario.cluster.remote.sockets[0].node
+    scenario.prefer("site", host)
+    scenario.prefer("far", host)
+    assert scenario.list_senders() == [host]
+    assert scenario.isolate(host)
+    scenario.peace()
+
+
+def test_only_stateless_services_fail_over_early_with_unfencing() -> None:
+    meta = f'<meta_attributes id="fabric-meta">{pairs("fabric", provides="unfencing")}</meta_attributes>'
+    fabric = f'<primitive id="fabric" class="stonith" type="fence_power">{meta}</primitive>'
+    scenario = Scenario(replace(COLD, resources=COLD.resources + fabric))
+    scenario.prefer("site", scenario.second)
+    scenario.prefer("a", scenario.second)
+    assert scenario.isolate(scenario.second)
+    scenario.net.run(2.0)
+    assert set(scenario.cluster.holders("a")) <= {scenario.second.name}
+    scenario.peace()

@@ -9,6 +9,7 @@ from collections.abc import Collection
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass
+from hashell.model.cib.node_kinds import list_bundle_nodes
 from hashell.model.lease_policy import Coverage, Obstacle, ObstacleReason, coverage_of
 from hashell.model.lease_policy.agent_classification import Trait, trait_of
 from hashell.model.lease_policy.failover_before_fencing import active_histories
@@ -47,7 +48,7 @@ _BECAUSE = {
     ObstacleReason.UNFENCING: "because {id} has not been unfenced yet",
 }
 _REMEDIES = {
-    ObstacleReason.REMOTE_ADDRESS: "`configure location {id}-on-members {id} rule -inf: '#kind' ne cluster` changes that",
+    ObstacleReason.REMOTE_ADDRESS: "`configure location {id}-members {id} rule -inf: '#kind' ne cluster` changes that",
     ObstacleReason.UNKNOWN: "if {id} keeps no data on shared disks: `resource meta {id} set fencing-lease yes`",
     ObstacleReason.REQUIRES: "`resource meta {id} delete requires` restores the default",
     ObstacleReason.REFUSED: "`resource meta {id} delete fencing-lease` restores the default",
@@ -155,12 +156,15 @@ def _find_runtime_obstacles(cib: _Element, coverage: Coverage, expired: Collecti
     if uses_unfencing(cib) and (node := find_member_to_unfence(cib)):
         return dict.fromkeys(coverage.covered, Obstacle(ObstacleReason.UNFENCING, node))
     nodes = find_active_without_lease(cib, set(map(str, expired)))
-    return {
-        id: Obstacle(ObstacleReason.ACTIVE_WITHOUT_LEASE, nodes[min(active)])
-        for chain in coverage.chains
-        if (active := chain & nodes.keys())
-        for id in chain
-    }
+    causes = {id: Obstacle(ObstacleReason.ACTIVE_WITHOUT_LEASE, node) for id, node in nodes.items()}
+    # Nothing is probed on a bundle node, so every start waits until that node is fenced along with its host.
+    bundles = {node.name: node.resource for bundle in cib.iter("bundle") for node in list_bundle_nodes(bundle)}
+    for state in cib.iterfind("status/node_state") if bundles else ():
+        active = {each.get("id", "") for each in active_histories(state)}
+        if hosted := active & bundles.keys():
+            obstacle = Obstacle(ObstacleReason.BUNDLE, bundles[min(hosted)])
+            causes |= dict.fromkeys(active & coverage.covered.keys(), obstacle)
+    return {id: causes[min(ids)] for chain in coverage.chains if (ids := chain & causes.keys()) for id in chain}
 
 
 def _find_delaying_node(

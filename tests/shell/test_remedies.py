@@ -18,7 +18,7 @@ from hashell.status.dashboard.snapshot import snapshot_of
 from hashell.status.dashboard.status_model import Board
 from hashell.status.membership.lease import LeaseView
 from tests.hashellcommand import Hashell
-from tests.model.lease_policy.test_coverage import cib
+from tests.model.lease_policy.test_coverage import cib, history
 from tests.status.clusters import cluster
 
 NOW = 1_700_000_100.0
@@ -105,13 +105,13 @@ def test_every_problem_names_a_command_that_there_is(problem: Problem) -> None:
         "primitive power stonith:fence_embedded\nproperty stonith-enabled=false",
         "property maintenance-mode=true",
         "property no-quorum-policy=freeze",
-        "node n1 attributes maintenance=true",
-        "primitive web nginx meta maintenance=true",
-        "primitive web nginx meta is-managed=false",
+        "primitive web IPaddr2\nnode n1 attributes maintenance=true",
+        "primitive web IPaddr2 meta maintenance=true",
+        "primitive web IPaddr2 meta is-managed=false",
     ],
 )
 def test_a_missing_lease_names_a_command_that_there_is(against: str) -> None:
-    check(LeaseView("held").under(cib(against)).remedy())
+    check(LeaseView("held").under(cib(against, on_first=history("web")), "n1").remedy())
 
 
 def test_a_mute_node_names_a_command_that_there_is() -> None:

@@ -71,6 +71,7 @@ def test_maintenance_of_another_resource_does_not_delay_failover(calm: Scenario,
         assert calm.list_unleased() == ([calm.third] if resource == "b" else [])
         assert calm.isolate(calm.second)
         assert calm.list_senders() == [getattr(calm, heir)]
+        calm.set_maintenance(resource, "false")
         calm.peace()
 
     run_in_copy(steps)
@@ -92,6 +93,7 @@ def test_a_dc_without_a_lease_waits_for_fencing(calm: Scenario) -> None:
         calm.set_maintenance("b", "true")
         assert calm.list_unleased() == [calm.dc]
         assert not calm.isolate(calm.second)
+        calm.set_maintenance("b", "false")
         calm.peace()
 
     run_in_copy(steps)
@@ -122,7 +124,6 @@ def test_a_partition_may_race_with_maintenance(calm: Scenario, before: str, afte
         calm.isolate(calm.second)
         calm.net.heal()
         calm.net.run(5.0)
-        print("RACE", after, delay, calm.cluster.holders("vip"), [n.name for n in calm.list_senders()], flush=True)
         assert calm.cluster.holders("vip") == [node.name for node in calm.list_senders()], "it is active but blocked"
         calm.set_maintenance("site", "false")
         calm.peace()

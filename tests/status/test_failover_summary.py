@@ -87,6 +87,14 @@ def test_a_suspended_lease_is_reported_where_it_delays_the_failover(host: int, d
     assert takeovers(root)["site"].text(LEASE.under(root)).startswith(expected)
 
 
+def test_a_bundle_node_delays_the_services_of_its_host() -> None:
+    bundle = '<bundle id="box"><docker image="x"/><primitive id="inner" class="systemd" type="own"/></bundle>'
+    for here, there in ((history("box-0"), ""), ("", history("box-0"))):
+        root = cib(SITE, HERE, STARTED + here, there)
+        root.find("configuration/resources").append(etree.fromstring(bundle))
+        assert ("containers of box" in takeovers(root)["site"].text(LEASE)) == bool(here)
+
+
 def test_a_member_that_awaits_unfencing_is_named() -> None:
     said = without_node(f"{SITE}primitive fabric stonith:fence_scsi meta provides=unfencing", LEASE)
     assert said.endswith("because n2 has not been unfenced yet")

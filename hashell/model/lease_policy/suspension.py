@@ -1,7 +1,7 @@
 """Determines which nodes give up their fencing lease because of maintenance or unmanaged resources.
 
 An expired lease blocks all of a node's virtual IPs until the cluster restarts them. The cluster cannot restart an
-address that is unmanaged, or is tied to an unmanaged resource. So a node that may run such a service suspends its lease.
+address that is unmanaged, or is tied to an unmanaged resource. A node that may run such a service suspends its lease.
 
 Safety does not depend on this result: peers rely only on the lease that a node has announced.
 """

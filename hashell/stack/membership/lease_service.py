@@ -251,11 +251,11 @@ class LeaseHolder:
         """
         lease, cmap = self.ring.lease, self.host.node.cmap
         until = lease.until()
-        if until is None:
-            state, reason = "none", lease.obstacle
-        elif self._stale:
+        if self._stale:  # giving up the lease does not unblock these
             state = "muted"
             reason = f"the node was excluded from the membership, and {self._stale[0]} has not been restarted since"
+        elif until is None:
+            state, reason = "none", lease.obstacle
         else:
             state, reason = "held", ""
             if until <= not_before_now():

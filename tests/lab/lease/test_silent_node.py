@@ -21,6 +21,7 @@ primitive dev stonith:fence_slow params dev=x pcmk_host_list="node1 node2 node3"
 primitive ip IPaddr2 params ip={ADDRESS} cidr_netmask=24 op monitor interval=10s
 primitive web ocf:heartbeat:Dummy op monitor interval=10s
 group site ip web
+primitive unrelated ocf:heartbeat:Dummy meta is-managed=false
 """
 #: It needs so long that no takeover waits for it, unless it is out of order, and then it has failed.
 DEVICE = (
@@ -77,9 +78,33 @@ def test_an_address_that_a_person_has_put_on_another_node_is_told(hosts: list[Ho
 
         def seen(told: bool = told) -> bool:
             said = asked.run("hashell", "cluster", "health").stdout
-            return "this node has a lease" in said and (f"{other.name} has {ADDRESS}, too" in said) == told
+            return "this node has a lease" in said and (f"{other.name} has {ADDRESS}, which" in said) == told
 
         wait_for(f"the health after {verb}", seen, 30, 1)
+
+
+def test_only_the_host_of_an_unmanaged_address_suspends_its_lease(hosts: list[Host]) -> None:
+    (active,) = holders(hosts)
+    other = next(host for host in hosts if host is not active)
+
+    def list_unleased() -> list[Host]:
+        return [host for host in hosts if "held" not in host.run("corosync-cmapctl", "-g", STATE).stdout]
+
+    other.run("hashell", "resource", "unmanage", "site", check=True)
+    wait_for("one suspended lease", lambda: list_unleased() == [active], 30)
+    assert f"{active.name} has no lease" in other.run("hashell", "cluster", "health").stdout
+    assert "site is not managed" in active.run("hashell", "cluster", "health").stdout
+    other.run("hashell", "resource", "manage", "site", check=True)
+    wait_for("all leases", lambda: not list_unleased(), 30)
+
+
+def test_why_gives_the_ban_that_restores_fast_failover_beside_a_remote_node(hosts: list[Host]) -> None:
+    host = hosts[0]
+    remote = ("primitive", "far", "ocf:pacemaker:remote", "params", "server=127.0.0.1", "meta", "target-role=Stopped")
+    host.run("hashell", "-F", "-w", "configure", *remote, check=True, timeout=120)
+    (command,) = re.findall(r"`(?:hashell )?(configure location [^`]*)`", host.run("hashell", "why", "site").stdout)
+    host.run("sh", "-c", f"hashell -w {command}", check=True, timeout=120)
+    assert "when its node is lost (lease)" in host.run("hashell", "why", "site").stdout
 
 
 def test_a_node_that_nobody_can_fence_keeps_nothing_from_moving(hosts: list[Host]) -> None:

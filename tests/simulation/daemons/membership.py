@@ -110,7 +110,7 @@ class RingProcess(Process):
         gate, prefix = self.node.machine.filter, f"{KEYS}silent."
         on_card, now = gate.addresses.__contains__, self.node.monotonic
         mute = self._muteness.addresses(gate.stale, on_card, epoch=gate.epoch, leased=not gate.late, now=now)
-        state = "none" if self._lease.lease.until() is None else "muted" if mute else "held"
+        state = "muted" if mute else "none" if self._lease.lease.until() is None else "held"
         keys = self._lease.node.cmap.values
         return state, frozenset(n for n in self.world.nodes if f"{prefix}{n}" in keys)
 

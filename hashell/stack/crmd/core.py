@@ -32,6 +32,7 @@ from hashell.stack.crmd.compat.rejoin_after_fencing import REJOIN_TIMER
 from hashell.stack.crmd.compat.shutdown_delay_after_crash import INHERITANCE_TIMER
 from hashell.stack.crmd.dc_role import QUORUM_TIMER
 from hashell.stack.crmd.election import Member
+from hashell.stack.crmd.executor.pending_monitors import PENDING_MONITORS_TIMER
 from hashell.stack.crmd.executor.start_dependency_check import REFUSAL_TIMER
 from hashell.stack.crmd.failover.lease_recovery import HELD, MUTED
 from hashell.stack.crmd.failover.lease_recovery import TIMER as LEASE_RECOVERY_TIMER
@@ -214,8 +215,7 @@ class Controller(StateMachine):
             self.lrm.write_again()
         self.preparation.settle()
         self.te.counts.changed(diff)
-        done, state = self.te.graph.complete, self.ctx.state
-        if self.te.active and not (done and state not in (State.IDLE, State.TE, State.PE)):
+        if self._concerns_transition(diff):
             busy = bool(self.te.graph.pending())
             self.results.take(analyze_diff(diff, self._expected_down, busy=busy))
         renewed = notification.get("cib_op") in ("cib_replace", "cib_erase")
@@ -236,6 +236,14 @@ class Controller(StateMachine):
             )
             self.ctx.raise_input("ELECTION")
         return self._finish()
+
+    def _concerns_transition(self, diff: etree._Element) -> bool:
+        """Return whether this node is the DC and must check a CIB change for results and reasons to reschedule."""
+        if not self.te.active:
+            return False
+        if self.ctx.state in (State.IDLE, State.TE):  # a configuration change since the last input has already aborted
+            return not self.scheduling.attribute_usage.is_irrelevant(diff)
+        return self.ctx.state is State.PE or not self.te.graph.complete
 
     def _log_failures(self, diff: etree._Element) -> None:
         """Log the operation failures in a CIB diff, whichever node they occurred on.
@@ -426,6 +434,7 @@ class Controller(StateMachine):
             ELECTION_TIMER: lambda: self.members.apply_election_effects(self.election.timeout()),
             HOLD_TIMER: self.router.retry_membership_check,
             ANNOUNCE_TIMER: lambda: self.joiner.announce() if self.ctx.state is State.PEN else None,
+            PENDING_MONITORS_TIMER: self.lrm.pending_monitors.write_overdue,
             CIB_TIMER: self._expire_cib_requests,
             JOIN_RETRY_TIMER: self.join.again,
             RECORD_TIMER: self.fencing.write_again,

@@ -162,7 +162,7 @@ class ExecutorState:
     def find(self, done: Operation) -> int | None:
         """Return the request id of the running resource operation that a result belongs to, or None."""
         for token, op in self.running.items():
-            if (op.key, op.transition_key) == (done.key, done.transition_key):
+            if op.transition_key == done.transition_key and op.key == done.key:
                 return token
         return None
 

@@ -16,10 +16,12 @@ from hashell.model.cib.document import CallOption
 from hashell.model.operation import DEFAULT_TIMEOUT_MS, Operation, OperationResult, TransitionKey
 from hashell.model.operation.digest import operation_digest
 from hashell.model.operation.history import NO_UUID, is_from_failover_plan
+from hashell.model.query.agents import is_fence_agent
 from hashell.ra.address.fencing_lease_guard import SILENCED
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd.executor.history import CONNECTION, Resource
 from hashell.stack.crmd.executor.operations import NOT_YET, NodeExecutor, Requester, parse_operation_request
+from hashell.stack.crmd.executor.pending_monitors import PendingMonitors
 from hashell.stack.crmd.executor.start_dependency_check import StartGuard
 from hashell.stack.crmd.io_effects import AttrdClearFailures, ExecuteOperation, ExecutorEffect
 from hashell.stack.crmd.shared_controller_state import Context
@@ -40,6 +42,7 @@ class LocalExecutor(NodeExecutor):
         self._since_join: dict[str, tuple[Resource, Operation, str]] | None = None
         self.told_stopped: frozenset[str] = frozenset()  # reported as stopped; only their stops are recorded
         self.start_guard = StartGuard(context, self.state, lambda op, asker: self._refuse(op, asker, NOT_YET))
+        self.pending_monitors = PendingMonitors(context, self.state, super()._record_pending)
         self._connect = connect
         self._told_pending: set[str] = set()  # transition keys of the starts in progress at the last join
         self._taken_over: dict[int, str] = {}  # the DC's keys for running starts that it ordered afterwards
@@ -52,6 +55,7 @@ class LocalExecutor(NodeExecutor):
         The starts in progress are remembered too, because the DC may order them again.
         """
         self._since_join = {}
+        self.pending_monitors.discard()
         self.start_guard.joined()
         starts = ((token, op) for token, op in self.state.running.items() if op.action == "start")
         self._told_pending = {self._taken_over.get(token, op.transition_key) for token, op in starts}
@@ -194,7 +198,15 @@ class LocalExecutor(NodeExecutor):
             if self.state.resources.get(resource.id) is resource and not op.removed:
                 self._write(resource, op, origin)
 
+    def _record_pending(self, resource: Resource, pending: Operation) -> None:
+        # A transition may end before operations on fence devices and connections, leaving only their pending entries.
+        if pending.action == "monitor" and resource.agent != CONNECTION and not is_fence_agent(resource.agent.klass):
+            self.pending_monitors.defer(resource, pending)
+        else:
+            super()._record_pending(resource, pending)
+
     def _write(self, resource: Resource, op: Operation, origin: str) -> None:
+        self.pending_monitors.resolve_before(op)
         if resource.id in self.told_stopped and op.action != "stop":
             return
         if self._since_join is not None:

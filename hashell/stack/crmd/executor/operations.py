@@ -155,8 +155,7 @@ class NodeExecutor:
         wanted = is_from_failover_plan(op) or is_true(op.parameters.get("CRM_meta_record_pending", "true"))
         if op.action not in NOT_RECORDED and wanted:
             now = int(self.ctx.epoch)
-            pending = replace(op, result=replace(PENDING, run_time=now, change_time=now))
-            self._write(resource, pending, "do_lrm_rsc_op")
+            self._record_pending(resource, replace(op, result=replace(PENDING, run_time=now, change_time=now)))
         if op.interval_ms:
             for token, other in self.state.operations_of(op.resource):
                 if other.key == op.key:
@@ -170,6 +169,9 @@ class NodeExecutor:
             self._second_looks[token] = target
         self.order(ExecuteOperation(token, op), resource.agent)
         self._look_up(resource, op)  # last, because the executor handles requests sequentially
+
+    def _record_pending(self, resource: Resource, pending: Operation) -> None:
+        self._write(resource, pending, "do_lrm_rsc_op")
 
     def _look_up(self, resource: Resource, op: Operation) -> None:
         """Fetch a resource agent's metadata if it is not cached or the resource is being started.

@@ -16,6 +16,7 @@ from hashell.stack.crmd.fencing.requests import Fencing
 from hashell.stack.crmd.io_effects import InvokeScheduler
 from hashell.stack.crmd.membership.missing_node_attributes import UnwrittenAttributes
 from hashell.stack.crmd.membership.peers import JoinPhase, Peer
+from hashell.stack.crmd.scheduler.attribute_usage import AttributeUsage
 from hashell.stack.crmd.scheduler.failed_probes import FailedProbes
 from hashell.stack.crmd.scheduler.orphan_bundles import Bundles
 from hashell.stack.crmd.scheduler.stale_status_corrections import (
@@ -67,6 +68,7 @@ class Scheduling:
         self.standing = standing
         self.te = te
         self.fencing = fencing
+        self.attribute_usage = AttributeUsage()  #: of the last scheduler input
         self._bundles = Bundles()
         self._failed_probes = FailedProbes()
         self._query = 0
@@ -180,6 +182,7 @@ class Scheduling:
             return
         cib = move_to_new_document(root)
         self._prepare_input(cib)
+        self.attribute_usage = AttributeUsage.of(cib)
         self._awaited, self._first = self.ctx.reference("pe_calc", "dc"), None
         self._asked_at = self.ctx.now
         self.ctx.emit(InvokeScheduler(self._awaited, cib))

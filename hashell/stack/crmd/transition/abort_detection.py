@@ -162,10 +162,10 @@ def touches_history(diff: etree._Element, node_id: str) -> bool:
 def touches(diff: etree._Element, *sections: str) -> bool:
     """Return whether the diff creates, changes or deletes any of the named CIB sections."""
     for change in diff.iterchildren("change"):
-        path, element = change.get("path", ""), _element(change)
+        path = change.get("path", "")
         if any(f"/{section}" in path for section in sections):
             return True
-        if element is None or change.get("operation") != "create":
+        if change.get("operation") != "create" or (element := _element(change)) is None:
             continue
         if any(next(element.iter(section), None) is not None for section in sections):
             return True

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from functools import cache
 from pathlib import Path
 
 AGENTS = Path(__file__).parent / "agents"
@@ -36,6 +37,7 @@ def _ocf_files(provider: str) -> dict[str, Path]:
     return {name: ours[name] for name in FALLBACK_AGENTS[provider]} | _files(AGENTS / provider)
 
 
+@cache  # the package's files do not change, and every resource operation looks up its agent
 def _files(folder: Path) -> dict[str, Path]:
     return {p.name: p for p in folder.iterdir() if p.is_file() and p.name[0] not in "._"} if folder.is_dir() else {}
 

@@ -154,6 +154,13 @@ def copy_tree(element: etree._Element) -> etree._Element:
     return copy
 
 
+def copy_without_status(cib: etree._Element) -> etree._Element:
+    """Return a deep copy of a CIB without its status section, which is usually most of it."""
+    root = shallow_copy(cib)
+    root.extend(copy_tree(section) for section in cib if section.tag != "status")
+    return root
+
+
 def move_to_new_document(element: etree._Element) -> etree._Element:
     """Move an XML element's contents into a new document and return its root. This is cheaper than copying."""
     root = shallow_copy(element)

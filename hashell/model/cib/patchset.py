@@ -83,9 +83,15 @@ def create(
         found = changes(old, new)
     if not found:
         return None
-    patch = etree.Element("diff", format="2")
+    patch = assemble(attributes(old), new, found)
     if digest:
         patch.set("digest", digest_v2(new))
+    return patch
+
+
+def assemble(old: dict[str, str], new: etree._Element, found: list[etree._Element]) -> etree._Element:
+    """Wrap changes in a patchset that leads from a CIB with the root attributes `old` to the CIB `new`."""
+    patch = etree.Element("diff", format="2")
     version = etree.SubElement(patch, "version")
     for tag, cib in (("source", old), ("target", new)):
         side = etree.SubElement(version, tag)
@@ -106,7 +112,7 @@ def refresh_root(old: etree._Element, new: etree._Element, found: list[etree._El
         for change in found
         if change.get("operation") != "delete" and (change.get("operation"), change.get("path")) != ("modify", "/cib")
     ]
-    return deletes + compare_attributes(old, new, path_step(new)) + rest
+    return deletes + compare_attributes(attributes(old), new, path_step(new)) + rest
 
 
 def touches_configuration(found: list[etree._Element]) -> bool:
@@ -136,7 +142,7 @@ def _compare(
     `unequal` only affects speed. The top `unequal` levels of the tree are assumed to differ, and skip the quick test
     for identical subtrees.
     """
-    result = compare_attributes(old, new, path)
+    result = compare_attributes(attributes(old), new, path)
     old_children, new_children = list(old), list(new)
     old_of, new_of = _match(old_children, new_children)
     moved = _find_reordered_children(len(old_children), old_of)
@@ -240,9 +246,9 @@ class _Ranks:
         return total
 
 
-def compare_attributes(old: etree._Element, new: etree._Element, path: str) -> list[etree._Element]:
+def compare_attributes(before: dict[str, str], new: etree._Element, path: str) -> list[etree._Element]:
     """Return a list with the `modify` change for an element's attributes, or [] if they are unchanged."""
-    before, after = attributes(old), attributes(new)
+    after = attributes(new)
     if before == after and list(before) == list(after):
         return []
     names, old_names = list(after), list(before)

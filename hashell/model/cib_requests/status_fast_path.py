@@ -67,7 +67,7 @@ def _modify_single_path(cib: etree._Element, status: etree._Element, request: Ci
         return None
     if request.options & (CallOption.XPATH | CallOption.SCORE_UPDATE):
         return None
-    target, parent = xml_operations.find_by_tag_and_id(status, data), status
+    target, parent = _find_target(status, data), status
     if target is None and not request.options & CallOption.CAN_CREATE:
         return None
     path = _PathUpdate()
@@ -86,17 +86,24 @@ def _modify_single_path(cib: etree._Element, status: etree._Element, request: Ci
     return path.finish(cib)
 
 
+def _find_target(status: etree._Element, data: etree._Element) -> etree._Element | None:
+    """Return the status element that an update modifies, without searching the nodes' histories for a node state."""
+    is_node_state = data.tag == "node_state" and data.get("id") is not None
+    found = xml_operations.find_matching_child(status, data) if is_node_state else None
+    return xml_operations.find_by_tag_and_id(status, data) if found is None else found
+
+
 class _PathUpdate:
     """An in-place edit of the CIB's status section that can be undone or turned into a patchset."""
 
     def __init__(self) -> None:
-        self._changed: list[tuple[etree._Element, etree._Element]] = []
+        self._changed: list[tuple[dict[str, str], etree._Element]] = []  # with their previous attributes
         self._added: etree._Element | None = None
 
     def change(self, target: etree._Element, data: etree._Element) -> None:
         wanted = attributes(data)
         if differing := [(name, value) for name, value in wanted.items() if target.get(name) != value]:
-            self._changed.append((shallow_copy(target), target))
+            self._changed.append((attributes(target), target))
             for name, value in differing:
                 target.set(name, value)
 
@@ -107,7 +114,7 @@ class _PathUpdate:
 
     def is_within_limits(self) -> bool:
         """Return whether the elements that this status update wrote respect the CIB's depth and tag size limits."""
-        elements = [shallow_copy(target) for _, target in self._changed]
+        elements = [shallow_copy(target) if len(target) else target for _, target in self._changed]
         if self._added is not None:
             elements.append(self._added)
             if is_too_deep(self._added, LEVELS - sum(1 for _ in self._added.iterancestors())):
@@ -120,7 +127,7 @@ class _PathUpdate:
         for before, target in self._changed:
             for name in list(attributes(target)):
                 del target.attrib[name]
-            for name, value in attributes(before).items():
+            for name, value in before.items():
                 target.set(name, value)
 
     def finish(self, cib: etree._Element) -> CibOutcome:
@@ -131,10 +138,10 @@ class _PathUpdate:
             found.append(patchset.build_create_change(self._added))
         if not found:
             return CibOutcome(Rc.OK, cib)
-        root = shallow_copy(cib)
+        root = attributes(cib)
         cib.set("num_updates", str(counter(cib, "num_updates") + 1))
         found = patchset.compare_attributes(root, cib, "/cib") + found
-        return CibOutcome(Rc.OK, cib, None, patchset.create(root, cib, found=found))
+        return CibOutcome(Rc.OK, cib, None, patchset.assemble(root, cib, found))
 
 
 def _parts(request: CibRequest) -> list[CibRequest] | None:
@@ -173,7 +180,7 @@ def _scopes(cib: etree._Element, status: etree._Element, part: CibRequest) -> li
         target = xml_operations.find_by_attributes(status, data)
         parent = target.getparent() if target is not None else None
         return [parent] if parent is not None else []
-    target = xml_operations.find_by_tag_and_id(status, data)
+    target = _find_target(status, data)
     return [status if target is None else _narrow(target, data)]
 
 
@@ -201,7 +208,7 @@ class _StatusUpdate:
 
     def __init__(self, cib: etree._Element, status: etree._Element) -> None:
         self._cib, self._status = cib, status
-        self._root = shallow_copy(cib)
+        self._root = attributes(cib)
         self._saved: dict[etree._Element, etree._Element] = {}
         self._effective = False
 
@@ -272,7 +279,7 @@ class _StatusUpdate:
         deletes = [change for change in found if change.get("operation") == "delete"]
         rest = found[len(deletes) :]
         found = deletes + patchset.compare_attributes(self._root, self._cib, "/cib") + rest
-        return CibOutcome(Rc.OK, self._cib, None, patchset.create(self._root, self._cib, found=found))
+        return CibOutcome(Rc.OK, self._cib, None, patchset.assemble(self._root, self._cib, found))
 
 
 def _text(element: etree._Element) -> bytes:

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable
 
 from lxml import etree
 
-from hashell.model.cib.document import copy_tree
+from hashell.model.cib.document import copy_tree, copy_without_status
 from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.stack.cib.storage import CibNotWritten, CibStorage
@@ -68,7 +68,7 @@ class DiskWriter:
 
     async def _work(self) -> None:
         while self._waiting is not None:
-            document, self._waiting = copy_tree(self._waiting), None
+            document, self._waiting = copy_without_status(self._waiting), None
             self._wake.clear()
             serial, discarded = self._serial, tuple(self._discarded)
             self._writing_since = time.monotonic()

@@ -141,6 +141,8 @@ class SchedulerDaemon(Daemon[None]):
                         log.exception(
                             "the scheduler failed on a background request, such as precomputing a failover plan"
                         )
+        if self._considered is message:
+            self._considered = None  # it holds a whole CIB
         if client.connected:
             client.event(envelope.reply(message, graph, origin="handle_pecalc_request"))
 

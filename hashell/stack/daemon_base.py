@@ -231,12 +231,15 @@ class Daemon(Generic[Core]):
         lost: Callable[[], None],
         on_diff: Callable[[etree._Element | None], None] | None = None,
     ) -> None:
-        """Stay connected to the CIB manager as client `name`, reconnecting when it restarts."""
+        """Stay connected to the CIB manager as client `name`, reconnecting when it restarts.
+
+        With `on_diff`, the client keeps a copy of the CIB without operation history.
+        """
         from hashell.stack.wire.cib.client import CibClient, CibError  # a remote node has no CIB manager
 
         while True:
             gone = asyncio.Event()
-            self.cib = CibClient(self.settings, name, on_diff=on_diff, on_lost=gone.set)
+            self.cib = CibClient(self.settings, name, with_history=False, on_diff=on_diff, on_lost=gone.set)
             try:
                 await self.cib.connect(_CIB_SECONDS)
                 connected()

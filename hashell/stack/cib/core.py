@@ -71,6 +71,7 @@ from hashell.stack.cib.outdated_peer_resync import LegacyResyncs
 from hashell.stack.cib.peer_versions import PeerVersions
 from hashell.stack.io_effects import AckClient, CancelTimer, Effect, Exit, LogLine, ReplyClient, SendPeer, SetTimer
 from hashell.stack.wire.cib import messages, storage_error_report
+from hashell.stack.wire.cib.history_filter import SKIP_HISTORY, HistoryFilter
 from hashell.stack.wire.crmd.client_names import CONTROLLER_NAMES
 
 DIGEST_TIMER, EXIT_TIMER = "digest", "exit"
@@ -127,6 +128,7 @@ class CibCore:
         self.members: list[str] = []
         self.meetings = PeerVersions()
         self._renewals = LegacyResyncs()
+        self._history_filter = HistoryFilter()
         self._transfers = Transfers(node)
         self._commits = Commits(node, self._release)
         self._issuer = replication_acks.ReceiptIssuer()
@@ -225,6 +227,8 @@ class CibCore:
         if wanted not in _NOTIFY_TYPES:
             return [AckClient(client_id, request_id, ExitCode.INVALID_PARAM)]
         client.notify[wanted] = element.get("cib_notify_activate", "0") not in ("0", "false")
+        if wanted == "cib_diff_notify":
+            client.skips_history = element.get(SKIP_HISTORY) == "true"
         return [AckClient(client_id, request_id, ExitCode.OK)]
 
     def _add_client_identity(self, client_id: str, client: LocalClient, element: etree._Element) -> None:
@@ -505,8 +509,15 @@ class CibCore:
         Clients restricted by ACLs get only the version numbers, and must query the CIB for the content.
         """
         fully, partly = group_subscribers(self.clients, self.document, self._groups)
-        told = ((fully, patch), (partly, messages.version_only_patch(patch) if partly else patch))
-        return [NotifyClients(names, messages.notification(element, rc, what)) for names, what in told if names]
+        notification = messages.notification(element, rc, patch)
+        if rc == Rc.OK and not self._history_filter.admit(notification, patch):
+            fully = tuple(name for name in fully if not self.clients[name].skips_history)
+        effects: list[Effect] = [NotifyClients(fully, notification)] if fully else []
+        if partly:
+            effects.append(
+                NotifyClients(partly, messages.notification(element, rc, messages.version_only_patch(patch)))
+            )
+        return effects
 
     def _answer(self, request: etree._Element, rc: int, output: etree._Element | None) -> list[Effect]:
         return self._to_client(request, messages.reply(request, rc, output))

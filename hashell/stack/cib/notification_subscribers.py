@@ -18,6 +18,7 @@ class LocalClient:
     privileged: bool = True
     read_only: bool = False
     name: str = ""
+    skips_history: bool = False
     notify: dict[str, bool] = field(default_factory=dict)
     waiting: dict[str, int] = field(default_factory=dict)
 

@@ -295,3 +295,32 @@ def test_a_new_cluster_has_a_schema_that_the_tools_of_its_machine_know(tmp_path:
     for name in ("pacemaker-2.10", "pacemaker-3.9", "pacemaker-3.2", "pacemaker-99.0", "pacemaker-next"):
         (tmp_path / f"{name}.rng").write_text("")
     assert schema_of_tools(tmp_path) == "pacemaker-3.9"
+
+
+async def test_a_client_without_history_is_notified_only_of_other_changes(stack):
+    client = await connected(stack)
+    state = '<node_state id="1"><lrm id="1"><lrm_resources><lrm_resource id="{}"/></lrm_resources></lrm></node_state>'
+    await client.modify("status", parse(state.format("a")), CallOption.CAN_CREATE)
+    seen: list[etree._Element | None] = []
+    watcher = await connected(stack, "watcher", with_history=False, on_diff=seen.append)
+    await client.modify("status", parse(state.format("b")))
+    await client.create("resources", parse(DUMMY.format("a")))
+    await until(lambda: watcher.cib.find(".//primitive") is not None)
+    assert seen[0].get("cib_op") == "cib_create"
+    assert watcher.cib.find(".//lrm_resource") is None
+    for one in (watcher, client):
+        await one.close()
+
+
+async def test_a_client_without_history_sees_a_change_that_overtakes_its_first_query(stack, monkeypatch):
+    watcher = await connected(stack, with_history=False)
+    query = watcher.query
+
+    async def query_then_change() -> etree._Element:
+        cib = await query()
+        await watcher.modify("status", parse('<node_state id="1"/>'), CallOption.CAN_CREATE)
+        return cib
+
+    monkeypatch.setattr(watcher, "query", query_then_change)
+    assert (await watcher.subscribe()).find("status/node_state") is not None
+    await watcher.close()

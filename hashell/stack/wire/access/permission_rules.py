@@ -64,7 +64,9 @@ _CLEANUP, _NODEID = 1 << 19, 512
 # The XML attributes that clients may set in messages relayed unchanged to peers. A peer would trust any other attribute
 # as coming from this daemon.
 _CLIENT_ATTRIBUTES = {
-    "cib": re.compile(r"t|cib_(op|host|section|user|clientname|callid|callopt|notify_type|notify_activate)"),
+    "cib": re.compile(
+        r"t|cib_(op|host|section|user|clientname|callid|callopt|notify_type|notify_activate|skip_history)"
+    ),
     "attrd": re.compile(r"t|src|task|reap|attr_(?!writer$|version$)\w+"),
 }
 

@@ -19,6 +19,7 @@ from hashell.model.cib.document import CallOption, Rc, move_to_new_document, rc_
 from hashell.model.cib.version import CibVersion
 from hashell.model.values.scalars import integer
 from hashell.settings import NodeSettings
+from hashell.stack.wire.cib.history_filter import apply_without_history, remove_history
 from hashell.stack.wire.cib.messages import CAVEAT, command, output_of, registration, subscription, transaction
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import PacemakerClient
@@ -54,7 +55,8 @@ class CibClient:
     """A connection to the local CIB manager.
 
     `on_diff(notification)` is called after each change has been applied to `cib`, the client's copy of the CIB. Its
-    argument is None if the whole copy was reloaded. `on_lost()` is called once if the manager disconnects.
+    argument is None if the whole copy was reloaded. `on_lost()` is called once if the manager disconnects. If
+    `with_history` is false, the copy has no operation history, and changes to that history may go unreported.
 
     Awaited calls raise CibError if the manager returns an error code. They raise IpcError if the connection is lost,
     and TimeoutError after CALL_TIMEOUT.
@@ -69,6 +71,7 @@ class CibClient:
         name: str,
         *,
         rw: bool = True,
+        with_history: bool = True,
         user: str | None = None,
         on_diff: Callable[[etree._Element | None], None] | None = None,
         on_lost: Callable[[], None] | None = None,
@@ -77,9 +80,11 @@ class CibClient:
         self.name = name
         self.user = user  #: whose ACLs apply to calls; the manager honours it only for a privileged client
         self._on_caveat = on_caveat
+        self._with_history = with_history
         self.client_id = ""
         self.cib: etree._Element | None = None  #: the local copy while subscribed; read it, do not change it
         self._on_diff, self._on_lost = on_diff, on_lost
+        self._missed: list[etree._Element] = []  # the last patchset that arrived while the copy was loading
         self._calls = itertools.count(2)
         self._waiting: dict[int, OnReply] = {}
         self._refreshing: asyncio.Task[None] | None = None
@@ -117,7 +122,7 @@ class CibClient:
 
         From then on, the client keeps its copy up to date by applying each change.
         """
-        ack = await self._ipc.request(subscription())
+        ack = await self._ipc.request(subscription(with_history=self._with_history))
         if ack.get("status") != "0":
             raise IpcError(errno.EPROTO, "the CIB manager refused the subscription to change notifications")
         await self._read_all()
@@ -239,10 +244,22 @@ class CibClient:
 
     async def _read_all(self) -> None:
         self.cib = None
-        cib = await self.query()
+        cib = await (self.query() if self._with_history else self._query_without_history())
         root = move_to_new_document(cib)
         if self.cib is None:
             self.cib = root
+
+    async def _query_without_history(self) -> etree._Element:
+        """Read the CIB without its operation history, repeating the query if a change overtook the reply.
+
+        Such a client gets few notifications, so it cannot rely on the next one to reveal the missed change.
+        """
+        while True:
+            self._missed.clear()
+            cib = await self.query()
+            if not any(_targets_newer_version(patch, CibVersion.of(cib)) for patch in self._missed):
+                remove_history(cib)
+                return cib
 
     def _event(self, element: etree._Element) -> None:
         if element.tag == "notify" or element.get("t") == "cib_notify":
@@ -255,10 +272,13 @@ class CibClient:
 
     def _apply_notification(self, element: etree._Element) -> None:
         patch = element.find("cib_update_result/diff")
-        if patch is None or element.get("cib_rc", "0") != "0" or self.cib is None:
+        if patch is None or element.get("cib_rc", "0") != "0":
+            return
+        if self.cib is None:
+            self._missed = [patch]
             return
         version = CibVersion.of(self.cib)
-        rc = patchset.apply(self.cib, patch)
+        rc = patchset.apply(self.cib, patch) if self._with_history else apply_without_history(self.cib, element, patch)
         if rc == Rc.OLD_DATA and not _targets_newer_version(patch, version):
             return
         if rc:

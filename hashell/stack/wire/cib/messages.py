@@ -12,6 +12,7 @@ from lxml import etree
 from hashell.model.cib.digest import digest_v2
 from hashell.model.cib.document import CallOption, copy_tree, shallow_copy
 from hashell.model.cib.version import FEATURE_SET, CibVersion
+from hashell.stack.wire.cib.history_filter import SKIP_HISTORY
 
 # The notification that nodes have left the membership; a hashell extension.
 LEFT = "cib_left_notify"
@@ -75,9 +76,12 @@ def registration(name: str) -> etree._Element:
     return element
 
 
-def subscription(kind: str = "cib_diff_notify") -> etree._Element:
+def subscription(kind: str = "cib_diff_notify", *, with_history: bool = True) -> etree._Element:
     """Build a request to subscribe to notifications, by default of CIB changes."""
-    return etree.Element("cib-callback", cib_op="cib_notify", cib_notify_type=kind, cib_notify_activate="1")
+    element = etree.Element("cib-callback", cib_op="cib_notify", cib_notify_type=kind, cib_notify_activate="1")
+    if not with_history:
+        element.set(SKIP_HISTORY, "true")
+    return element
 
 
 def nodes_left_notification(node_ids: Sequence[int], version: CibVersion) -> etree._Element:

@@ -97,7 +97,7 @@ class Alerter:
 
     async def _subscribe(self, cib: PacemakerClient) -> None:
         await cib.request(registration(f"{self._name}-alerts"))
-        await cib.request(subscription())
+        await cib.request(subscription(with_history=False))
 
     async def _read(self, cib: PacemakerClient) -> None:
         answer = await cib.request(command("cib_query", section="alerts", options=CallOption.SYNC_CALL, call_id=2))

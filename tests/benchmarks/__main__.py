@@ -45,6 +45,8 @@ def main() -> int:
         "takeover": takeover.main,
         "client_outage": client_outage.main,
         "running_cost": lambda _runs: running_cost.main(),
+        "running_cost_lease": lambda _runs: running_cost.measure_with_lease(),
+        "running_cost_scaling": lambda _runs: running_cost.measure_scaling(),
         "web": web.main,
         "remotes": lambda _runs: remotes.main(),
     }

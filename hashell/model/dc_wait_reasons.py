@@ -22,6 +22,7 @@ class WaitReason(StrEnum):
     BACKOFF = "backoff"
     CIB = "cib"
     CONTROLLER_RESTART = "controller-restart"
+    DROPOUT = "dropout"
     FAIL_COUNTS = "fail-counts"
     FENCING = "fencing"
     INHERITED_ACTION = "inherited-action"

@@ -87,7 +87,9 @@ TOPICS = (
     Topic("Quorum", "running when most nodes are down",
           "Resources run only in a partition with more than half of the votes. A minority cannot know whether the "
           "other nodes are down or only unreachable and still running resources. `corosync status quorum` shows the "
-          "votes; `cluster start --all` starts the nodes that are merely stopped.\n\nA two-node cluster also has "
+          "votes; `cluster start --all` starts the nodes that are merely stopped. After a loss of quorum, resources "
+          "that fencing protects keep running for `dropout-tolerance` (6s), in case the network returns."
+          "\n\nA two-node cluster also has "
           "wait_for_all: after a start, a node has no quorum until it has seen its peer. If the peer stays down, "
           "`cluster unblock` fences it and starts the resources; `cluster unblock --confirm-down` takes your word "
           "that it is powered off. Neither changes a setting. The peer may hold newer data.\n\nIf most nodes of a "

@@ -9,7 +9,7 @@ from hashell.model.dc_wait_reasons import Expiry, Wait, WaitReason
 from hashell.status.time_formats import format_span
 
 #: Shorter waits, in seconds, are part of every transition.
-NOTICEABLE = 5.0
+_NOTICEABLE = 5.0
 
 _EVENTS: Final[Mapping[str, str]] = {
     WaitReason.ACTION: "{operation} to finish on {nodes}",
@@ -17,6 +17,7 @@ _EVENTS: Final[Mapping[str, str]] = {
     WaitReason.BACKOFF: "the pause after repeated failures to end",
     WaitReason.CIB: "the CIB manager to complete a request",
     WaitReason.CONTROLLER_RESTART: "the controller on {nodes} to restart",
+    WaitReason.DROPOUT: "quorum to return within dropout-tolerance before it applies no-quorum-policy",
     WaitReason.FAIL_COUNTS: "fail counts to be updated",
     WaitReason.FENCING: "the fencing of {nodes}",
     WaitReason.INHERITED_ACTION: "{operation}, which began before the last join, to finish on {nodes}",
@@ -36,6 +37,11 @@ _CONSEQUENCES: Final[Mapping[str, str]] = {
     Expiry.FENCE: "the node is fenced",
     Expiry.ALERT: "this is reported as a problem",
 }
+
+
+def is_noticeable(wait: Wait) -> bool:
+    """Return whether a wait is worth reporting: it is longer than usual, or results from a network dropout."""
+    return wait.elapsed >= _NOTICEABLE or wait.reason in (WaitReason.DROPOUT, WaitReason.QUORUM_GRACE)
 
 
 def is_overdue(wait: Wait) -> bool:

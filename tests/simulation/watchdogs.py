@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 
 from hashell.stack.supervisor.core import Phase
-from hashell.stack.watchdog.core import CHECKS_PER_TIMEOUT, FeedPolicy
+from hashell.stack.watchdog.core import FeedPolicy
 from tests.simulation.cluster_scenario import ClusterScenario
 from tests.simulation.node import Node
 
@@ -40,7 +40,7 @@ class Watchdog:
             self._world.judge.touch(node.id)
             node.power_off()
             node.boot_later(_REBOOT)
-        self._world.at(SECONDS / CHECKS_PER_TIMEOUT, self._turn)
+        self._world.at(self._keeper.check_interval, self._turn)
 
     def _has_majority(self) -> bool:
         ring = self._node.processes.get("membership")

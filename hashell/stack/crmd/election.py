@@ -83,8 +83,9 @@ class Membership:
             return
         before = self.ctx.peers.active_names()
         self.ctx.ring_id = ring_id
-        self.ctx.quorum_grace.ring(quorate, (node_id for node_id, _ in members), self.ctx.now)
-        self.ctx.silent -= {node_id for node_id, _ in members}
+        node_ids = {node_id for node_id, _ in members}
+        self.ctx.quorum_grace.ring(quorate, node_ids, self.ctx.now, self.ctx.options.dropout_tolerance)
+        self.ctx.silent -= node_ids
         changed = self.ctx.peers.set_members(members, self.ctx.epoch)
         if quorate:
             self.ctx.peers.mark_excluded()
@@ -259,6 +260,8 @@ class Membership:
         self.states.write_quorum()
         if quorate:
             self.ctx.emit(SetTimer(QUORUM_TIMER, _QUORUM_SETTLES))
+            if self.te.holds.dropout_deadline is not None:
+                self.te.restart("Quorum returned within dropout-tolerance")
         else:
             self.ctx.emit(CancelTimer(QUORUM_TIMER))
             self.te.restart("Quorum lost")

@@ -85,7 +85,7 @@ def _action_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:
 
 
 def _interlock_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:
-    """Yield the reasons why the DC is holding back actions: unfinished operations and nodes yet to join.
+    """Yield the reasons why the DC is holding back actions: unfinished operations, joins and network dropouts.
 
     Each reason lists the resources that are delayed.
     """
@@ -94,7 +94,7 @@ def _interlock_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:
         peer = ctx.peers.get(hold.node)
         # The scheduler itself omits the starts that a node without a controller blocks.
         if resources or (hold.reason is WaitReason.PENDING_NODE and peer and peer.member and not peer.online):
-            wait = _make_wait(ctx, hold.reason, hold.expiry, hold.period, [hold.node])
+            wait = _make_wait(ctx, hold.reason, hold.expiry, hold.period, [hold.node] if hold.node else [])
             yield replace(wait, operation=hold.operation, resources=resources, blocks_all=False)
 
 

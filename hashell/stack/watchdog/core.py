@@ -12,7 +12,11 @@ from __future__ import annotations
 
 from hashell.model.node_loss_timeouts import WATCHDOG_CHECK_SHARE
 
-CHECKS_PER_TIMEOUT = 5  # health checks per watchdog timeout
+# Pauses between health checks, as shares of the watchdog timeout. A node survives a loss of quorum that is shorter than
+# the timeout minus the first two.
+_PAUSE_WHILE_HEALTHY = 0.1
+_PAUSE_WHILE_UNHEALTHY = 0.02
+_PAUSE_AFTER_STALL = 0.2
 
 
 class FeedPolicy:
@@ -22,6 +26,12 @@ class FeedPolicy:
         self.seconds = seconds
         self.armed = False
         self._last = 0.0
+        self._pause = _PAUSE_WHILE_HEALTHY
+
+    @property
+    def check_interval(self) -> float:
+        """The seconds until the next health check."""
+        return self._pause * self.seconds
 
     def record_check(self, *, well: bool, asked: float, now: float) -> bool:
         """Record the result of a node health check, and return whether to feed the watchdog.
@@ -31,7 +41,9 @@ class FeedPolicy:
         """
         paused = self.armed and asked - self._last > WATCHDOG_CHECK_SHARE * self.seconds
         self._last = now
-        if not well or paused or now - asked > WATCHDOG_CHECK_SHARE * self.seconds:
+        if paused or now - asked > WATCHDOG_CHECK_SHARE * self.seconds:
+            self._pause = _PAUSE_AFTER_STALL
             return False
-        self.armed = True
-        return True
+        self._pause = _PAUSE_WHILE_UNHEALTHY if self.armed and not well else _PAUSE_WHILE_HEALTHY
+        self.armed |= well
+        return well

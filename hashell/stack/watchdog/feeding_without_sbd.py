@@ -14,7 +14,7 @@ from hashell.model.node_loss_timeouts import WATCHDOG_CHECK_SHARE, compute_watch
 from hashell.model.options.self_fencing import read_watchdog_option_ms
 from hashell.model.query import CibQuery
 from hashell.settings import NodeSettings
-from hashell.stack.watchdog.core import CHECKS_PER_TIMEOUT, FeedPolicy
+from hashell.stack.watchdog.core import FeedPolicy
 from hashell.stack.watchdog.device import Watchdog
 from hashell.stack.watchdog.self_fencing_status import own_device, own_file, publish_reset_timeout
 from hashell.stack.wire.cib.client import CibClient, CibError
@@ -74,7 +74,7 @@ class WatchdogManager:
         while not self._over:
             if self._watchdog is not None:
                 await self._check_and_feed(self._watchdog)
-            await asyncio.sleep(self._keeper.seconds / CHECKS_PER_TIMEOUT or _IDLE_SECONDS)
+            await asyncio.sleep(self._keeper.check_interval or _IDLE_SECONDS)
 
     def stand_down(self) -> None:
         """Disarm the watchdog after the node has stopped all its resources cleanly.

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from hashell.model.dc_wait_reasons import Expiry, Wait, WaitReason
 from hashell.status.dashboard.problem import Problem, abbreviate_names
 from hashell.status.dashboard.status_model import Board
-from hashell.status.dc_wait_messages import NOTICEABLE, describe_wait, is_overdue
+from hashell.status.dc_wait_messages import describe_wait, is_noticeable, is_overdue
 
 PENDING = "pending"
 
@@ -20,7 +20,7 @@ def wait_problems(waits: Iterable[Wait]) -> list[Problem]:
 def wait_notices(waits: Iterable[Wait]) -> list[Problem]:
     """Return a notice for each condition that is noticeably delaying the DC's work but is not yet overdue."""
     delaying = (wait for wait in waits if wait.blocks_all or wait.reason not in (WaitReason.ACTION, WaitReason.FENCING))
-    return [_to_problem(wait) for wait in delaying if wait.elapsed >= NOTICEABLE and not is_overdue(wait)]
+    return [_to_problem(wait) for wait in delaying if is_noticeable(wait) and not is_overdue(wait)]
 
 
 def report_missing_controllers(board: Board, *, overdue: bool) -> Iterator[Problem]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from hashell.lightclass import replace
+from hashell.model.dc_wait_reasons import WaitReason
 from hashell.model.query.agents import is_fence_agent
 from hashell.model.unresponsive_daemons import CONTROLLER, EXECUTOR
 from hashell.model.values.ids import base_name
@@ -149,6 +150,8 @@ def _without_quorum(board: Board) -> Problem:
         meaning = ": all resources must stop"  # ordering with a lost node's resource can block a stop
         if not all(r.managed for r in serving):
             meaning = ": only unmanaged resources keep running"
+    if any(wait.reason == WaitReason.DROPOUT for wait in board.waits):
+        meaning = ": dropout-tolerance still keeps resources running"
     what = f"this partition has no quorum{meaning}{' here' * any(r.lost for r in board.resources if meaning)}"
     if board.unseen:
         here = f"{meaning} here" if meaning else ""

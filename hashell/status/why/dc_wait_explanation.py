@@ -9,7 +9,7 @@ from lxml import etree
 from hashell.lightclass import replace
 from hashell.model.dc_wait_reasons import Wait, WaitReason
 from hashell.model.values.ids import base_name
-from hashell.status.dc_wait_messages import NOTICEABLE, describe_wait, is_overdue
+from hashell.status.dc_wait_messages import describe_wait, is_noticeable, is_overdue
 from hashell.status.why.explanation_model import Answer, Cause, Explanation
 
 
@@ -18,10 +18,10 @@ def add_waits(explanation: Explanation, cib: etree._Element, waits: Sequence[Wai
     if name := explanation.resource:
         ids = _ids_within(cib, base_name(name))
         text = f"actions of {name} are held back"
-        found = [w for w in waits if ids.intersection(w.resources) or (w.blocks_all and w.elapsed >= NOTICEABLE)]
+        found = [w for w in waits if ids.intersection(w.resources) or (w.blocks_all and is_noticeable(w))]
     else:
         text = f"the cluster is waiting for {explanation.node}"
-        found = [w for w in waits if explanation.node in w.nodes and (w.resources or w.elapsed >= NOTICEABLE)]
+        found = [w for w in waits if explanation.node in w.nodes and (w.resources or is_noticeable(w))]
     if not found:
         return explanation
     answer = Answer(question="waits", text=text, causes=tuple(map(_to_cause, found)))

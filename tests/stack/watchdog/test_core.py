@@ -17,6 +17,16 @@ def test_it_is_armed_by_the_first_good_look() -> None:
     assert look(keeper, 3)
 
 
+def test_a_loss_of_quorum_may_last_most_of_the_timeout() -> None:
+    for lost in (10 + step / 20 for step in range(20)):
+        keeper, now, fed = FeedPolicy(5), 0.0, 0.0
+        while now < 20:
+            assert now - fed < 5
+            if look(keeper, now, well=not lost <= now < lost + 4.3, took=0):
+                fed = now
+            now += keeper.check_interval
+
+
 def test_late_answers_do_not_count() -> None:
     keeper = FeedPolicy(5)
     assert not look(keeper, 0, took=2.6) and not keeper.armed

@@ -1,44 +1,56 @@
-"""A grace period for the remaining nodes when quorum returns after a network-wide outage.
+"""The two grace periods of a network dropout: one after quorum is lost, and one after it returns.
 
-Nodes reconnect at different times, because ARP retries once a second. Scheduling at once would fence a healthy node.
+The first postpones stops, because the other nodes may be back soon. The second postpones fencing, because they do not
+all reconnect at the same time.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 
-# Seconds to wait after quorum returns: two ARP retries.
+# The least seconds to wait after quorum returns: two ARP retries.
 _GRACE_PERIOD = 2.0
 
 
 class QuorumGrace:
-    """Delays the scheduler briefly when quorum returns, so that missing nodes can reconnect and avoid fencing.
+    """Tracks for how long this node still expects the members of its last quorate partition to return.
 
-    Only members of the last quorate partition are awaited.
+    Time without quorum uses up `dropout-tolerance`. It is restored only after quorum has lasted for as long as the
+    tolerance, so that a flapping network cannot postpone stops or fencing indefinitely.
     """
 
     def __init__(self) -> None:
+        self.members: frozenset[int] = frozenset()  #: of the last quorate partition
+        self.changed_at = 0.0  #: when quorum was last gained or lost
+        self.stop_deadline = 0.0  #: when the tolerance for the latest loss of quorum ends
         self._quorate = False
-        self._last: frozenset[int] = frozenset()
         self._missed: frozenset[int] = frozenset()
         self._until = 0.0
+        self._used = 0.0
 
-    def ring(self, quorate: bool, members: Iterable[int], now: float) -> None:
-        """Record a membership change. If it restores quorum, give the still missing members time to reconnect.
-
-        Nodes return at different times after a network outage, so scheduling at once could fence a healthy node.
-        """
+    def ring(self, quorate: bool, members: Iterable[int], now: float, tolerance: float = 0.0) -> None:
+        """Record a membership change, and start a grace period if quorum was lost or has returned."""
         here = frozenset(members)
         if quorate and not self._quorate:
-            self._missed, self._until = self._last, now + _GRACE_PERIOD
-        elif self._quorate and not quorate and now < self._until:
-            self._last |= self._missed  # a short-lived quorum has not dealt with them
+            self._used += now - self.changed_at if self.members else 0.0
+            self._missed, self._until = self.members, max(now + _GRACE_PERIOD, self.stop_deadline)
+            self.changed_at = now
+        elif self._quorate and not quorate:
+            if now < self._until:
+                self.members |= self._missed  # a short-lived quorum has not dealt with them
+            if now - self.changed_at >= tolerance:
+                self._used = 0.0
+            self.changed_at, self.stop_deadline = now, now + tolerance - self._used
         self._missed -= here
-        self._quorate, self._last = quorate, here if quorate else self._last
+        self._quorate, self.members = quorate, here if quorate else self.members
+
+    def is_tolerating(self, now: float) -> bool:
+        """Return whether quorum was lost so recently that resources may keep running."""
+        return not self._quorate and now < self.stop_deadline
 
     def wait(self, now: float, down: Iterable[int] = ()) -> float:
         """Return the seconds to delay the scheduler so that missing nodes can reconnect after quorum returns.
 
-        Nodes listed in `down` need no fencing and are not awaited. Stops caused by quorum loss are never delayed.
+        Nodes listed in `down` need no fencing and are not awaited.
         """
         return max(0.0, self._until - now) if self._quorate and self._missed.difference(down) else 0.0

@@ -1,4 +1,4 @@
-"""Holds back transition actions that are unsafe while a node is joining the DC.
+"""Holds back transition actions that are unsafe while a node is joining the DC, or needless if it is about to return.
 
 An action may have to wait for the join itself, or for an operation that the node began before it joined. The transition
 stays open meanwhile, so the cluster does not appear idle. A newer transition can replace the open one without waiting.
@@ -12,6 +12,7 @@ from lxml import etree
 
 from hashell.model.cib.document import copy_tree
 from hashell.model.dc_wait_reasons import Expiry, WaitReason
+from hashell.model.dropout_policy import find_tolerant_resources
 from hashell.model.operation import DEFAULT_TIMEOUT_MS
 from hashell.model.operation.in_flight_operations import find_unfinished_operations
 from hashell.model.operation.timeouts import Timeouts
@@ -23,6 +24,7 @@ from hashell.stack.crmd.transition.dependent_actions import (
     find_missing_actions,
     find_possible_dependents,
 )
+from hashell.stack.crmd.transition.dropout_hold import find_postponable_actions
 from hashell.stack.crmd.transition.graph import Action, Transition
 from hashell.stack.crmd.transition.in_flight_actions import InFlightTable, InheritedOperation
 from hashell.stack.crmd.transition.postponed_stop_actions import find_failed_resources, find_premature_stops
@@ -50,7 +52,7 @@ class Interlocks:
     """Determines which actions of a transition must be held back because of joining nodes.
 
     An action may have to wait for a node that has not finished joining, or for an operation that was already running
-    when its node joined.
+    when its node joined. After a loss of quorum, stops wait for the lost nodes to rejoin.
     """
 
     def __init__(self, context: Context, in_flight: InFlightTable) -> None:
@@ -61,6 +63,7 @@ class Interlocks:
         self._cib: etree._Element | None = None  # that input, if it has inherited operations
         self._pending_nodes: list[PendingNode] = []
         self._failed: set[tuple[str, str]] = set()
+        self._tolerant: frozenset[str] = frozenset()  # resources that may keep running during the present dropout
 
     def read(self, cib: etree._Element) -> None:
         """Read from the scheduler input the facts that decide which actions of the transition must wait.
@@ -81,7 +84,20 @@ class Interlocks:
         self.quorate = self._ctx.have_quorum
         self._cib = copy_tree(cib) if found else None
         self._pending_nodes = find_pending_nodes(cib)
-        self._failed = find_failed_resources(cib) if self._pending_nodes or found else set()
+        configuration = cib.find("configuration") if self._is_in_dropout() else None
+        self._tolerant = frozenset() if configuration is None else find_tolerant_resources(configuration)
+        self._failed = find_failed_resources(cib) if self._pending_nodes or found or self._tolerant else set()
+
+    def _is_in_dropout(self) -> bool:
+        """Return whether quorum was lost within `dropout-tolerance`, and not just because nodes were shut down."""
+        grace = self._ctx.quorum_grace
+        lost = [peer for peer in self._ctx.peers.all() if peer.node_id in grace.members and not peer.member]
+        return grace.is_tolerating(self._ctx.now) and not (lost and all(peer.expected == "down" for peer in lost))
+
+    @property
+    def dropout_deadline(self) -> float | None:
+        """When the stops that are held back for a network dropout are due, or None if there are none."""
+        return next((hold.period.deadline for hold in self.current if hold.reason is WaitReason.DROPOUT), None)
 
     def list_inherited(self) -> list[InheritedOperation]:
         """Return the unfinished operations that were already running when their node joined this DC.
@@ -141,7 +157,24 @@ class Interlocks:
         joining = f"{names} to join or leave the cluster, as the resource may be promoted there"
         held += [(action, joining) for action in unsafe_promotions(graph, self._pending_nodes)]
         ends = find_premature_stops(graph, [action for action, _ in held], self._failed) if held else ()
-        return held + [(action, "the held start or promotion that replaces it") for action in ends]
+        held += [(action, "the held start or promotion that replaces it") for action in ends]
+        if dropout := self._hold_for_dropout(graph):
+            self.current.append(dropout)
+            held += [(action, "quorum to return within dropout-tolerance") for action in dropout.actions]
+        return held
+
+    def _hold_for_dropout(self, graph: Transition) -> Hold | None:
+        """Return the actions that wait for quorum to return, or None if there are none.
+
+        Nodes that lost quorum before this one, and nodes that are shutting down, stop their resources at once.
+        """
+        if not self._tolerant:
+            return None
+        grace = self._ctx.quorum_grace
+        nodes = [peer.name for peer in self._ctx.peers.active() if peer.node_id in grace.members and not peer.leaving]
+        actions = find_postponable_actions(graph, self._tolerant, nodes, self._failed)
+        period = Period(grace.changed_at, grace.stop_deadline)
+        return Hold(WaitReason.DROPOUT, Expiry.PROCEED, period, "", actions) if actions else None
 
     def _hold_for_node(self, graph: Transition, node: PendingNode) -> Hold:
         """Return which promotions in a transition must wait for a pending node to join, and the deadline.

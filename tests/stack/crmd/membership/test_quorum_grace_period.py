@@ -8,7 +8,7 @@ from hashell.stack.crmd.membership.quorum_grace_period import QuorumGrace
 from tests.stack.crmd.failover.test_plan_execution import cluster
 
 
-@pytest.mark.parametrize(("late", "fenced"), [(1.2, []), (2.5, ["n1"])])
+@pytest.mark.parametrize(("late", "fenced"), [(1.2, []), (4.5, []), (5.5, ["n1"])])
 def test_it_is_fenced_only_if_it_stays_away(late: float, fenced: list[str]) -> None:
     world = cluster()
     world.fence_time = 5.0
@@ -62,3 +62,21 @@ def test_nobody_is_waited_for_who_has_said_goodbye_or_was_waited_for_already() -
     stragglers.ring(False, (1,), 9.0)
     stragglers.ring(True, (1, 2), 10.0)
     assert stragglers.wait(10.0) == 0
+
+
+@pytest.mark.parametrize(
+    ("changes", "deadline"),
+    [((100,), 106), ((100, 104, 105), 107), ((100, 104, 105, 107, 108), 108), ((100, 104, 110), 116)],
+)
+def test_flapping_quorum_shares_one_tolerance(changes: tuple[int, ...], deadline: float) -> None:
+    grace = QuorumGrace()
+    for index, now in enumerate((99, *changes)):
+        grace.ring(not index % 2, (1,) if index % 2 else (1, 2, 3), now, 6.0)
+    assert grace.stop_deadline == deadline
+    assert not grace.is_tolerating(deadline)
+
+
+def test_a_controller_that_never_had_quorum_tolerates_nothing() -> None:
+    grace = QuorumGrace()
+    grace.ring(False, (1,), 1.0, 6.0)
+    assert not grace.is_tolerating(1.0)

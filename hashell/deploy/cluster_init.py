@@ -27,9 +27,10 @@ from hashell.deploy.config_file_backups import archive_cib_directory, back_up_fi
 from hashell.deploy.corosync import conf_updates
 from hashell.deploy.corosync.conf_validation import validate_conf
 from hashell.deploy.corosync.quorum_device import server_setup_step, strip_login
+from hashell.deploy.corosync.token_choice import choose_initial_token
 from hashell.deploy.init_and_join_options import Options
 from hashell.deploy.local_cluster_interface import LocalCluster, cluster_property
-from hashell.deploy.machines import scheduling_latency, ssh_keys
+from hashell.deploy.machines import ssh_keys
 from hashell.deploy.machines.addresses import address_in_same_subnet, check_address_free, find_local_address
 from hashell.deploy.machines.systemd_and_firewall_setup import NODE_SECONDS, START, enable_running, prepare
 from hashell.deploy.node_control import is_cluster_running
@@ -180,15 +181,15 @@ def _addresses_of(hosts: Sequence[Host], *, ipv6: bool) -> dict[str, str]:
 def new_conf(tell: ProgressCallback, options: Options, hosts: Sequence[Host]) -> CorosyncText:
     """Generate the corosync.conf for a new cluster. Raises HashellError.
 
-    The links are derived from the hosts' IP addresses. The token timeout is chosen by measuring the hosts' CPU
-    scheduling latency.
+    The links are derived from the hosts' IP addresses. The token timeout depends on whether fast failover is
+    possible, and on the hosts' CPU scheduling latency.
     """
     with ThreadPoolExecutor(max_workers=1) as beside:
-        watched = beside.submit(scheduling_latency.measure_latency, [this_host(), *hosts])
+        choice = beside.submit(choose_initial_token, [this_host(), *hosts], has_device=bool(options.device))
         links = _links(own_addresses(options), _addresses_of(hosts, ipv6=options.ipv6), hosts)
         if options.admin:
             check_address_free(options.admin, links[0])
-    token, reason = scheduling_latency.choose_token_timeout(watched.result())
+    token, reason = choice.result()
     if not options.quiet:
         note(tell, reason)
     return CorosyncText(validate_conf(conf_text(links, options, token), bundled=True))

@@ -32,11 +32,13 @@ from hashell.deploy import node_control
 from hashell.deploy.config_file_backups import archive_cib_directory, back_up_file
 from hashell.deploy.corosync import certificates, conf_updates
 from hashell.deploy.corosync.conf_validation import validate_conf
+from hashell.deploy.corosync.token_choice import can_have_lease
 from hashell.deploy.init_and_join_options import Options
 from hashell.deploy.local_cluster_interface import LocalCluster
 from hashell.deploy.lock import lock_node_list
 from hashell.deploy.machines import ssh_keys
 from hashell.deploy.machines.addresses import find_local_address, is_reachable
+from hashell.deploy.machines.scheduling_latency import choose_token_timeout, measure_latency
 from hashell.deploy.machines.systemd_and_firewall_setup import enable_running, prepare
 from hashell.deploy.node_control import is_cluster_running
 from hashell.deploy.plan import Plan, Step, execute_plan
@@ -75,6 +77,7 @@ class JoinTarget:
     disks: Setup | None  # SBD setup for this host
     voter: bool = False  # join as a voter, without a resource manager
     apart: bool = False  # root's ssh keys still have to be exchanged
+    token_ms: int = 0  # the cluster's new token timeout; 0 keeps the current one
 
     @property
     def was_in(self) -> bool:
@@ -89,7 +92,15 @@ class JoinTarget:
         text = CorosyncEditor(str(self.text))
         if not self.was_in:
             text.add_node(local_hostname(), self.addresses[0], self.addresses[1:], only_ring=self.voter)
+        if self.token_ms:
+            text.set_token(self.token_ms)
         return validate_conf(str(text), bundled=True)
+
+    def should_shorten_token(self) -> bool:
+        """Return whether this join enables fast failover, and the user has not chosen a token timeout."""
+        text = CorosyncEditor(self.new_conf())
+        is_due = not self.was_in and text.has_provisional_token() and can_have_lease(text)
+        return is_due and self.contact.run(_PACEMAKER).returncode != 0
 
     def is_done(self, running: LocalCluster) -> bool:
         """Return whether this host has already joined: it is online and has the cluster's corosync.conf."""
@@ -235,6 +246,8 @@ def plan(running: LocalCluster, options: Options, joining: JoinTarget) -> Plan:
     old = not ran and settings.cib_dir.exists() and any(settings.cib_dir.iterdir())
     kept = ", keeping a backup" if settings.corosync_conf.exists() else ""
     told = "" if joining.was_in else f"write {settings.corosync_conf} on {names}, and reload it"
+    if joining.token_ms or joining.should_shorten_token():
+        told += " with a shorter token timeout, for fast failover"
     role = ", as a voter" if joining.voter else ""
     before_sbd = sbdmachine.read_config(here) if joining.disks is not None else None
     steps = [
@@ -302,6 +315,10 @@ def join(tell: ProgressCallback, running: LocalCluster, options: Options, joinin
         called = now.contact.run("hostname -s; hostname").stdout.decode(errors="replace").split()
         origin = next((name for name in now.text.names() if name in called), now.contact.name)
         conf_updates.check_current(now.new_conf(), origin, now.others)
+        if now.should_shorten_token():
+            token_ms, reason = choose_token_timeout(measure_latency([here, *now.others]))
+            note(tell, f"a third vote makes fast failover possible; switching to {reason}")
+            now = replace(now, token_ms=token_ms)
         return execute_plan(plan(running, options, now), tell)
 
 

@@ -14,6 +14,7 @@ from hashell.deploy.config_file_backups import BUNDLE_PATH, archive_cib_director
 from hashell.deploy.corosync import conf_updates
 from hashell.deploy.corosync.conf_validation import hosts_in_conf, validate_conf
 from hashell.deploy.corosync.removed_node_detection import detect_removal
+from hashell.deploy.corosync.token_choice import plan_short_token_warning
 from hashell.deploy.local_cluster_interface import LocalCluster
 from hashell.deploy.lock import lock_node_list
 from hashell.deploy.machines.systemd_and_firewall_setup import RELEASE_UNITS, UNIT, run_hashell_on
@@ -196,13 +197,15 @@ def plan(running: LocalCluster, gone: Sequence[Host], left: Sequence[Host], abse
     checks = [Step("", partial(_check_resources_can_move, running, gone, servers, witness))] if servers else []
     steps = [_stop_step(host) for host in there]
     if manager is not None:
-        text = CorosyncEditor(manager.conf())
+        before = manager.conf()
+        text = CorosyncEditor(before)
         for host in gone:
             if host.name in text.names():
                 text.remove_node(host.name)
             elif host in there:  # resuming an interrupted removal
                 _check_same_cluster(host, text)
         new = validate_conf(str(text), bundled=True)
+        endings += plan_short_token_warning(before, new)
         read = partial(conf_updates.reload, manager)
         steps += [
             conf_updates.write_step(new, manager, left, [host.name for host in gone]),

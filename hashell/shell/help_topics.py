@@ -111,7 +111,8 @@ TOPICS = (
     Topic("Token", "the timeout for detecting a failed node",
           "The nodes pass a token to each other. A node that delays it beyond the token timeout is considered lost. "
           "A short timeout speeds up failover, but one that is too short gets healthy nodes fenced. `cluster init` "
-          "chooses 300 or 1000 ms. `corosync tune` compares the timeout with the delays measured in the last hour, "
+          "chooses 300 or 1000 ms where fast failover is possible, and otherwise 3650 ms until a third vote joins. "
+          "`corosync tune` compares the timeout with the delays measured in the last hour, "
           "and suggests a better value if there is one.\n\nThe cluster can also choose a timeout between 150 and "
           "1000 ms from each day's measurements: run `corosync set totem.hashell_token auto`, then `corosync push` "
           "and `corosync reload`. Set `file` instead of `auto` to return to the value in corosync.conf. Use `auto` "

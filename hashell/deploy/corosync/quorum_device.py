@@ -10,6 +10,7 @@ from hashell.client.diagnostics import failed
 from hashell.client.host_command_runner import Host, last_line, local_or_first, parse_ssh_host
 from hashell.deploy.corosync import certificates, conf_updates
 from hashell.deploy.corosync.conf_validation import hosts_in_conf, validate_conf
+from hashell.deploy.corosync.token_choice import plan_short_token_warning
 from hashell.deploy.interrupt_handling import uninterrupted
 from hashell.deploy.local_cluster_interface import LocalCluster
 from hashell.deploy.lock import lock_node_list
@@ -69,13 +70,15 @@ def plan(hosts: Sequence[Host], work: Callable[[CorosyncEditor], None], net: Map
     The callback `work` edits the file's text. When a device is added, `net` holds its settings, and a step to set up
     the quorum server comes first. Raises HashellError.
     """
-    text = CorosyncEditor(local_or_first(hosts).conf())
+    before = local_or_first(hosts).conf()
+    text = CorosyncEditor(before)
     work(text)
     new = validate_conf(str(text), bundled=True)
     for host in hosts:
         host.run("true")
     certified = [] if net is None else [server_setup_step(hosts, net, text.cluster)]
-    return Plan(hosts, [*certified, conf_updates.write_step(new, local_or_first(hosts), hosts)])
+    steps = [*certified, conf_updates.write_step(new, local_or_first(hosts), hosts)]
+    return Plan(hosts, steps, endings=plan_short_token_warning(before, new))
 
 
 def _restart_if_idle(tell: ProgressCallback, running: LocalCluster, hosts: Sequence[Host], done: str) -> ExitCode:

@@ -11,7 +11,13 @@ from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.diagnostics import change_refused_error
 from hashell.stack.corosyncconf.keys import SECTIONS
 from hashell.stack.corosyncconf.text_reader import MAX_LINKS, CorosyncText, Section
-from hashell.stack.corosyncconf.timing import default_consensus, min_consensus, ping_options
+from hashell.stack.corosyncconf.timing import (
+    PROVISIONAL_TOKEN_COMMENT,
+    TOLERANT_TOKEN_MS,
+    default_consensus,
+    min_consensus,
+    ping_options,
+)
 
 #: Options that belong to a link: its section is totem.interface.
 LINK_OPTIONS = (
@@ -23,6 +29,8 @@ LINK_OPTIONS = (
     "knet_pong_count",
     "knet_transport",
 )
+# Totem options whose values only make sense for a particular token timeout.
+_TUNING = ("consensus", "join", "hold", "token_retransmit", "token_retransmits_before_loss_const")
 _ENCRYPTION = ("transport", "crypto_cipher", "crypto_hash")
 
 
@@ -57,6 +65,8 @@ class CorosyncEditor(CorosyncText):
                 f"the index is from 0 to {len(sections) - 1}",
             )
         self._put(sections[index], key, value)
+        if path == "totem.token":
+            self.lines = [line for line in self.lines if line.strip() != PROVISIONAL_TOKEN_COMMENT]
 
     def _put(self, section: Section, key: str, value: str) -> None:
         if key in section.keys:
@@ -142,13 +152,13 @@ class CorosyncEditor(CorosyncText):
 
     def _lengthen_consensus(self) -> None:
         """Raise totem.consensus if it is too short for the number of nodes."""
-        nodes, token, consensus = len(self.names()), self._token(), self.value("totem.consensus")
+        nodes, token, consensus = len(self.names()), self.compute_token(), self.value("totem.consensus")
         if token is None or not (consensus or "0").isdigit():
             return
         if int(consensus or default_consensus(token)) < min_consensus(token, nodes):
             self.set("totem.consensus", str(min_consensus(token, nodes)))
 
-    def _token(self) -> int | None:
+    def compute_token(self) -> int | None:
         """Return the effective token timeout in milliseconds, or None if its settings are not numeric."""
         given = self.value("totem.token", "3000"), self.value("totem.token_coefficient", "650")
         if not all(value.isdigit() for value in given):
@@ -156,13 +166,25 @@ class CorosyncEditor(CorosyncText):
         token, coefficient = map(int, given)
         return token + max(0, len(self.names()) - 2) * coefficient
 
+    def has_provisional_token(self) -> bool:
+        """Return whether the timing is still what `cluster init` chose for a cluster without a fencing lease."""
+        is_tuned = any(self.get(f"totem.{key}") for key in _TUNING) or self.get("totem.interface.knet_ping_timeout")
+        is_marked = PROVISIONAL_TOKEN_COMMENT in map(str.strip, self.lines)
+        return is_marked and self.compute_token() == TOLERANT_TOKEN_MS and not is_tuned
+
+    def set_token(self, token_ms: int) -> None:
+        """Set the token timeout, together with the consensus and ping timeouts that it requires."""
+        self.set("totem.token", str(token_ms))
+        self._lengthen_consensus()
+        self.ensure_ping_times()
+
     def ensure_ping_times(self) -> None:
         """Keep a short token timeout from reducing the links' knet ping timeouts below hashell's minimum.
 
         The default ping times derive from the token timeout. Where needed, `knet_ping_interval` and `knet_ping_timeout`
         are set explicitly. Links that already set a ping timeout are unchanged.
         """
-        token = self._token()
+        token = self.compute_token()
         if token is None or self.value("totem.transport", "knet") != "knet":
             return
         for number in self.links():

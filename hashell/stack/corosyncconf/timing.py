@@ -9,10 +9,17 @@ from __future__ import annotations
 
 from math import ceil
 
-from hashell.model.node_loss_timeouts import compute_grace
+from hashell.model.node_loss_timeouts import allows_early_exclusion, compute_grace
 
 FAST_TOKEN_MS = 300  # a new cluster's token timeout on hosts with low scheduling latency
 SAFE_TOKEN_MS = 1000  # a new cluster's token timeout on other hosts
+TOLERANT_TOKEN_MS = 3650  # the token timeout of a new cluster that cannot have a fencing lease
+DROPOUT_SECONDS = 4  # the network dropout that such a cluster should survive
+MIN_LEASE_NODES = 3
+# Marks the token timeout as chosen by `cluster init`. It is stored in users' files, so the text must not change.
+PROVISIONAL_TOKEN_COMMENT = "# cluster join shortens this token timeout once fast failover is possible"
+# The part of a token timeout that a dropout cannot use: the token's hold time, and two pings to bring a knet link up.
+_RECOVERY_SHARE = 0.7
 MIN_PING_TIMEOUT_MS = 200  # the minimum knet_ping_timeout; Corosync does not start with less
 
 
@@ -32,7 +39,14 @@ def totem_timing_lines(token: int, nodes: int) -> list[str]:
     """Return a new cluster's totem timing lines, with a token timeout that does not grow with the node count."""
     least = min_consensus(token, nodes)
     longer = [f"consensus: {least}"] if default_consensus(token) < least else []
-    return [f"token: {token}", "token_coefficient: 0", *longer]
+    comment = [PROVISIONAL_TOKEN_COMMENT] if token == TOLERANT_TOKEN_MS else []
+    return [*comment, f"token: {token}", "token_coefficient: 0", *longer]
+
+
+def estimate_survivable_dropout(token: float, consensus: float, nodes: int) -> float:
+    """Return for how long a node can be cut off without being excluded. Unlike elsewhere here, times are seconds."""
+    is_excluded_early = nodes > 2 and allows_early_exclusion(token, consensus)
+    return (1 - _RECOVERY_SHARE) * token + (compute_grace(token, nodes) if is_excluded_early else consensus)
 
 
 def ping_options(token: int) -> dict[str, str]:

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from hashell.model.node_loss_timeouts import compute_report_delay
+from hashell.stack.corosyncconf.timing import MIN_LEASE_NODES
 from hashell.stack.io_effects import Effect
 from hashell.stack.lease.blocked_addresses import BlockedAddresses
 from hashell.stack.lease.clocks import deadline_for, not_before_now, steady_time
@@ -33,7 +34,6 @@ ALONE = "lease.alone"  # cmap key: the resource manager keeps running resources 
 LISTED = "lease.addresses"  # cmap key: the virtual IPs of a resource manager that does not report starting them
 FENCED = "lease.fenced"  # cmap key: the other nodes consider this node fenced
 _RELEASE_TIMEOUT = 0.5  # seconds allowed at shutdown for announcing that this node has no lease any more
-_MIN_NODES = 3
 _MOVING = 10.0  # seconds after which an unclaimed address no longer counts as moving to another node
 
 log = logging.getLogger("membership")
@@ -46,8 +46,8 @@ def find_quorum_obstacle(votes: VoteConfig | None, nodes: int) -> str:
     """
     if votes is None:
         return "the cluster has no quorum provider"
-    if nodes < _MIN_NODES:
-        return f"a lease needs {_MIN_NODES} nodes; add a small host as a voter with `cluster join -c NODE --voter`"
+    if nodes < MIN_LEASE_NODES:
+        return f"a lease needs {MIN_LEASE_NODES} nodes; add a small host as a voter with `cluster join -c NODE --voter`"
     for name in ("two_node", "auto_tie_breaker", "last_man_standing", "allow_downscale"):
         if getattr(votes, name):
             return f"with {name}, half of the nodes or fewer may have quorum"

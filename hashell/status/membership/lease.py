@@ -32,6 +32,8 @@ _FAILURES = (IpcError, CorosyncError, TimeoutError, OSError)
 _UNWANTED = "an option is against it"
 # The reason that it reports on an isolated node.
 _OUTVOTED = "silent until there is a majority"
+# The reason that it reports on a voter, whose peers may have leases.
+_VOTER = "this node only votes"
 # For each option that can disable leases, the value that permits them.
 _PERMITTING_VALUES = {
     "fencing-lease": "auto",
@@ -63,6 +65,11 @@ class LeaseView:
     @property
     def held(self) -> bool:
         return self.state == "held" and not self.reason
+
+    @property
+    def is_possible(self) -> bool:
+        """Whether the cluster has leases, or only a setting in the CIB prevents them."""
+        return self.state != "none" or self.reason in ("", _VOTER) or _UNWANTED in self.reason
 
     def under(self, cib: _Element, node: str = "") -> LeaseView:
         """Return this node's fencing lease state as it would be with the configuration in `cib`.

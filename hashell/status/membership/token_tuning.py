@@ -15,8 +15,18 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator
 
-from hashell.lightclass import dataclass
-from hashell.stack.corosyncconf.timing import FAST_TOKEN_MS, SAFE_TOKEN_MS
+from hashell.lightclass import dataclass, replace
+from hashell.model.values.scalars import integer
+from hashell.stack.corosyncconf.timing import (
+    DROPOUT_SECONDS,
+    FAST_TOKEN_MS,
+    MIN_LEASE_NODES,
+    SAFE_TOKEN_MS,
+    TOLERANT_TOKEN_MS,
+    default_consensus,
+    estimate_survivable_dropout,
+)
+from hashell.status.membership.lease import LeaseView
 from hashell.status.membership.ring_status import RingView
 
 MAX_TOKEN_SECONDS = 30.0
@@ -61,8 +71,37 @@ class _TimeoutBound:
 def propose(view: RingView) -> Proposal:
     """Recommend a Totem token timeout from the measured scheduling delays, network latency and packet loss.
 
-    The result includes the reasons for the recommendation.
+    A cluster that cannot have a fencing lease gains little from a short timeout, so it gets one that survives network
+    dropouts. The result includes the reasons for the recommendation.
     """
+    measured = _propose_from_delays(view)
+    if _can_have_lease(view):
+        return measured
+    token_ms = round(view.token * 1000)
+    consensus_ms = integer(view.facts.get("totem.consensus")) or default_consensus(token_ms)
+    dropout = estimate_survivable_dropout(view.token, consensus_ms / 1000, len(view.names))
+    reason = (
+        f"a cluster without a fencing lease should survive network dropouts of {DROPOUT_SECONDS} s; "
+        f"the current timeouts survive about {dropout:.1f} s"
+    )
+    least = min(token_ms, TOLERANT_TOKEN_MS) if dropout >= DROPOUT_SECONDS else TOLERANT_TOKEN_MS
+    if measured.effective > least:
+        return replace(measured, reasons=(*measured.reasons, reason))
+    if least == token_ms:
+        return Proposal(measured.current, measured.retransmits, least, measured.current, (reason,))
+    flatten = bool(view.coefficient and len(view.names) > 2)
+    return Proposal(least, measured.retransmits, least, measured.current, (reason,), flatten)
+
+
+def _can_have_lease(view: RingView) -> bool:
+    state = view.facts.get("runtime.lease.state")  # Corosync has none
+    if state is None or len(view.names) < MIN_LEASE_NODES:
+        return False
+    return LeaseView(state, view.facts.get("runtime.lease.reason", "")).is_possible
+
+
+def _propose_from_delays(view: RingView) -> Proposal:
+    """Return the shortest token timeout that covers the measured delays."""
     current = round(view.configured_token * 1000)
     if view.late and view.minutes < MIN_MEASURED_MINUTES:
         text = f"this node has only {view.minutes} min of measurements, and a proposal needs {MIN_MEASURED_MINUTES} min"

@@ -20,6 +20,7 @@ CONFIG: dict[str, object] = {
     **{f"nodelist.node.{n}.nodeid": n + 1 for n in range(3)},
     **{f"nodelist.node.{n}.name": f"node{n + 1}" for n in range(3)},
     **{f"runtime.members.{n}.status": "joined" for n in (1, 2, 3)},
+    "runtime.lease.state": "held",
 }
 LINK = "stats.knet.node2.link0."
 STATS: dict[str, object] = {

@@ -66,7 +66,7 @@ def test_the_last_node_to_return_is_not_fenced():
     dropouts = start(DATABASE, fencing_lease="no")
     for late in dropouts.cluster.nodes:
         dropouts.cut(1.5)
-        dropouts.heal(late, 3.0)
+        dropouts.heal(late, 1.5)
     assert (dropouts.actions, dropouts.list_reset_nodes()) == ([], [])
 
 
@@ -77,6 +77,24 @@ def test_a_node_that_stays_away_is_fenced():
     dropouts.heal(home.id, 9.0)
     assert dropouts.list_reset_nodes() == [home.id]
     assert find_holder(dropouts, "a") is not home
+
+
+def test_a_long_tolerance_does_not_delay_the_stop_for_a_revoked_ticket():
+    dropouts = start(dropout_tolerance="30s", no_quorum_policy="freeze")
+    cluster, net = dropouts.cluster, dropouts.net
+    ticket = '<status><tickets><ticket_state id="t" granted="{}"/></tickets></status>'
+    cluster.configure(1, "status", ticket.format("true"))
+    net.run(1.0)
+    cluster.configure(1, "constraints", '<constraints><rsc_ticket id="a-t" rsc="a" ticket="t"/></constraints>')
+    net.run(2.0)
+    home = find_holder(dropouts, "a").id
+    dropouts.cut(1.5)
+    net.partition((home, next(node for node in net.members if node != home)))
+    net.run(3.0)
+    assert cluster.holders("a")
+    cluster.configure(home, "status", ticket.format("false"))
+    net.run(2.0)
+    assert not cluster.holders("a")
 
 
 @pytest.mark.parametrize("policy", ["stop", "demote"])

@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-# The least seconds to wait after quorum returns: two ARP retries.
+# Seconds to wait after quorum returns: two ARP retries. This pauses all scheduling, including the stops for a revoked
+# ticket, so it must not grow with `dropout-tolerance`.
 _GRACE_PERIOD = 2.0
 
 
@@ -16,7 +17,7 @@ class QuorumGrace:
     """Tracks for how long this node still expects the members of its last quorate partition to return.
 
     Time without quorum uses up `dropout-tolerance`. It is restored only after quorum has lasted for as long as the
-    tolerance, so that a flapping network cannot postpone stops or fencing indefinitely.
+    tolerance, so that a flapping network cannot postpone stops indefinitely.
     """
 
     def __init__(self) -> None:
@@ -33,7 +34,7 @@ class QuorumGrace:
         here = frozenset(members)
         if quorate and not self._quorate:
             self._used += now - self.changed_at if self.members else 0.0
-            self._missed, self._until = self.members, max(now + _GRACE_PERIOD, self.stop_deadline)
+            self._missed, self._until = self.members, now + _GRACE_PERIOD
             self.changed_at = now
         elif self._quorate and not quorate:
             if now < self._until:

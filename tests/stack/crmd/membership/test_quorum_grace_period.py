@@ -8,7 +8,7 @@ from hashell.stack.crmd.membership.quorum_grace_period import QuorumGrace
 from tests.stack.crmd.failover.test_plan_execution import cluster
 
 
-@pytest.mark.parametrize(("late", "fenced"), [(1.2, []), (4.5, []), (5.5, ["n1"])])
+@pytest.mark.parametrize(("late", "fenced"), [(1.2, []), (2.5, ["n1"])])
 def test_it_is_fenced_only_if_it_stays_away(late: float, fenced: list[str]) -> None:
     world = cluster()
     world.fence_time = 5.0

@@ -105,7 +105,7 @@ def _main(arguments: list[str]) -> int:
 
         return print_commands()
     if arguments[:1] == ["_means"]:
-        from hashell.shell.command_classification import print_classification
+        from hashell.shell.command_side_effects import print_classification
 
         return print_classification(arguments[1:])
     if arguments[:1] == ["_rehearse"]:
@@ -158,7 +158,7 @@ def run_shell(options: Options, script: str, words: list[str]) -> int:
     """Run a script, a single command or the interactive prompt, and return the exit code."""
     from hashell.client.cluster_selection import check_node
     from hashell.model.diagnostics import HashellError
-    from hashell.shell import batch
+    from hashell.shell import batch_mode
     from hashell.shell.session import Session
 
     terminal = sys.stdin is not None and sys.stdin.isatty()
@@ -174,17 +174,17 @@ def run_shell(options: Options, script: str, words: list[str]) -> int:
     try:
         reexec_as_user(session.preferences.get("core.user"))
         if words:
-            code, at_level = batch.run_arguments(session, words)
+            code, at_level = batch_mode.run_arguments(session, words)
             if not at_level:
                 return int(code)
             session.one_line = False
         if script or not terminal:
             try:
-                lines = batch.read_script(script or "-")
+                lines = batch_mode.read_script(script or "-")
             except HashellError as error:
                 session.tell(*error.diagnostics)
                 return 2
-            return int(batch.run_script(session, lines))
+            return int(batch_mode.run_script(session, lines))
         from hashell.shell.interactive import run_interactive
 
         session.interactive = True

@@ -28,8 +28,8 @@ from typing import TypeVar
 from rich.console import Console
 
 from hashell.authoring.example_configs import EXAMPLES
+from hashell.client.cluster_backend_interface import Cluster
 from hashell.client.cluster_factory import open_cluster
-from hashell.client.cluster_interface import Cluster
 from hashell.client.cluster_selection import LiveSource
 from hashell.linuxcalls import exit_with_parent
 from hashell.model.diagnostics import Diagnostic, HashellError

@@ -18,7 +18,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.daemon_process_setup import run_daemon
 from hashell.stack.embedded.cluster import EmbeddedCluster
 from hashell.stack.safe_python_launcher import python_command
-from hashell.stack.supervisor.core import DAEMONS, MEMBERSHIP
+from hashell.stack.supervisor.state_machine import DAEMONS, MEMBERSHIP
 
 _MODULES = {spec.name: spec.module for spec in DAEMONS if spec.name != MEMBERSHIP}
 

@@ -10,9 +10,9 @@ import sys
 
 from lxml import etree
 
+from hashell.agenttools.argument_parsing import Options, duration
 from hashell.agenttools.cib_access import CibAccess, open_cib, query_all
 from hashell.agenttools.errors import ToolError
-from hashell.agenttools.options import Options, duration
 from hashell.agenttools.xml_io import read_xml
 from hashell.model.cib.document import CallOption, Rc, empty_cib, ensure_section, rc_text, section_path
 from hashell.model.cib.sections import HIGHEST_SCHEMA

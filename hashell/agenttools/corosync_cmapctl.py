@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 
-from hashell.agenttools.options import Options
+from hashell.agenttools.argument_parsing import Options
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync.cmap import MAP_ICMAP, MAP_STATS, CmapType, CmapValue

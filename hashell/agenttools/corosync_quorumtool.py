@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import time
 
-from hashell.agenttools.options import Options
+from hashell.agenttools.argument_parsing import Options
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync import votequorum

@@ -7,12 +7,12 @@ import os
 
 from lxml import etree
 
+from hashell.agenttools.argument_parsing import Options
 from hashell.agenttools.attribute_scope import NODE_SECTIONS, SECTIONS, Scope
 from hashell.agenttools.cib_access import CibAccess, find_all, open_cib, select_source
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.local_node import own_name
 from hashell.agenttools.node_lookup import agent_meta, attribute_target, query_node
-from hashell.agenttools.options import Options
 from hashell.agenttools.xml_io import print_result
 from hashell.client.cluster_selection import LiveSource
 from hashell.model.cib.document import CallOption

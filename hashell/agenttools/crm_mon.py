@@ -12,9 +12,9 @@ from pathlib import Path
 
 from lxml import etree
 
+from hashell.agenttools.argument_parsing import PACEMAKER_VERSION, Options
 from hashell.agenttools.cib_access import read_cib, select_source
 from hashell.agenttools.crm_mon_sections import SECTIONS, select_sections
-from hashell.agenttools.options import PACEMAKER_VERSION, Options
 from hashell.atomicfile import write_atomically
 from hashell.client.cluster_factory import open_cluster
 from hashell.client.cluster_selection import LiveSource

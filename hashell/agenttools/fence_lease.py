@@ -20,7 +20,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.lease_policy.agent_classification import ADDRESSES, Trait, trait_of
 from hashell.model.lease_policy.resource_overrides import Overrides
 from hashell.model.query import Attributes, CibQuery
-from hashell.model.query.agents import read_agent
+from hashell.model.query.agent_class_and_type import read_agent
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync.ipc_clients import CorosyncError
 from hashell.stack.wire.ipc.client import IpcError

@@ -9,10 +9,10 @@ from datetime import datetime
 
 from lxml import etree
 
+from hashell.agenttools.argument_parsing import Options, duration
 from hashell.agenttools.cib_access import read_cib
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.node_lookup import list_nodes, match_node
-from hashell.agenttools.options import Options, duration
 from hashell.agenttools.xml_io import print_result
 from hashell.client.cluster_factory import open_cluster
 from hashell.client.cluster_selection import LiveSource

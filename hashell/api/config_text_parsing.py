@@ -8,7 +8,7 @@ from lxml import etree
 
 from hashell.api.deletions import refuse_empty_input
 from hashell.api.noninteractive_context import deny
-from hashell.authoring.declarative_config.comparison import Key, identify
+from hashell.authoring.declarative_config.cib_object_comparison import Key, identify
 from hashell.authoring.declarative_config.secret_masking import mask_attribute
 from hashell.client.diagnostics import failed
 from hashell.grammar.edit.statement_normalization import statement_error

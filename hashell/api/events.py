@@ -12,7 +12,7 @@ from hashell.api.results import Event
 from hashell.api.session_context import Context
 from hashell.client.diagnostics import NeedsLiveCluster
 from hashell.model.diagnostics import HashellError
-from hashell.status.dashboard.snapshot import Snapshot
+from hashell.status.dashboard.cluster_snapshot import Snapshot
 from hashell.status.live.cluster_event_detection import events_between
 from hashell.status.live.snapshot_reader import Reader
 

@@ -12,8 +12,8 @@ from hashell.client.fencing.history import FencingEvent
 from hashell.status.dashboard.acl_filter import is_partial
 from hashell.status.dashboard.fencing_problems import STARTING
 from hashell.status.fencing_reasons import ask_fencing_history
-from hashell.status.history.replay import replay_of
-from hashell.status.membership.lease import expected_lease
+from hashell.status.history.scheduler_input_replay import replay_of
+from hashell.status.membership.fencing_lease_status import expected_lease
 from hashell.status.membership.membership_queries import read_excluded_nodes, read_membership, voters_of
 from hashell.status.membership.peer_diagnosis import inspect_absent_nodes
 from hashell.status.membership.troubleshooting_advice import CANNOT_JOIN

@@ -13,10 +13,10 @@ from hashell.api.requested_states import Goal
 from hashell.api.result_conversion import convert_diagnostics
 from hashell.api.results import Plan, Result
 from hashell.api.session_context import Context
-from hashell.client.cib_commands import is_acl_filtered
 from hashell.client.cluster_selection import LiveSource, Source
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import NeedsLiveCluster, failed
+from hashell.client.per_object_cib_requests import is_acl_filtered
 from hashell.model.cib import acl
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode

@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterable, Sequence
 from hashell.api.errors import Refused
 from hashell.api.result_conversion import convert_diagnostics
 from hashell.api.results import Change, Kept, Plan, Step
-from hashell.authoring.declarative_config.comparison import index_objects
+from hashell.authoring.declarative_config.cib_object_comparison import index_objects
 from hashell.authoring.declarative_config.config_text_editing import compute_revision
 from hashell.authoring.declarative_config.reconciliation import Leftovers
 from hashell.authoring.declarative_config.runtime_settings import list_volatile_pairs

@@ -13,9 +13,9 @@ from hashell.status.dashboard.informational_notices import notices_of
 from hashell.status.dashboard.problem_detection import problems_of
 
 if TYPE_CHECKING:
-    from hashell.health.results import Report
+    from hashell.health.check_result_types import Report
     from hashell.model.cluster_log_events import Event
-    from hashell.status.dashboard.problem import Problem
+    from hashell.status.dashboard.problem_dataclass import Problem
     from hashell.status.dashboard.status_model import Board
     from hashell.status.why.explanation_model import Cause, Explanation
 

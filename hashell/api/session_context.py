@@ -11,7 +11,7 @@ from hashell.client.diagnostics import Note
 from hashell.model.diagnostics import Diagnostic
 
 if TYPE_CHECKING:
-    from hashell.client.cluster_interface import Cluster
+    from hashell.client.cluster_backend_interface import Cluster
     from hashell.grammar.cib_object_access import Cib
     from hashell.status.dashboard.status_model import Board
 

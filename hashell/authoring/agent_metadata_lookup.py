@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from hashell.authoring.node_networks import NodeNetworks
     from hashell.client.connection import Connection
     from hashell.model.agent_metadata import AgentMetadata
-    from hashell.ra.registry import AgentRegistry
+    from hashell.ra.installed_agents import AgentRegistry
     from hashell.settings import NodeSettings
 
 # How long a missing or broken agent is cached as such.
@@ -64,7 +64,7 @@ class ClusterAgents:
     def registry(self) -> AgentRegistry:
         if self._registry is None:
             from hashell.authoring.metadata_cache import MetadataCache
-            from hashell.ra.registry import AgentRegistry
+            from hashell.ra.installed_agents import AgentRegistry
 
             settings = self._settings()
             texts = MetadataCache(cache_dir(os.environ) / "metadata", str(settings.agent_dir))
@@ -112,14 +112,14 @@ class ClusterAgents:
 
     def metadata(self, standard: str, provider: str, agent: str, *, fresh: bool = True) -> AgentMetadata:
         """Return an agent's metadata, possibly from the cache unless `fresh`. Raises HashellError."""
-        from hashell.ra.agent import AgentId
+        from hashell.ra.agent_data_types import AgentId
 
         wanted = AgentId(standard, provider, agent)
         known = None if fresh else self.registry.known_metadata(wanted)
         return known or self._connection.run(self.registry.metadata(wanted, fresh=fresh))
 
     def info(self, standard: str, provider: str, agent: str) -> AgentInfo | None:
-        from hashell.ra.agent import AgentId
+        from hashell.ra.agent_data_types import AgentId
 
         key, now = (standard, provider, agent), time.monotonic()
         if any("/" in part or part == ".." for part in key) and self._connection.is_local:
@@ -223,7 +223,7 @@ class ClusterAgents:
         try:
             return build_agent_info(self.metadata(*key, fresh=False), *key)
         except HashellError as error:
-            from hashell.ra.agent import AgentId
+            from hashell.ra.agent_data_types import AgentId
 
             if self.registry.installed(AgentId(*key)):
                 why = error.diagnostics[0]

@@ -11,8 +11,8 @@ from hashell.client.host_command_runner import Host, all_hosts
 from hashell.lightclass import dataclass, replace
 from hashell.model.agent_metadata import AgentMetadata, parse_metadata
 from hashell.model.diagnostics import HashellError
-from hashell.model.query.agents import is_fence_agent
-from hashell.ra.fence import candidate_paths
+from hashell.model.query.agent_class_and_type import is_fence_agent
+from hashell.ra.fence_agent_runner import candidate_paths
 
 #: How long a node may take to answer.
 _SECONDS = 15.0

@@ -22,14 +22,14 @@ from hashell.grammar.parse.parser import CrmParser
 from hashell.lightclass import dataclass
 from hashell.model.cib.three_way_merge import MergeConflict, are_elements_equal, merge
 from hashell.model.cib.version import CibVersion
+from hashell.model.commands_in_error_hints import commands_in
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
-from hashell.model.error_hint_commands import commands_in
 from hashell.model.secrets import has_secrets, redact_diff
 
 if TYPE_CHECKING:
-    from hashell.client.cluster_interface import Cluster
+    from hashell.client.cluster_backend_interface import Cluster
     from hashell.client.connection import Connection
-    from hashell.grammar.edit.apply import Mode
+    from hashell.grammar.edit.statements_to_cib import Mode
     from hashell.grammar.syntax_tree import Statement
 
 Element = etree._Element
@@ -228,14 +228,14 @@ class Workspace:
 
     def apply(self, statements: Iterable[Statement], mode: Mode) -> None:
         """Apply crm statements to the working copy as one undoable step. Raises HashellError with nothing changed."""
-        from hashell.grammar.edit.apply import apply_statements
+        from hashell.grammar.edit.statements_to_cib import apply_statements
 
         with self.change():
             apply_statements(self.config, statements, mode)
 
     def _warn(self, before: Element) -> None:
         """Warn about errors in the objects that were just changed."""
-        from hashell.grammar.checks.semantic import check
+        from hashell.grammar.checks.validation_before_commit import check
         from hashell.grammar.object_selectors import find_changed_objects
 
         if self._is_restricted_by_acls():
@@ -297,7 +297,7 @@ class Workspace:
 
     def diff_of(self, names: Iterable[str]) -> list[str]:
         """Return redacted diffs of the named objects, each with full context and no hunk headers."""
-        from hashell.authoring.object_diff import changed_lines
+        from hashell.authoring.config_object_diff import changed_lines
 
         found: list[str] = []
         for name in names:
@@ -326,7 +326,7 @@ class Workspace:
         from hashell.authoring.fencing_warnings import check_fencing_loss
         from hashell.grammar.checks.missing_files_and_interfaces import check_files_exist, check_interfaces_exist
         from hashell.grammar.checks.schema_rules import find_schema_errors
-        from hashell.grammar.checks.semantic import check
+        from hashell.grammar.checks.validation_before_commit import check
         from hashell.grammar.object_selectors import find_changed_objects
 
         elements = self.config.objects() if everything else find_changed_objects(self.config, self.original)
@@ -347,7 +347,7 @@ class Workspace:
 
         These are resources whose parent or constraints were changed or deleted.
         """
-        from hashell.grammar.checks.semantic import check_objects
+        from hashell.grammar.checks.validation_before_commit import check_objects
         from hashell.grammar.object_selectors import find_indirectly_affected
 
         beside = find_indirectly_affected(self.config, self.original)
@@ -360,7 +360,7 @@ class Workspace:
     def _downgrade_existing_errors(self, found: list[Diagnostic]) -> list[Diagnostic]:
         """Downgrade errors that the cluster already has to warnings, so that they do not block other changes."""
         from hashell.grammar.checks.clones import check_unsafe_clones
-        from hashell.grammar.checks.semantic import check_value_types
+        from hashell.grammar.checks.validation_before_commit import check_value_types
 
         if not any(isinstance(f, (UnusableValue, OneNodeOnly)) for f in found):
             return found
@@ -407,7 +407,7 @@ class Workspace:
         A warning stays a warning if the committed configuration already causes it, or if its object was loaded from a
         file.
         """
-        from hashell.grammar.checks.semantic import check_constraint_nodes
+        from hashell.grammar.checks.validation_before_commit import check_constraint_nodes
 
         if not any(isinstance(f, UnknownNode) for f in found):
             return found
@@ -505,7 +505,7 @@ class Workspace:
 
     def _show_conflicts(self, base: Element, mine: Element, current: Element) -> None:
         """Print a diff for each object that was changed both here and by a concurrent commit."""
-        from hashell.authoring.object_diff import changed_lines, statement_lines
+        from hashell.authoring.config_object_diff import changed_lines, statement_lines
         from hashell.grammar.object_selectors import find_changed_objects
 
         before, ours, theirs = (Configuration(c, self.agents, self.parser) for c in (base, mine, current))
@@ -548,18 +548,18 @@ class Workspace:
         """
         from hashell.client.cluster_selection import LiveSource
         from hashell.model.query import CibQuery
-        from hashell.model.timing_checks import TimingSettings, read_settings
+        from hashell.model.timeout_safety_checks import TimingSettings, read_settings
 
         if not isinstance(cluster.source, LiveSource):
             return
         settings = read_settings(CibQuery(self.config.root))
         if settings != TimingSettings() and settings != read_settings(CibQuery(self._base)):
-            from hashell.client.timeout_checks import check_timing
+            from hashell.client.fencing_and_ticket_timeouts import check_timing
 
             self._dialogue.tell(*self._connection.run(check_timing(cluster.source.settings, settings)).hazards)
 
     def _is_restricted_by_acls(self) -> bool:
-        from hashell.client.cib_commands import is_acl_filtered
+        from hashell.client.per_object_cib_requests import is_acl_filtered
 
         return is_acl_filtered(self._base) and self._connection.cluster().live
 

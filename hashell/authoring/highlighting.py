@@ -22,7 +22,7 @@ from hashell.grammar.syntax_tree import CHILD_REF, KEYWORDS, PROPERTY_LIKE
 from hashell.grammar.tokenizer import LogicalLine, Word, logical_lines
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
-from hashell.model.query.agents import is_fence_agent
+from hashell.model.query.agent_class_and_type import is_fence_agent
 
 _KEYWORDS = (
     "params", "meta", "utilization", "operations", "op", "op_params", "op_meta", "rule", "attributes", "docker",

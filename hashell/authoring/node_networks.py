@@ -11,7 +11,7 @@ from hashell.authoring.agents_on_other_nodes import run_on_other_nodes
 from hashell.client.host_command_runner import this_host
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.text_reader import CorosyncText
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.size_limited_reads import read_text
 
 Network = IPv4Network | IPv6Network

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 
 from lxml import etree
 
-from hashell.client.cluster_interface import Cluster
+from hashell.client.cluster_backend_interface import Cluster
 from hashell.client.cluster_selection import FileSource
 from hashell.client.diagnostics import Conflict, UnreadableCib, UnwritableCib
 from hashell.client.tickets import put_ticket

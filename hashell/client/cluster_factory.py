@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.client.cluster_interface import Cluster
+from hashell.client.cluster_backend_interface import Cluster
 from hashell.client.cluster_selection import FileSource, Source, is_crm_file
 
 
@@ -21,7 +21,7 @@ async def open_file(source: FileSource) -> Cluster:
     This coroutine never suspends, so it can be run without an event loop.
     """
     if is_crm_file(source.path):
-        from hashell.client.crm_file import CrmFile
+        from hashell.client.crm_config_file_backend import CrmFile
 
         return await CrmFile.open(source)
     from hashell.client.cib_file import CibFile

@@ -80,7 +80,7 @@ def find_source(environ: Mapping[str, str] | None = None, node: str = "") -> Sou
 
 def check_node(node: str, environ: Mapping[str, str]) -> None:
     """Raise HashellError if a name is neither an embedded node nor a node of this host's cluster."""
-    from hashell.stack.corosyncconf.text_reader import CorosyncText
+    from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 
     names = [settings.name for settings in embedded_nodes(embedded_dir(environ))]
     with suppress(OSError):

@@ -13,7 +13,7 @@ from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 if TYPE_CHECKING:
     from lxml import etree
 
-    from hashell.client.cluster_interface import Cluster
+    from hashell.client.cluster_backend_interface import Cluster
     from hashell.client.cluster_selection import Source
     from hashell.client.event_loop_thread import LoopThread
     from hashell.grammar.cib_object_access import Cib
@@ -181,7 +181,7 @@ class Connection:
 
         `error` is the error from the failed connection attempt. It is raised again if no saved CIB can be used.
         """
-        from hashell.client.saved_cib import find_saved_cib
+        from hashell.client.on_disk_cib_reader import find_saved_cib
 
         found = find_saved_cib(place, error)
         if found is None:

@@ -16,8 +16,13 @@ from typing import TypeVar
 
 from lxml import etree
 
-from hashell.client.cib_commands import CibCommand, cib_commands, is_acl_filtered
-from hashell.client.cluster_interface import Cluster
+from hashell.client.cib_persistence_errors import (
+    ChangeNotStored,
+    ChangeProvisional,
+    ChangeUnconfirmed,
+    find_storage_failure,
+)
+from hashell.client.cluster_backend_interface import Cluster
 from hashell.client.cluster_selection import LiveSource, embedded_dir, embedded_nodes
 from hashell.client.connection_failover import wait_for_fencing_result
 from hashell.client.diagnostics import (
@@ -30,15 +35,10 @@ from hashell.client.diagnostics import (
     Refused,
     failed,
 )
-from hashell.client.durability_diagnostics import (
-    ChangeNotStored,
-    ChangeProvisional,
-    ChangeUnconfirmed,
-    find_storage_failure,
-)
 from hashell.client.fencing.device_check import FenceTest, probe_device
 from hashell.client.fencing.history import FencingEvent
 from hashell.client.pending_operations import describe_pending_operations
+from hashell.client.per_object_cib_requests import CibCommand, cib_commands, is_acl_filtered
 from hashell.client.remote_node_routing import host_of, is_remote
 from hashell.client.resource_history import HistoryPlace, find_cleaned_failures, find_histories, select_deletable
 from hashell.model.cib import patchset
@@ -411,7 +411,7 @@ class LiveCluster(Cluster):
     # -- attributes ------------------------------------------------------------------------------------------
 
     async def set_attribute(self, node: str, name: str, value: str | None, *, dampen: str = "") -> None:
-        from hashell.grammar.edit.nodes import find_transient_pairs
+        from hashell.grammar.edit.node_attributes_and_removal import find_transient_pairs
 
         cib = await self.cib()
         remote = bool(node) and is_remote(cib, node)

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from lxml import etree
 
 from hashell.model.agent_result_codes import ExecStatus
-from hashell.model.query.agents import read_agent
+from hashell.model.query.agent_class_and_type import read_agent
 from hashell.model.values.scalars import integer_of
 
 _SHOWN = 3

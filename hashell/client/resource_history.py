@@ -12,7 +12,7 @@ from hashell.client.remote_node_routing import host_of
 from hashell.lightclass import dataclass
 from hashell.model.cib.node_kinds import NodeKind, remote_nodes
 from hashell.model.operation.history import was_active
-from hashell.model.query.agents import read_agent
+from hashell.model.query.agent_class_and_type import read_agent
 from hashell.model.values.scalars import is_true
 from hashell.stack.wire.crmd.client import ResourceAgent
 

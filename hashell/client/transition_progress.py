@@ -12,7 +12,7 @@ from hashell.client.pending_operations import describe_pending_operations
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.client.cluster_interface import Cluster
+    from hashell.client.cluster_backend_interface import Cluster
 
 DEFAULT_SECONDS = 300.0
 POLL_SECONDS = 0.5

@@ -31,21 +31,21 @@ from hashell.deploy.corosync.token_choice import choose_initial_token
 from hashell.deploy.init_and_join_options import Options
 from hashell.deploy.local_cluster_interface import LocalCluster, cluster_property
 from hashell.deploy.machines import ssh_keys
-from hashell.deploy.machines.addresses import address_in_same_subnet, check_address_free, find_local_address
+from hashell.deploy.machines.ip_address_checks import address_in_same_subnet, check_address_free, find_local_address
 from hashell.deploy.machines.systemd_and_firewall_setup import NODE_SECONDS, START, enable_running, prepare
 from hashell.deploy.node_control import is_cluster_running
-from hashell.deploy.plan import Plan, Step, note_step
 from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.sbd import rollout
 from hashell.deploy.sbd.host_operations import disable_if_unconfigured
 from hashell.deploy.sbd.setup import Setup
+from hashell.deploy.setup_plan import Plan, Step, note_step
 from hashell.lightclass import replace
 from hashell.model.exit_codes import ExitCode
-from hashell.model.text.decoding import encode_text
+from hashell.model.text.character_encodings import encode_text
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.editor import CorosyncEditor
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.corosyncconf.template import generate_corosync_conf
-from hashell.stack.corosyncconf.text_reader import CorosyncText
 from hashell.stack.corosyncconf.timing import SAFE_TOKEN_MS, totem_timing_lines
 from hashell.stack.membership.transport.knet.config_loader import MIN_KEY
 from hashell.stack.supervisor.startup_checks import running_pid

@@ -35,26 +35,26 @@ from hashell.deploy.corosync.conf_validation import validate_conf
 from hashell.deploy.corosync.token_choice import can_have_lease
 from hashell.deploy.init_and_join_options import Options
 from hashell.deploy.local_cluster_interface import LocalCluster
-from hashell.deploy.lock import lock_node_list
 from hashell.deploy.machines import ssh_keys
-from hashell.deploy.machines.addresses import find_local_address, is_reachable
+from hashell.deploy.machines.ip_address_checks import find_local_address, is_reachable
 from hashell.deploy.machines.scheduling_latency import choose_token_timeout, measure_latency
 from hashell.deploy.machines.systemd_and_firewall_setup import enable_running, prepare
 from hashell.deploy.node_control import is_cluster_running
-from hashell.deploy.plan import Plan, Step, execute_plan
+from hashell.deploy.node_list_lock import lock_node_list
 from hashell.deploy.progress_events import ProgressCallback, note
 from hashell.deploy.sbd import host_operations as sbdmachine
 from hashell.deploy.sbd import rollout
 from hashell.deploy.sbd.setup import Setup, setup_for_joining_host
 from hashell.deploy.secrets.provisioning import fetch_cib, plan_provisioning
+from hashell.deploy.setup_plan import Plan, Step, execute_plan
 from hashell.lightclass import dataclass, replace
 from hashell.model.cib.secret_references import required_secrets
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.model.text.decoding import encode_text
+from hashell.model.text.character_encodings import encode_text
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.editor import CorosyncEditor
-from hashell.stack.corosyncconf.text_reader import CorosyncText
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.size_limited_reads import read_text
 
 _RUNS = "if command -v hashell >/dev/null; then hashell cluster status; else corosync-cfgtool -s; fi >/dev/null"

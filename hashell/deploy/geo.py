@@ -24,10 +24,10 @@ from hashell.client.host_command_runner import (
 )
 from hashell.deploy.corosync.conf_updates import check_one_cluster
 from hashell.deploy.local_cluster_interface import LocalCluster, configuration
-from hashell.deploy.plan import Plan, Step
 from hashell.deploy.progress_events import ProgressCallback, note, warn
+from hashell.deploy.setup_plan import Plan, Step
 from hashell.lightclass import dataclass
-from hashell.stack.corosyncconf.text_reader import CorosyncText
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 
 BOOTH = Path("/etc/booth")
 _KEY, _CONF = BOOTH / "authkey", BOOTH / "booth.conf"

@@ -10,7 +10,7 @@ from typing import Any, Protocol, TypeVar
 
 from lxml import etree
 
-from hashell.client.cluster_interface import Cluster
+from hashell.client.cluster_backend_interface import Cluster
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.model.exit_codes import ExitCode
 

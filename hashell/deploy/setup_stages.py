@@ -12,11 +12,11 @@ from hashell.deploy.corosync.conf_updates import read_cluster_conf
 from hashell.deploy.init_and_join_options import Options
 from hashell.deploy.local_cluster_interface import LocalCluster, configuration
 from hashell.deploy.machines import ssh_keys
-from hashell.deploy.machines.addresses import check_address_free
+from hashell.deploy.machines.ip_address_checks import check_address_free
 from hashell.deploy.machines.systemd_and_firewall_setup import is_firewall_open, open_firewall
 from hashell.deploy.node_control import is_cluster_running
-from hashell.deploy.plan import Plan, Step, note_step
 from hashell.deploy.progress_events import ProgressCallback, mark_changed, note
+from hashell.deploy.setup_plan import Plan, Step, note_step
 from hashell.settings import NodeSettings
 
 

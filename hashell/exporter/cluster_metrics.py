@@ -12,9 +12,9 @@ from prometheus_client.core import GaugeMetricFamily
 
 from hashell.model.values.scores import score
 from hashell.status.dashboard.informational_notices import notices_of
-from hashell.status.dashboard.problem import Problem
+from hashell.status.dashboard.problem_dataclass import Problem
 from hashell.status.dashboard.problem_detection import problems_of
-from hashell.status.metrics import Metrics, collect_metrics
+from hashell.status.node_and_resource_metrics import Metrics, collect_metrics
 
 if TYPE_CHECKING:
     from lxml import etree

@@ -12,7 +12,7 @@ from prometheus_client.core import GaugeMetricFamily
 
 from hashell.client.cluster_factory import open_cluster
 from hashell.client.cluster_selection import LiveSource, Source
-from hashell.exporter import drbd, sbd
+from hashell.exporter import drbd, sbd_metrics
 from hashell.exporter.cluster_metrics import PREFIX, corosync_families, pacemaker_families
 from hashell.exporter.storage_tool_runner import find_program
 from hashell.model.diagnostics import HashellError
@@ -61,7 +61,7 @@ class ClusterCollector:
         readers: dict[str, _Reader] = {"pacemaker": self._pacemaker, "corosync": self._corosync}
         if self._storage and isinstance(self._source, LiveSource) and not self._source.settings.embedded:
             if program := find_program("sbd"):
-                readers["sbd"] = partial(sbd.collect, program)
+                readers["sbd"] = partial(sbd_metrics.collect, program)
             if program := find_program("drbdsetup"):
                 readers["drbd"] = partial(drbd.collect, program)
         return readers

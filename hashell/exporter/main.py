@@ -57,7 +57,7 @@ def main(argv: list[str]) -> int:
         print(f"error: the exporter needs prometheus_client; install it with: {how}", file=sys.stderr)
         return int(ExitCode.NOT_INSTALLED)
     from hashell.exporter.collector import ClusterCollector
-    from hashell.exporter.health import HealthCollector
+    from hashell.exporter.health_check_metrics import HealthCollector
     from hashell.health.cluster_snapshot import Scope
 
     registry = CollectorRegistry(auto_describe=False)

@@ -11,13 +11,13 @@ from lxml import etree
 
 from hashell.grammar.agent_metadata import AgentDirectory, NoAgents, resolve_provider
 from hashell.grammar.cib_object_access import Cib, object_id
-from hashell.grammar.ids import IdStore, assign
 from hashell.grammar.parse.fast_path import is_round_trip_safe
 from hashell.grammar.parse.parser import CrmParser
-from hashell.grammar.render.clauses import RenderedStatement, Style
+from hashell.grammar.render.attribute_sets_and_rules import RenderedStatement, Style
 from hashell.grammar.render.statements import render, xml_text
 from hashell.grammar.syntax_tree import CHILD_REF, SECTIONS, attributes, detach, keyword_of, keyword_of_xml
 from hashell.grammar.tokenizer import logical_lines
+from hashell.grammar.xml_id_generation import IdStore, assign
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import HIDDEN, SECRET_PARAMETERS
 

@@ -8,12 +8,20 @@ from hashell.client.cluster_selection import LiveSource
 from hashell.client.connection import Connection
 from hashell.client.voter_detection import nodes_to_ask
 from hashell.deploy.corosync.removed_node_detection import detect_local_removal
-from hashell.health import cib_checks, cross_node_consistency, failover, fence_devices, fencing, host_checks, network
+from hashell.health import (
+    cib_checks,
+    cross_node_consistency,
+    fence_devices,
+    fencing,
+    host_checks,
+    network,
+    node_loss_simulation,
+)
+from hashell.health.check_result_types import Check, Report, State
 from hashell.health.cluster_snapshot import Context, Scope
 from hashell.health.host_prerequisites import is_about_cib_directory
-from hashell.health.results import Check, Report, State
 from hashell.model.diagnostics import HashellError
-from hashell.status.membership.errors import translate_errors
+from hashell.status.membership.error_translation import translate_errors
 
 #: By the id under which a check is reported if it cannot be completed.
 _CHECKS: Mapping[str, Callable[[Context], Iterable[Check]]] = {
@@ -21,7 +29,7 @@ _CHECKS: Mapping[str, Callable[[Context], Iterable[Check]]] = {
     "fencing": fencing.check_fencing,
     "status-cluster": cib_checks.check_status,
     "safeguards": cib_checks.check_safeguards,
-    "failover": failover.check_failover,
+    "failover": node_loss_simulation.check_failover,
     "hosts": host_checks.check_hosts,
     "secrets": cross_node_consistency.check_secrets,
     "fence-devices": fence_devices.check_fence_devices,

@@ -15,9 +15,9 @@ from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.text_reader import CorosyncText
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
+from hashell.status.allowed_nodes_per_resource import find_eligible_nodes
 from hashell.status.dashboard.status_from_cib import read_board, read_full_status, read_with_daemon_state
-from hashell.status.eligible_nodes import find_eligible_nodes
 from hashell.status.membership.peer_diagnosis import inspect_absent_nodes
 from hashell.status.membership.status_collector import read_ring
 

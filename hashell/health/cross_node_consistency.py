@@ -12,8 +12,8 @@ from hashell.client.secrets.inventory import OK, Inventory, find_holders
 from hashell.client.secrets.node_discovery import Nodes
 from hashell.deploy.corosync.conf_drift import detect_conf_drift
 from hashell.deploy.migration import version_skew
+from hashell.health.check_result_types import Check, State, conclude
 from hashell.health.cluster_snapshot import Context
-from hashell.health.results import Check, State, conclude
 from hashell.model.cib.secret_references import required_secrets
 from hashell.status.membership.peer_diagnosis import find_authkey
 

@@ -14,8 +14,8 @@ from hashell.client.cluster_selection import LiveSource, Source
 from hashell.client.fencing.coverage import device_users
 from hashell.client.fencing.devices import FenceDevice, NodeFencing, fencing_of_nodes
 from hashell.client.host_command_runner import Host, last_line
+from hashell.health.check_result_types import Check, State, conclude
 from hashell.health.cluster_snapshot import Context
-from hashell.health.results import Check, State, conclude
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError, printable
 from hashell.model.query.fencing import WATCHDOG_AGENT

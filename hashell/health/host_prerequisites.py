@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from hashell.grammar.checks.addresses import may_have_unknown_interfaces
 from hashell.grammar.cib_object_access import Cib
+from hashell.health.check_result_types import Check, State
 from hashell.health.drbd import build_handler_test
-from hashell.health.results import Check, State
 from hashell.model.query import CibQuery
-from hashell.model.query.agents import Agent
+from hashell.model.query.agent_class_and_type import Agent
 from hashell.model.query.fencing import WATCHDOG_AGENT
 from hashell.ra import bundled_agents
-from hashell.ra.fence import candidate_paths
+from hashell.ra.fence_agent_runner import candidate_paths
 from hashell.ra.pacemaker_tool_wrappers import SBIN
 from hashell.ra.systemd import unit_name
 from hashell.settings import NodeSettings

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from shlex import quote
 
+from hashell.health.check_result_types import Check, State
 from hashell.health.host_prerequisites import Requirement
-from hashell.health.results import Check, State
 
 _READ_ONLY_TYPES = ("cramfs", "erofs", "iso9660", "squashfs", "udf")
 #: Bytes. Some file systems refuse writes while they still report a few free blocks.

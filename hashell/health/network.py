@@ -7,13 +7,13 @@ from collections.abc import Iterator
 from hashell.client.cluster_selection import LiveSource
 from hashell.client.connection import Connection
 from hashell.client.host_command_runner import read_local_conf
+from hashell.health.check_result_types import Check, State, conclude
 from hashell.health.cluster_snapshot import Context
-from hashell.health.results import Check, State, conclude
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.text_reader import is_open
+from hashell.stack.corosyncconf.section_and_value_lookup import is_open
 from hashell.stack.wire.corosync.ipc_clients import CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
-from hashell.status.membership.lease import expected_lease
+from hashell.status.membership.fencing_lease_status import expected_lease
 from hashell.status.membership.membership_queries import quorum, read_excluded_nodes, read_map, read_membership
 from hashell.status.membership.suspended_leases import list_suspended_leases
 from hashell.status.membership.troubleshooting_advice import CANNOT_JOIN

@@ -5,9 +5,9 @@ from __future__ import annotations
 import os
 
 from hashell.client.connection import Connection
+from hashell.health.check_result_types import Check, State
 from hashell.health.cluster_snapshot import Context, Scope
 from hashell.health.host_checks import inspect_hosts
-from hashell.health.results import Check, State
 from hashell.model.diagnostics import HashellError
 from hashell.model.values.ids import base_name
 from hashell.status.simulation.failure_cleanup import members

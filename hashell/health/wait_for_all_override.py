@@ -11,7 +11,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 
-from hashell.client.cluster_interface import Cluster
+from hashell.client.cluster_backend_interface import Cluster
 from hashell.client.cluster_selection import LiveSource
 from hashell.client.diagnostics import NeedsLiveCluster, failed
 from hashell.client.fencing.devices import fencing_of_nodes
@@ -20,7 +20,7 @@ from hashell.model.query import CibQuery
 from hashell.model.values.durations import milliseconds
 from hashell.status.dashboard.status_from_cib import read_board, read_node_state
 from hashell.status.dashboard.status_model import Board
-from hashell.status.membership.errors import translate_errors
+from hashell.status.membership.error_translation import translate_errors
 from hashell.status.membership.membership_queries import cancel_wait_for_all, quorum, read_membership, voters_of
 from hashell.status.membership.peer_diagnosis import inspect_absent_nodes
 from hashell.status.simulation.transition_preview import plan_of

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Protocol
 
 from hashell.model.operation import OperationResult
-from hashell.ra.agent import AgentId, AgentJob
+from hashell.ra.agent_data_types import AgentId, AgentJob
 
 
 class AgentClass(Protocol):

@@ -15,9 +15,9 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.operation import OperationResult
 from hashell.model.text.xml_format import replace_invalid_xml
 from hashell.ra import bundled_agents
-from hashell.ra.agent import AgentId, AgentJob, file_stamp
+from hashell.ra.agent_data_types import AgentId, AgentJob, file_stamp
+from hashell.ra.agent_exit_status import process_outcome, start_failure
 from hashell.ra.diagnostics import AgentNotInstalled, MetadataFailed
-from hashell.ra.results import process_outcome, start_failure
 
 if TYPE_CHECKING:
     from hashell.ra.orphaned_processes import AgentRecord

@@ -8,7 +8,7 @@ from __future__ import annotations
 from hashell.lightclass import replace
 from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.operation import OperationResult
-from hashell.ra.agent import AgentId, AgentJob
+from hashell.ra.agent_data_types import AgentId, AgentJob
 from hashell.ra.lsb import LsbClass
 from hashell.ra.systemd import SystemdClass
 

@@ -19,13 +19,13 @@ from hashell.lightclass import replace
 from hashell.model.cib import acl
 from hashell.model.cluster_log_events import Event
 from hashell.model.secrets import redact_pair_value
-from hashell.server import limits
+from hashell.server import request_limits
 from hashell.server.responses import HttpError, encode_json
 from hashell.stack.wire.pacemaker.unix_accounts import unix_groups
 from hashell.status.dashboard.acl_filter import has_history
+from hashell.status.dashboard.cluster_snapshot import Snapshot
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.hung_controller import with_hung_controller
-from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.dashboard.status_from_cib import with_daemon_state
 from hashell.status.live.event_log import ObservedEvents
 from hashell.status.live.snapshot_reader import Reader
@@ -92,7 +92,9 @@ class Backlog:
 
         The buffer lets a client resume an interrupted event stream.
         """
-        return Backlog(self.series, self.count + len(events), (*self.recent, *events)[-limits.RESUMABLE_EVENTS :])
+        return Backlog(
+            self.series, self.count + len(events), (*self.recent, *events)[-request_limits.RESUMABLE_EVENTS :]
+        )
 
     def list_after(self, event_id: str) -> list[tuple[str, bytes]] | None:
         """Return (id, data) for each event after `event_id`, so that a client can resume its event stream.

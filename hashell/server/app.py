@@ -8,14 +8,14 @@ from collections.abc import Sequence
 from aiohttp import web
 from aiohttp.typedefs import Handler
 
-from hashell.server import limits
+from hashell.server import request_limits
+from hashell.server.access_tokens import READ, WRITE
 from hashell.server.console.routes import add_routes
 from hashell.server.listener import cancel_deadline
 from hashell.server.openapi import build_document
 from hashell.server.request_context import SERVICES, Services, authenticate
 from hashell.server.responses import HttpError, json_response
 from hashell.server.routes import CHECKS, PUBLIC, ROUTES, Route
-from hashell.server.tokens import READ, WRITE
 
 _ACCESS = web.AppKey("access", dict[web.AbstractRoute, str])
 _BROWSER_HEADERS = {
@@ -48,7 +48,7 @@ def create_checks_app(services: Services) -> web.Application:
 
 
 def _assemble(services: Services, routes: Sequence[Route]) -> web.Application:
-    app = web.Application(middlewares=[_guard], client_max_size=limits.BODY_BYTES)
+    app = web.Application(middlewares=[_guard], client_max_size=request_limits.BODY_BYTES)
     app[SERVICES] = services
     app[_ACCESS] = {
         app.router.add_route(method, route.path, route.handler): route.access

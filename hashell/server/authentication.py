@@ -16,9 +16,9 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from hashell.model.diagnostics import HashellError
-from hashell.server import limits
+from hashell.server import request_limits
+from hashell.server.access_tokens import Token, TokenStore, derive_session_secret, hash_secret
 from hashell.server.responses import HttpError
-from hashell.server.tokens import Token, TokenStore, derive_session_secret, hash_secret
 
 _TRACKED_ADDRESSES = 10_000
 _TRACKED_LOGOUTS = 1000
@@ -68,9 +68,9 @@ class Authenticator:
 
     def check_token(self, secret: str, address: str) -> Caller:
         """Authenticate a client by its bearer token, limiting failed attempts per IP address. Raises HttpError."""
-        now, window = self._clock(), limits.LOGIN_WINDOW_SECONDS
+        now, window = self._clock(), request_limits.LOGIN_WINDOW_SECONDS
         failures = [when for when in self._failures.get(address, ()) if 0 <= now - when < window]
-        if len(failures) >= limits.LOGIN_FAILURES:
+        if len(failures) >= request_limits.LOGIN_FAILURES:
             wait = str(math.ceil(failures[0] + window - now))
             message = f"{len(failures)} wrong tokens came from this address within {window} s"
             raise HttpError(
@@ -93,7 +93,7 @@ class Authenticator:
     def open_session(self, secret: str, address: str) -> tuple[Caller, str]:
         """Log a browser in with an API token, and return the new session and its cookie."""
         token = self.check_token(secret, address).token
-        caller = Caller(token, secrets.token_hex(16), int(self._clock()) + limits.SESSION_SECONDS)
+        caller = Caller(token, secrets.token_hex(16), int(self._clock()) + request_limits.SESSION_SECONDS)
         payload = f"{derive_session_secret(secret)}.{caller.nonce}.{caller.expires}"
         return caller, f"{payload}.{_sign(token, payload)}"
 

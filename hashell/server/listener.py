@@ -14,7 +14,7 @@ from aiohttp import web
 from aiohttp.http import HttpProcessingError
 
 from hashell.client.diagnostics import failed
-from hashell.server import limits
+from hashell.server import request_limits
 from hashell.server.responses import Error, encode_json
 
 _LINGER_SECONDS = 0.5
@@ -32,7 +32,7 @@ async def listen(app: web.Application, host: str, port: int, tls: ssl.SSLContext
         logger=log,
         access_log=None,
         auto_decompress=False,
-        keepalive_timeout=limits.CLIENT_SECONDS,
+        keepalive_timeout=request_limits.CLIENT_SECONDS,
         shutdown_timeout=_SHUTDOWN_SECONDS,
     )
     await runner.setup()
@@ -43,7 +43,7 @@ async def listen(app: web.Application, host: str, port: int, tls: ssl.SSLContext
             host,
             port,
             ssl=tls,
-            ssl_handshake_timeout=limits.CLIENT_SECONDS if tls else None,
+            ssl_handshake_timeout=request_limits.CLIENT_SECONDS if tls else None,
         )
     except (OSError, UnicodeError) as error:
         number = getattr(error, "errno", None) or 0
@@ -86,13 +86,15 @@ class _Connection(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         stream, loop = cast(asyncio.Transport, transport), asyncio.get_running_loop()
-        if len(self._admitted) < limits.CONNECTIONS:
+        if len(self._admitted) < request_limits.CONNECTIONS:
             self._admitted.add(self)
-            self.deadline = loop.call_later(limits.CLIENT_SECONDS, stream.abort)
+            self.deadline = loop.call_later(request_limits.CLIENT_SECONDS, stream.abort)
             self._handler = self._server()
             self._handler.connection_made(stream)
             return
-        body = encode_json(Error("busy", f"{limits.CONNECTIONS} connections are already open", "try again later"))
+        body = encode_json(
+            Error("busy", f"{request_limits.CONNECTIONS} connections are already open", "try again later")
+        )
         stream.write(
             b"HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nRetry-After: 5\r\n"
             b"Content-Type: application/json\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body)

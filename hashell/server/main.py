@@ -14,8 +14,8 @@ from hashell.client.cluster_selection import LiveSource, find_source
 from hashell.client.diagnostics import failed
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.server.options import build_parser, build_token_parsers
-from hashell.server.tokens import Token, TokenStore, default_token_file
+from hashell.server.access_tokens import Token, TokenStore, default_token_file
+from hashell.server.argument_parsers import build_parser, build_token_parsers
 from hashell.stack.safe_python_launcher import install_command
 
 _LIBRARIES = ("aiohttp", "prometheus_client")

@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 from aiohttp import web
 
 from hashell import api
-from hashell.server import limits
+from hashell.server import request_limits
 from hashell.server.responses import HttpError
 
 T = TypeVar("T")
@@ -111,15 +111,15 @@ async def read_body(request: web.Request, kind: type[T]) -> T:
     if request.content_type != "application/json":
         raise HttpError(415, "unsupported-media-type", "the body must be JSON", "send Content-Type: application/json")
     try:
-        async with asyncio.timeout(limits.CLIENT_SECONDS):
+        async with asyncio.timeout(request_limits.CLIENT_SECONDS):
             document = json.loads(await request.read())
     except web.HTTPRequestEntityTooLarge:
-        message = f"the body is larger than {limits.BODY_BYTES} bytes"
+        message = f"the body is larger than {request_limits.BODY_BYTES} bytes"
         raise HttpError(
             413, "too-large", message, "for a configuration of this size, run hashell apply on a node instead"
         ) from None
     except TimeoutError:
-        raise HttpError(408, "timeout", f"the body did not arrive within {limits.CLIENT_SECONDS:g} s") from None
+        raise HttpError(408, "timeout", f"the body did not arrive within {request_limits.CLIENT_SECONDS:g} s") from None
     except (ValueError, RecursionError, ConnectionError, web.RequestPayloadError) as error:
         raise refuse_request(f"the body is not valid JSON: {error}") from None
     if not isinstance(document, dict):

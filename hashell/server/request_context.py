@@ -16,13 +16,13 @@ from aiohttp import web
 from hashell import api
 from hashell.client.cluster_selection import LiveSource
 from hashell.client.host_command_runner import read_local_node_name
-from hashell.server import limits
+from hashell.server import request_limits
+from hashell.server.access_tokens import WRITE
 from hashell.server.acl_filtered_status import View, refuse_without_acls
 from hashell.server.authentication import Authenticator, Caller, is_same_secret, require_login
 from hashell.server.cluster_watcher import Watcher
 from hashell.server.load_balancer_checks import RoleGate
 from hashell.server.responses import HttpError, convert_error
-from hashell.server.tokens import WRITE
 
 T = TypeVar("T")
 
@@ -42,8 +42,8 @@ class Services:
     is_behind_proxy: bool = False
     is_stopping: bool = False
     # Separate from the default executor, so that slow requests cannot make the role monitor wait for a thread.
-    workers: ThreadPoolExecutor = field(default_factory=lambda: ThreadPoolExecutor(limits.WORKERS, "request"))
-    queue_slots: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(limits.QUEUED_REQUESTS))
+    workers: ThreadPoolExecutor = field(default_factory=lambda: ThreadPoolExecutor(request_limits.WORKERS, "request"))
+    queue_slots: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(request_limits.QUEUED_REQUESTS))
 
     @cached_property
     def node(self) -> str:
@@ -94,7 +94,7 @@ async def run_blocking(request: web.Request, work: Callable[[], T]) -> T:
     """
     services = request.app[SERVICES]
     if services.queue_slots.locked():
-        message = f"{limits.QUEUED_REQUESTS} requests are already in progress"
+        message = f"{request_limits.QUEUED_REQUESTS} requests are already in progress"
         raise HttpError(503, "busy", message, "send the request again later", headers={"Retry-After": "5"})
     async with services.queue_slots:
         try:

@@ -9,8 +9,15 @@ from aiohttp.typedefs import Handler
 
 from hashell import api
 from hashell.server import request_bodies
-from hashell.server.handlers import cluster_queries, events, load_balancer_checks, metrics, plan_and_apply, sessions
-from hashell.server.tokens import PLAN, READ, WRITE
+from hashell.server.access_tokens import PLAN, READ, WRITE
+from hashell.server.handlers import (
+    cluster_queries,
+    load_balancer_checks,
+    login_sessions,
+    metrics,
+    plan_and_apply,
+    server_sent_events,
+)
 from hashell.status.local_resource_roles import ROLES
 
 PUBLIC = "public"
@@ -47,14 +54,16 @@ CHECKS = (
 ROUTES = (
     *CHECKS,
     Route("GET", "/metrics", READ, metrics.get_metrics, "Get Prometheus metrics", "text/plain"),
-    Route("POST", "/v1/session", PUBLIC, sessions.log_in, "Log in a browser", sessions.Session, request_bodies.Login),
-    Route("GET", "/v1/session", READ, sessions.get_session, "Get the caller's permissions", sessions.Session),
-    Route("DELETE", "/v1/session", READ, sessions.log_out, "Log out a browser"),
+    Route("POST", "/v1/session", PUBLIC, login_sessions.log_in, "Log in a browser", login_sessions.Session,
+          request_bodies.Login),
+    Route("GET", "/v1/session", READ, login_sessions.get_session, "Get the caller's permissions",
+          login_sessions.Session),
+    Route("DELETE", "/v1/session", READ, login_sessions.log_out, "Log out a browser"),
     Route("GET", "/v1/status", READ, cluster_queries.get_status, "Get nodes, resources and problems", api.Status),
     Route("GET", "/v1/health", READ, cluster_queries.get_health, "Check whether the cluster can fail over", api.Health),
     Route("GET", "/v1/why/{id}", READ, cluster_queries.explain, "Explain the state of a resource or node",
           api.Explanation, parameters=("id", "node")),
-    Route("GET", "/v1/events", READ, events.stream_events, "Follow events, heartbeats and the status",
+    Route("GET", "/v1/events", READ, server_sent_events.stream_events, "Follow events, heartbeats and the status",
           "text/event-stream", parameters=("status", "Last-Event-ID")),
     Route("GET", "/v1/configuration", READ, cluster_queries.get_configuration, "Get the configuration, without secrets",
           api.Configuration),

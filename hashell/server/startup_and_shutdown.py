@@ -11,6 +11,7 @@ import ssl
 
 from hashell.client.cluster_selection import LiveSource
 from hashell.client.diagnostics import failed
+from hashell.server.access_tokens import TokenStore
 from hashell.server.app import create_app, create_checks_app
 from hashell.server.authentication import Authenticator
 from hashell.server.cluster_watcher import Watcher
@@ -18,7 +19,6 @@ from hashell.server.listener import listen
 from hashell.server.load_balancer_checks import RoleGate
 from hashell.server.request_context import Services
 from hashell.server.resource_role_polling import monitor_roles
-from hashell.server.tokens import TokenStore
 
 
 async def serve(options: argparse.Namespace, source: LiveSource, store: TokenStore) -> None:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from hashell.authoring.completion_candidates import Candidate, candidates_from_config, templates
 from hashell.authoring.example_configs import EXAMPLES
-from hashell.client.saved_cib import read_member_cib
+from hashell.client.on_disk_cib_reader import read_member_cib
 from hashell.grammar.cib_object_access import Cib
 from hashell.model.diagnostics import HashellError
 
@@ -110,7 +110,7 @@ def _templates(_: Session) -> list[Candidate]:
 
 
 def _sessions(_: Session) -> list[Candidate]:
-    from hashell.shell.commands.history.sessions import session_names
+    from hashell.shell.commands.history.saved_sessions_and_settings import session_names
 
     return [Candidate(name, "session") for name in session_names()]
 

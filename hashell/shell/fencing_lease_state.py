@@ -10,21 +10,21 @@ from hashell.shell.session import Session
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.status.membership.lease import LeaseView
+    from hashell.status.membership.fencing_lease_status import LeaseView
 
 
 def read_lease_state(session: Session) -> LeaseView | None:
     """Return the cluster's fencing lease state, or None for a CIB file, an embedded cluster or Corosync."""
-    from hashell.status.membership.lease import expected_lease
+    from hashell.status.membership.fencing_lease_status import expected_lease
 
     return session.run(expected_lease(_find_live_source(session)))
 
 
 def read_expired_node_ids(session: Session, cib: _Element) -> frozenset[int]:
     """Return the ids of the lost nodes in a CIB whose leases are known to have expired."""
-    from hashell.status.membership import lease
+    from hashell.status.membership import fencing_lease_status
 
-    return session.run(lease.read_expired_leases(_find_live_source(session), cib))
+    return session.run(fencing_lease_status.read_expired_leases(_find_live_source(session), cib))
 
 
 def _find_live_source(session: Session) -> Source | None:

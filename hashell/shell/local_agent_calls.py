@@ -6,7 +6,7 @@ from lxml import etree
 
 from hashell.client.host_command_runner import local_hostname
 from hashell.model.query import CibQuery
-from hashell.ra.agent import AgentId, AgentJob
+from hashell.ra.agent_data_types import AgentId, AgentJob
 from hashell.status.time_formats import host_now
 
 

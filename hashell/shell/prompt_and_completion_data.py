@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from hashell.authoring.completion_cache import Snapshot
 from hashell.authoring.completion_candidates import Candidate
+from hashell.authoring.tab_completion_cache import Snapshot
 from hashell.grammar.agent_metadata import AgentInfo
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.model.diagnostics import HashellError
 from hashell.shell.completion_values import SessionValues
 from hashell.shell.session import Options, Session
 from hashell.status.dashboard.informational_notices import notices_of
-from hashell.status.dashboard.problem import abbreviate_names
+from hashell.status.dashboard.problem_dataclass import abbreviate_names
 from hashell.status.dashboard.problem_detection import problems_of
 
 _RESTRICTED_VIEW = "ACLs hide part of the cluster"

@@ -29,9 +29,9 @@ def run_program(name: str, arguments: list[str]) -> int:
 def format_program_help(words: list[str]) -> str:
     """Return the `--help` text of a program outside the command table, such as `serve token`, or "" if unknown."""
     if words[:1] == ["serve"]:
-        from hashell.server import options
+        from hashell.server import argument_parsers
 
-        parsers = [options.build_parser(), *options.build_token_parsers()]
+        parsers = [argument_parsers.build_parser(), *argument_parsers.build_token_parsers()]
     elif words[:1] == ["exporter"]:
         from hashell.exporter.main import build_parser
 

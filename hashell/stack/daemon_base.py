@@ -23,7 +23,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.daemon_process_setup import log_level
 from hashell.stack.internal_errors import guard_core
-from hashell.stack.io_effects import (
+from hashell.stack.io_request_types import (
     AckClient,
     CancelTimer,
     Effect,
@@ -42,8 +42,8 @@ from hashell.stack.wire.pacemaker.unix_accounts import create_user_quotas
 
 if TYPE_CHECKING:
     from hashell.stack.wire.cib.client import CibClient
-    from hashell.stack.wire.peers.cache import Peer
     from hashell.stack.wire.peers.cpg_connection import ClusterLink
+    from hashell.stack.wire.peers.membership_cache import Peer
 
 
 class Part(Protocol):

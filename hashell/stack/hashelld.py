@@ -23,12 +23,12 @@ from hashell.settings import NodeSettings
 from hashell.stack.log_file import open_log
 from hashell.stack.safe_python_launcher import python_command, sanitize_path, with_hashell_pythonpath
 from hashell.stack.supervisor import startup_checks
-from hashell.stack.supervisor.core import DAEMONS, MEMBERSHIP, QDEVICE, DaemonSpec
-from hashell.stack.supervisor.directories import make_node_directories
+from hashell.stack.supervisor.directory_creation import make_node_directories
 from hashell.stack.supervisor.module_preloading import import_daemons
 from hashell.stack.supervisor.pid_file_lock import SUPERVISOR, NodeLock
 from hashell.stack.supervisor.settings_file import read_settings
 from hashell.stack.supervisor.startup_check_subprocess import run_forked
+from hashell.stack.supervisor.state_machine import DAEMONS, MEMBERSHIP, QDEVICE, DaemonSpec
 from hashell.stack.wire.ipc.connection_files import remove_stale_dirs
 
 if TYPE_CHECKING:
@@ -285,7 +285,7 @@ def serve(settings: NodeSettings, specs: tuple[DaemonSpec, ...], report: Callabl
     `report(exit code, message)` receives the outcome of the start.
     """
     from hashell.stack.daemon_process_setup import setup_logging
-    from hashell.stack.supervisor.processes import NodeProcess, set_process_name
+    from hashell.stack.supervisor.daemon_forking_and_reaping import NodeProcess, set_process_name
 
     os.umask(os.umask(0) | 0o022)  # daemons' files must not be group- or world-writable
     os.chdir("/")  # do not keep the caller's directory busy

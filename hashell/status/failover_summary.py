@@ -26,7 +26,7 @@ from hashell.status.membership.suspended_leases import SuspendedLease, list_susp
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.status.membership.lease import LeaseView
+    from hashell.status.membership.fencing_lease_status import LeaseView
 
 # Seconds for dispatching actions and collecting their results, excluding agent run time.
 _DISPATCH_SECONDS = 0.1

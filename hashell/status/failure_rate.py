@@ -83,7 +83,7 @@ def _load_saved_snapshot(source: Source, start: float, names: Collection[str]) -
     failures)], or empty.
     """
     from hashell.status.history.history_files import PeInput, read_input
-    from hashell.status.history.replay import replay_of
+    from hashell.status.history.scheduler_input_replay import replay_of
 
     def failures(saved: PeInput) -> list[FailureView]:
         try:

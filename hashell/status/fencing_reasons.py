@@ -27,7 +27,7 @@ from hashell.status.dashboard.status_model import failure_text
 if TYPE_CHECKING:
     from lxml import etree
 
-    from hashell.client.cluster_interface import Cluster
+    from hashell.client.cluster_backend_interface import Cluster
     from hashell.client.cluster_selection import Source
     from hashell.client.fencing.history import FencingEvent
 

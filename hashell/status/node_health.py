@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.enums import INF
-from hashell.stack.pengine.unpack.health import health_score
+from hashell.stack.pengine.unpack.node_health import health_score
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.data_model import Node

@@ -22,7 +22,7 @@ from hashell.status.dashboard.status_from_cib import read_board
 from hashell.status.simulation.transition_preview import plan_of
 
 if TYPE_CHECKING:
-    from hashell.client.cluster_interface import Cluster
+    from hashell.client.cluster_backend_interface import Cluster
 
 Element = etree._Element
 # Timeout for a move, in seconds.

@@ -20,16 +20,16 @@ from textual.theme import Theme
 from textual.widgets import Input, Static, TabbedContent, TabPane
 
 from hashell.client.cluster_selection import LiveSource
-from hashell.model.query.agents import is_fence_agent
+from hashell.model.query.agent_class_and_type import is_fence_agent
 from hashell.model.text.control_characters import strip_controls
+from hashell.status.dashboard.cluster_snapshot import Snapshot
 from hashell.status.dashboard.pending_starts import group_pending_starts
-from hashell.status.dashboard.snapshot import Snapshot
 from hashell.tui.actions.navigation_actions import NavigationActions
-from hashell.tui.cluster_view import ClusterView
+from hashell.tui.cluster_display_state import ClusterView
 from hashell.tui.connection_failover import EndpointSelector
 from hashell.tui.data_sources.monitored_clusters import MonitorTarget
 from hashell.tui.data_sources.status_update_loop import Feed
-from hashell.tui.keys import COMMANDS, TABS, commands_for_tab
+from hashell.tui.key_bindings import COMMANDS, TABS, commands_for_tab
 from hashell.tui.panes.detail_pane import Beside, DetailRequest
 from hashell.tui.panes.header import cluster_summary_text, footer_text, header_text, problems_text
 from hashell.tui.panes.tabs import COLUMNS, rows_of

@@ -12,7 +12,7 @@ from hashell.client.voter_detection import nodes_to_ask
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.status.live.event_log import is_settled
-from hashell.tui.cluster_view import ClusterView
+from hashell.tui.cluster_display_state import ClusterView
 from hashell.tui.data_sources.monitored_clusters import MonitorTarget
 from hashell.tui.data_sources.status_update_loop import SnapshotSource
 

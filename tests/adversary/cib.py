@@ -13,7 +13,7 @@ from functools import cache, partial
 
 from lxml import etree
 
-from hashell.grammar.checks.semantic import META_ATTRIBUTES
+from hashell.grammar.checks.validation_before_commit import META_ATTRIBUTES
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.parse.parser import CrmParser
 from hashell.model.cib import acl
@@ -24,7 +24,7 @@ from hashell.model.options.cluster import PROPERTIES
 from hashell.model.schema.element_definitions import shapes
 from hashell.model.text.xml_format import compact, parse, pretty
 from hashell.model.values.dates import local_now
-from hashell.stack.crmd import options
+from hashell.stack.crmd import cluster_properties
 from hashell.stack.crmd.transition import graph
 from hashell.stack.schedulerd import daemon as schedulerd
 from hashell.stack.stonithd.configuration import read_configuration
@@ -244,7 +244,7 @@ def _read(cib: etree._Element) -> None:
     _result, made = schedulerd._schedule(copy_tree(cib), float(NOW), 1)
     if made is not None:
         graph.unpack(parse(compact(made)))
-    options.Options.read(cib.find("configuration/crm_config"))
+    cluster_properties.Options.read(cib.find("configuration/crm_config"))
     read_configuration(cib, "n1", float(NOW))
     read_alerts(cib.find("configuration/alerts"), now)
     acl.filter_readable(cib, "alice", ("staff",))

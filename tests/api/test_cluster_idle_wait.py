@@ -17,7 +17,7 @@ from hashell.grammar.cib_object_access import Cib
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.status.dashboard.snapshot import snapshot_of
+from hashell.status.dashboard.cluster_snapshot import snapshot_of
 from hashell.status.dashboard.status_model import Board
 from tests.status.clusters import cluster
 from tests.status.dashboard.test_inactive_resources import without

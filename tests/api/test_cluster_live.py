@@ -27,7 +27,7 @@ acl_target writer limited
 KILLED = """
 import os, sys
 from hashell.cli import main
-from hashell.client.cluster_interface import Cluster
+from hashell.client.cluster_backend_interface import Cluster
 from hashell.client.secrets import update
 
 def then_die(write):

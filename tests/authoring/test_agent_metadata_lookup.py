@@ -12,7 +12,7 @@ import pytest
 from lxml import etree
 
 from hashell.authoring.agent_metadata_lookup import ClusterAgents, build_agent_info
-from hashell.client.cluster_interface import Cluster
+from hashell.client.cluster_backend_interface import Cluster
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import CommandFailed
 from hashell.client.host_command_runner import Host
@@ -20,7 +20,7 @@ from hashell.grammar.cib_object_access import Cib
 from hashell.model.agent_metadata import parse_metadata
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.shell.commands.resource.control import _check_known
+from hashell.shell.commands.resource.start_stop_and_manage import _check_known
 from hashell.shell.session import Session
 from tests.hashellcommand import Hashell
 

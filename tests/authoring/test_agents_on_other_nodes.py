@@ -12,7 +12,7 @@ from hashell.authoring.agents_on_other_nodes import NodeAgents
 from hashell.client.diagnostics import CommandFailed
 from hashell.client.host_command_runner import Host
 from hashell.model.diagnostics import HashellError
-from hashell.ra import fence
+from hashell.ra import fence_agent_runner
 from hashell.settings import NodeSettings
 
 SAYS = '<resource-agent name="billing"><parameters><parameter name="year"/></parameters><actions/></resource-agent>'
@@ -73,7 +73,7 @@ def test_a_cluster_glue_plugin_is_found(tmp_path, monkeypatch):
 
     (tmp_path / "external").mkdir()
     (tmp_path / "external/ipmi").touch()
-    monkeypatch.setattr(fence, "PLUGINS", tmp_path)
+    monkeypatch.setattr(fence_agent_runner, "PLUGINS", tmp_path)
     monkeypatch.setattr(agents_on_other_nodes, "run_on_other_nodes", ask_others)
     agents = agents_on_other_nodes.NodeAgents({}, tmp_path)
     assert agents.holders("stonith", "", "external/ipmi") == ["node2"]

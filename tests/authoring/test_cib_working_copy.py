@@ -11,9 +11,9 @@ from hashell.authoring.cib_working_copy import Workspace, WorkspaceOptions
 from hashell.authoring.diagnostics import NotCommitted
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import Conflict
-from hashell.grammar.edit.apply import Mode
 from hashell.grammar.edit.deletion_and_renaming import delete
 from hashell.grammar.edit.nvpairs import set_parameter
+from hashell.grammar.edit.statements_to_cib import Mode
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.status.simulation.transition_preview import plan_of
 from tests.authoring.connections import close_connections  # noqa: F401

@@ -9,7 +9,7 @@ import time
 
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.operation import OperationResult
-from tests.stack.lrmd.test_core import Bench, runs
+from tests.stack.lrmd.test_state_machine import Bench, runs
 
 FEW, MANY = 30, 3000
 _RUNS = 3000

@@ -17,7 +17,7 @@ from lxml import etree
 from rich.console import Console
 from rich.table import Table
 
-from hashell.status.dashboard.snapshot import Snapshot
+from hashell.status.dashboard.cluster_snapshot import Snapshot
 from hashell.status.live.snapshot_reader import Reader
 from hashell.tui.app import Monitor
 from hashell.tui.data_sources.monitored_clusters import MonitorTarget

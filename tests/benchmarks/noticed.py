@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.stack.membership.core import RingConfig
+from hashell.stack.membership.state_machine import RingConfig
 from hashell.stack.membership.totem.config import TotemConfig
 from hashell.stack.membership.votequorum.quorum_calculation import VoteConfig
 from tests.simulation.network import RingNetwork, converged

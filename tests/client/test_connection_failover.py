@@ -18,7 +18,7 @@ from hashell.client.live_cluster import LiveCluster
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.embedded.cluster import EmbeddedCluster
-from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
+from hashell.tui.cluster_changes.change_execution import ClusterChangeExecutor
 
 
 async def test_a_user_fences_the_node_that_he_talks_to(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -17,7 +17,7 @@ from hashell.client import cluster_selection
 from hashell.client.cluster_selection import LiveSource
 from hashell.grammar.tokenizer import logical_lines
 from hashell.model.text import xml_format
-from hashell.shell.execute import run_line
+from hashell.shell.command_dispatch import run_line
 from hashell.shell.session import Session
 from tests.client.manager import Manager
 

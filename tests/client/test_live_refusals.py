@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from hashell.client import live_cluster as client_live_cluster
+from hashell.client.cluster_backend_interface import Cluster
 from hashell.client.cluster_factory import open_cluster
-from hashell.client.cluster_interface import Cluster
 from hashell.client.cluster_selection import LiveSource
 from hashell.model.cib.document import Rc
 from hashell.model.diagnostics import HashellError

@@ -25,7 +25,7 @@ from hashell.stack.pengine.data_model import Node, Resource
 from hashell.stack.pengine.enums import INF, Role, Variant
 from hashell.stack.pengine.unpack import unpack_cluster
 from hashell.stack.pengine.unpack.constraints.ticket import unpack_ticket
-from hashell.stack.pengine.unpack.health import health_score
+from hashell.stack.pengine.unpack.node_health import health_score
 from hashell.stack.pengine.unpack.schema_upgrade import upgrade
 from hashell.stack.pengine.working_set import WorkingSet
 from hashell.status.dashboard.problem_detection import problems_of

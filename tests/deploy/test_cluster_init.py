@@ -17,14 +17,14 @@ from hashell.deploy.cluster_join import JoinTarget
 from hashell.deploy.corosync.conf_validation import validate_conf
 from hashell.deploy.init_and_join_options import Options
 from hashell.deploy.local_cluster_interface import LocalCluster
-from hashell.deploy.machines.addresses import check_address_free
+from hashell.deploy.machines.ip_address_checks import check_address_free
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.shell.commands.cluster.setup_options import parse_options
 from hashell.stack.corosyncconf.editor import CorosyncEditor
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText, parse_configured_cluster
 from hashell.stack.corosyncconf.template import generate_corosync_conf
-from hashell.stack.corosyncconf.text_reader import CorosyncText, parse_configured_cluster
-from hashell.status.membership.output import status_json
+from hashell.status.membership.output_formats import status_json
 from hashell.status.membership.ring_status import RingView, Votes
 from tests.deploy.machines.test_systemd_and_firewall_setup import Machine
 from tests.hashellcommand import parse_words

@@ -12,8 +12,8 @@ from hashell.client.host_command_runner import Host
 from hashell.deploy import cluster_join
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.corosyncconf.template import generate_corosync_conf
-from hashell.stack.corosyncconf.text_reader import CorosyncText
 
 
 @dataclass(frozen=True)

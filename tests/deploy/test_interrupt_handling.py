@@ -16,23 +16,30 @@ import pytest
 from hashell.api import moves
 from hashell.client.diagnostics import CommandFailed, HostChanged
 from hashell.client.host_command_runner import Host
-from hashell.deploy import cluster_join, cluster_remove, config_file_backups, lock, node_control, peer_cib_download
+from hashell.deploy import (
+    cluster_join,
+    config_file_backups,
+    node_control,
+    node_list_lock,
+    node_removal,
+    peer_cib_download,
+)
 from hashell.deploy.cluster_join import JoinTarget
 from hashell.deploy.config_file_backups import Snapshot
 from hashell.deploy.corosync import certificates, conf_updates, quorum_device
 from hashell.deploy.init_and_join_options import Options
 from hashell.deploy.interrupt_handling import all_or_nothing, uninterrupted
 from hashell.deploy.local_cluster_interface import LocalCluster
-from hashell.deploy.lock import lock_node_list
-from hashell.deploy.plan import Plan, Step, execute_plan
-from hashell.deploy.sbd import fencing, rollout
+from hashell.deploy.node_list_lock import lock_node_list
+from hashell.deploy.sbd import fence_sbd_resources, rollout
+from hashell.deploy.setup_plan import Plan, Step, execute_plan
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.settings import NodeSettings
 from hashell.shell.commands.cluster import corosync_conf
 from hashell.shell.commands.resource import relocation
 from hashell.shell.session import Session
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.corosyncconf.template import generate_corosync_conf
-from hashell.stack.corosyncconf.text_reader import CorosyncText
 from hashell.status.simulation.outage_prediction import check_leaves_nothing
 from tests.stack.pengine.cibs import cib as made
 from tests.stack.pengine.cibs import primitive, ran, state
@@ -79,7 +86,7 @@ def ends() -> Iterator[list[int]]:
 @pytest.fixture(autouse=True)
 def bundle(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Where the certificate of a quorum device is."""
-    for module in (certificates, config_file_backups, cluster_remove):
+    for module in (certificates, config_file_backups, node_removal):
         monkeypatch.setattr(module, "BUNDLE_PATH", tmp_path / "bundle")
     return tmp_path / "bundle"
 
@@ -180,7 +187,7 @@ def test_the_start_that_systemd_has_begun_is_broken_off(monkeypatch: pytest.Monk
 
 def test_the_lock_is_kept_while_a_change_is_taken_back(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The keys of a terminal go to all programs of its session."""
-    monkeypatch.setattr(lock, "_LOCK", str(tmp_path / "lock"))
+    monkeypatch.setattr(node_list_lock, "_LOCK", str(tmp_path / "lock"))
     opened: list[subprocess.Popen[bytes]] = []
 
     class Here(Host):
@@ -209,7 +216,7 @@ def test_a_file_that_is_cut_off_on_its_way_is_not_put_in_place(tmp_path: Path, m
 def test_a_quorum_device_is_on_all_nodes_or_on_none(
     tmp_path: Path, bundle: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(lock, "_LOCK", str(tmp_path / "lock"))
+    monkeypatch.setattr(node_list_lock, "_LOCK", str(tmp_path / "lock"))
     certified = Step("", lambda _: cast(None, bundle.write_bytes(b"new")))
     monkeypatch.setattr(quorum_device, "server_setup_step", lambda *_: certified)
     hosts = [Disk(tmp_path, "node1"), Disk(tmp_path, "node2", press="cat > ")]
@@ -252,8 +259,8 @@ def test_a_change_of_all_that_was_broken_off_is_made_by_the_same_command(
 def _taken_out(monkeypatch: pytest.MonkeyPatch, gone: Disk, left: Disk) -> None:
     _answers_on(monkeypatch, left)
     monkeypatch.setattr(rollout, "adjust_to_node_count", lambda *_: None)
-    monkeypatch.setattr(cluster_remove, "_check_resources_can_move", lambda *_: None)
-    execute_plan(cluster_remove.plan(RUNNING, [gone], [left]), Told())
+    monkeypatch.setattr(node_removal, "_check_resources_can_move", lambda *_: None)
+    execute_plan(node_removal.plan(RUNNING, [gone], [left]), Told())
 
 
 def test_a_removal_goes_on_where_it_was_broken_off(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -261,22 +268,22 @@ def test_a_removal_goes_on_where_it_was_broken_off(tmp_path: Path, monkeypatch: 
     gone, left = Disk(tmp_path, "node2"), Disk(tmp_path, "node1")
     left.settings.corosync_conf.write_text(generate_corosync_conf("office", {"node1": "192.0.2.11"}))
     _answers_on(monkeypatch, left)
-    assert "  delete the files of the cluster on node2" in cluster_remove.plan(RUNNING, [gone], [left]).lines()
+    assert "  delete the files of the cluster on node2" in node_removal.plan(RUNNING, [gone], [left]).lines()
     gone.settings.corosync_conf.write_text(generate_corosync_conf("shop", TWO))
     with pytest.raises(HashellError, match="node2 now belongs to cluster shop"):
-        cluster_remove.plan(RUNNING, [gone], [left])
+        node_removal.plan(RUNNING, [gone], [left])
 
 
 def test_who_joined_while_a_removal_waited_hears_of_it_too(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(lock, "_LOCK", str(tmp_path / "lock"))
+    monkeypatch.setattr(node_list_lock, "_LOCK", str(tmp_path / "lock"))
     hosts = [Disk(tmp_path, "node1"), Disk(tmp_path, "node2")]
     hosts[0].settings.corosync_conf.write_text(generate_corosync_conf("office", {**TWO, "node3": "192.0.2.13"}))
     told: list[list[str]] = []
     monkeypatch.setattr(
-        cluster_remove, "_find_absent_hosts", lambda *given, **_: told.append([h.name for h in given[-1]])
+        node_removal, "_find_absent_hosts", lambda *given, **_: told.append([h.name for h in given[-1]])
     )
-    monkeypatch.setattr(cluster_remove, "plan", lambda *_: Plan([], []))
-    cluster_remove.remove(Told(), RUNNING, hosts, ["node2"], force=True)
+    monkeypatch.setattr(node_removal, "plan", lambda *_: Plan([], []))
+    node_removal.remove(Told(), RUNNING, hosts, ["node2"], force=True)
     assert told == [["node1", "node3"]]
 
 
@@ -302,7 +309,7 @@ def _answers_on(monkeypatch: pytest.MonkeyPatch, serving: Disk, *, online: bool 
         return subprocess.CompletedProcess([], int(not said), said.encode())
 
     monkeypatch.setattr(peer_cib_download, "run_hashell_on", elsewhere)
-    monkeypatch.setattr(cluster_remove, "run_hashell_on", lambda host, words: host.run(f"hashell cluster {words}"))
+    monkeypatch.setattr(node_removal, "run_hashell_on", lambda host, words: host.run(f"hashell cluster {words}"))
 
 
 @pytest.mark.parametrize("online", [True, False])
@@ -312,7 +319,7 @@ def test_a_node_that_would_leave_a_service_running_is_not_even_stopped(
     """The first of the others is stopped, and knows nothing."""
     gone, stopped, left = (Disk(tmp_path, name) for name in ("node2", "node1", "node3"))
     _answers_on(monkeypatch, left, online=online)
-    plan, told = cluster_remove.plan(RUNNING, [gone], [stopped, left]), Told()
+    plan, told = node_removal.plan(RUNNING, [gone], [stopped, left]), Told()
     assert "  reload it on node3" in plan.lines()
     with pytest.raises(HashellError, match="web would keep running on node2|web may still run there"):
         execute_plan(plan, told)
@@ -323,7 +330,7 @@ def test_the_last_node_that_serves_is_not_stopped_for_nothing(tmp_path: Path, mo
     gone, stopped = Disk(tmp_path, "node2"), Disk(tmp_path, "node1")
     _answers_on(monkeypatch, gone)
     with pytest.raises(HashellError, match="any remaining node"):
-        execute_plan(cluster_remove.plan(RUNNING, [gone], [stopped]), Told())
+        execute_plan(node_removal.plan(RUNNING, [gone], [stopped]), Told())
     assert not any("cluster stop" in asked for asked in gone.asked)
 
 
@@ -395,7 +402,7 @@ def test_the_stop_of_a_restart_is_taken_back_and_a_move_is_left_to_the_cluster(
 
 
 def test_sbd_is_ended_on_all_nodes(monkeypatch: pytest.MonkeyPatch, ends: list[int]) -> None:
-    monkeypatch.setattr(fencing, "delete_devices", lambda *_: None)
+    monkeypatch.setattr(fence_sbd_resources, "delete_devices", lambda *_: None)
     monkeypatch.setattr(rollout, "map_hosts", lambda *_: press_all())
     told = Told()
     execute_plan(rollout.plan_purge(RUNNING, [Host("node1", NodeSettings())], []), told)

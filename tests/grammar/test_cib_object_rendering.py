@@ -10,12 +10,12 @@ from hypothesis import strategies as st
 from lxml import etree
 
 from hashell.grammar.cib_object_rendering import Configuration
-from hashell.grammar.edit.apply import Mode, apply_statements
 from hashell.grammar.edit.deletion_and_renaming import delete, erase, rename
-from hashell.grammar.edit.operations import add_monitor
-from hashell.grammar.ids import IdStore
+from hashell.grammar.edit.resource_operations import add_monitor
+from hashell.grammar.edit.statements_to_cib import Mode, apply_statements
 from hashell.grammar.object_selectors import select
 from hashell.grammar.parse.parser import CrmParser
+from hashell.grammar.xml_id_generation import IdStore
 from hashell.model.diagnostics import HashellError
 from tests.conformance import crm_vectors
 
@@ -212,7 +212,7 @@ def test_text_survives_a_round_trip(
 
 
 def test_a_comment_before_levels_for_every_node_is_kept() -> None:
-    from hashell.grammar.edit.apply import Mode, apply_statements
+    from hashell.grammar.edit.statements_to_cib import Mode, apply_statements
     from hashell.grammar.parse.parser import CrmParser
 
     config = Configuration(

@@ -14,8 +14,8 @@ from lxml import etree
 
 from hashell.grammar.checks.config_file import check_text
 from hashell.grammar.cib_object_rendering import Configuration
-from hashell.grammar.edit.apply import Mode, apply_statements
 from hashell.grammar.edit.deletion_and_renaming import erase
+from hashell.grammar.edit.statements_to_cib import Mode, apply_statements
 from hashell.grammar.parse.parser import CrmParser
 from hashell.grammar.render.formatter import format_text
 from hashell.grammar.tokenizer import logical_lines, split_words

@@ -11,12 +11,12 @@ from lxml import etree
 
 from hashell.client.cluster_selection import FileSource
 from hashell.client.diagnostics import failed
-from hashell.exporter.health import HealthCollector
-from hashell.health import check_runner, failover
+from hashell.exporter.health_check_metrics import HealthCollector
+from hashell.health import check_runner, node_loss_simulation
+from hashell.health.check_result_types import Check, Report, State
 from hashell.health.check_runner import run_checks
 from hashell.health.cluster_snapshot import Context, Scope
 from hashell.health.host_prerequisites import list_storage_requirements
-from hashell.health.results import Check, Report, State
 from hashell.lightclass import replace
 from hashell.stack.wire.cib.storage_error_report import StorageReport
 from hashell.status.dashboard.problem_detection import problems_of
@@ -106,7 +106,9 @@ def test_gfs2_is_advised_to_freeze(settle: Settle) -> None:
 def test_a_check_that_fails_is_unknown(settle: Settle, hashell: Hashell, monkeypatch: pytest.MonkeyPatch) -> None:
     context = settle(WEB)
     assert hashell("cluster", "health").code == 0
-    monkeypatch.setattr(failover, "FaultSimulator", Mock(side_effect=failed("no answer", reason="timed-out")))
+    monkeypatch.setattr(
+        node_loss_simulation, "FaultSimulator", Mock(side_effect=failed("no answer", reason="timed-out"))
+    )
     assert Report(tuple(run_checks(context))).state is State.UNKNOWN
     assert hashell("cluster", "health").code == 1
 
@@ -141,7 +143,9 @@ def test_a_stranded_promotable_clone_is_named_once(settle: Settle) -> None:
     nodes = "node 1: node1 attributes master-sql=9\nnode 2: node2 attributes standby=on\nlocation off db -inf: node3"
     context = settle(f"primitive sql ocf:pacemaker:Stateful\nclone db sql meta promotable=true\n{nodes}")
     assert context.board.places("db") == {"node1": True}
-    assert [check.message.split().count("db") for check in failover.check_failover(context) if check.resource] == [1]
+    assert [
+        check.message.split().count("db") for check in node_loss_simulation.check_failover(context) if check.resource
+    ] == [1]
 
 
 def test_an_unhealthy_node_is_blamed_for_its_stopped_fence_device(settle: Settle) -> None:

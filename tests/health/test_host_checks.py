@@ -15,16 +15,16 @@ from hashell.client.fencing.devices import FenceDevice, NodeFencing
 from hashell.client.host_command_runner import Host
 from hashell.deploy.migration.version_skew import Release
 from hashell.health import cross_node_consistency, fence_devices, fencing, host_checks, network
+from hashell.health.check_result_types import Check, State
 from hashell.health.cluster_snapshot import Context
 from hashell.health.host_prerequisites import Requirement, Requirements, list_storage_requirements
 from hashell.health.mounts import list_mount_requirements
 from hashell.health.node_or_resource_checks import inspect_subject
-from hashell.health.results import Check, State
 from hashell.model.query import CibQuery
 from hashell.ra import pacemaker_tool_wrappers
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.text_reader import CorosyncText
-from hashell.status.membership.lease import LeaseView
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
+from hashell.status.membership.fencing_lease_status import LeaseView
 from tests.health.conftest import Settle
 
 HOST = Host("node1", NodeSettings(), local=True)

@@ -20,7 +20,7 @@ from prometheus_client import CollectorRegistry
 from hashell import api
 from hashell.cli import main
 from hashell.client.cluster_selection import FileSource
-from hashell.exporter import health
+from hashell.exporter import health_check_metrics
 from hashell.exporter.cluster_metrics import corosync_families
 from hashell.exporter.collector import ClusterCollector
 from hashell.exporter.main import build_parser as exporter
@@ -100,7 +100,12 @@ def metrics() -> set[str]:
     with _cluster() as folder:
         registry = CollectorRegistry(auto_describe=False)
         registry.register(ClusterCollector(FileSource(folder / "cib.xml")))
-        families = [*registry.collect(), *corosync_families(RING), *build_storage_families(), *health.build_families()]
+        families = [
+            *registry.collect(),
+            *corosync_families(RING),
+            *build_storage_families(),
+            *health_check_metrics.build_families(),
+        ]
     samples = [sample for family in families for sample in family.samples]
     return {" ".join((sample.name, *sorted(sample.labels))) for sample in samples}
 

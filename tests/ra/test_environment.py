@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.ra.agent import AgentId, AgentJob
+from hashell.ra.agent_data_types import AgentId, AgentJob
 from hashell.ra.environment import ocf_environment
 
 

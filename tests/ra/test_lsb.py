@@ -10,7 +10,7 @@ from lxml import etree
 
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.diagnostics import HashellError
-from hashell.ra.agent import AgentId, AgentJob
+from hashell.ra.agent_data_types import AgentId, AgentJob
 from hashell.ra.lsb import LsbClass, parse_init_info
 from hashell.ra.service_agent_class import ServiceClass
 from hashell.ra.systemd import SystemdClass

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
-from hashell.server.tokens import TokenStore, default_token_file
+from hashell.server.access_tokens import TokenStore, default_token_file
 from hashell.stack.embedded import EmbeddedCluster
 
 HASHELL = (sys.executable, "-m", "hashell.cli")

@@ -2,14 +2,14 @@
 
 from lxml import etree
 
-from hashell.server import limits
+from hashell.server import request_limits
 from hashell.server.acl_filtered_status import Backlog, ClusterState, ViewBuilder
 from hashell.status.dashboard.daemon_state import DaemonState
 from tests.status.clusters import cluster
 
 
 def test_a_backlog_resumes_only_where_nothing_is_missing(monkeypatch):
-    monkeypatch.setattr(limits, "RESUMABLE_EVENTS", 2)
+    monkeypatch.setattr(request_limits, "RESUMABLE_EVENTS", 2)
     backlog = Backlog("s").extend([b"a", b"b", b"c"])
     assert backlog.list_after("s-1") == [("s-2", b"b"), ("s-3", b"c")]
     assert backlog.list_after("s-3") == []

@@ -8,7 +8,8 @@ import aiohttp
 import pytest
 
 from hashell.client.cluster_selection import LiveSource
-from hashell.server import limits
+from hashell.server import request_limits
+from hashell.server.access_tokens import TokenStore
 from hashell.server.app import create_app, create_checks_app
 from hashell.server.authentication import Authenticator
 from hashell.server.cluster_watcher import Watcher
@@ -17,7 +18,6 @@ from hashell.server.load_balancer_checks import RoleGate
 from hashell.server.request_context import COOKIE, Services
 from hashell.server.responses import HttpError
 from hashell.server.routes import ROUTES
-from hashell.server.tokens import TokenStore
 from hashell.settings import NodeSettings
 
 
@@ -118,10 +118,10 @@ async def test_wrong_tokens_lock_an_address_out_for_a_while(client, store, servi
 
     now, token = 0, store.create("admin")
     services.is_behind_proxy, services.authenticator = is_behind_proxy, Authenticator(store, lambda: now)
-    assert {await send("wrong", "192.0.2.1") for _ in range(limits.LOGIN_FAILURES)} == {401}
+    assert {await send("wrong", "192.0.2.1") for _ in range(request_limits.LOGIN_FAILURES)} == {401}
     assert await send(token, "192.0.2.2, 192.0.2.1") == 429
     assert await send(token, "192.0.2.2") == (200 if is_behind_proxy else 429)
-    now = limits.LOGIN_WINDOW_SECONDS
+    now = request_limits.LOGIN_WINDOW_SECONDS
     assert await send(token, "192.0.2.1") == 200
 
 
@@ -138,13 +138,13 @@ async def test_bad_bodies(client, store):
     wrong = ({"text": 1}, {"text": "\0"}, {"text": "\ud800"}, {"prune": "no"}, {"allow": ["all"]}, {"check": True})
     for body in (b"", b"\xff", b"[]", b"{}", b"[" * 100_000, *(json.dumps({"text": ""} | each) for each in wrong)):
         assert (await client.post("/v1/apply", data=body, headers=headers)).status == 400, body[:40]
-    reply = await client.post("/v1/apply", data=b" " * (limits.BODY_BYTES + 1), headers=headers)
-    assert reply.status == 413 and str(limits.BODY_BYTES) in (await reply.json())["message"]
+    reply = await client.post("/v1/apply", data=b" " * (request_limits.BODY_BYTES + 1), headers=headers)
+    assert reply.status == 413 and str(request_limits.BODY_BYTES) in (await reply.json())["message"]
 
 
 async def test_the_number_of_event_streams_is_limited(client, store, monkeypatch):
-    monkeypatch.setattr(limits, "EVENT_STREAMS", 1)
-    monkeypatch.setattr("hashell.server.handlers.events.HEARTBEAT_SECONDS", 0.05)
+    monkeypatch.setattr(request_limits, "EVENT_STREAMS", 1)
+    monkeypatch.setattr("hashell.server.handlers.server_sent_events.HEARTBEAT_SECONDS", 0.05)
     headers = bearer(store.create("admin"))
     async with client.get("/v1/events", headers=headers) as first:
         assert b'"stale":true' in await first.content.readuntil(b"\n\n")
@@ -152,14 +152,14 @@ async def test_the_number_of_event_streams_is_limited(client, store, monkeypatch
 
 
 async def test_a_full_port_refuses_connections(client, url, monkeypatch):
-    monkeypatch.setattr(limits, "CONNECTIONS", 1)
+    monkeypatch.setattr(request_limits, "CONNECTIONS", 1)
     await client.get("/health")
     async with aiohttp.ClientSession(url) as second:
         assert (await (await second.get("/health")).json())["error"] == "busy"
 
 
 async def test_a_connection_without_a_request_is_closed(url, monkeypatch):
-    monkeypatch.setattr(limits, "CLIENT_SECONDS", 0.05)
+    monkeypatch.setattr(request_limits, "CLIENT_SECONDS", 0.05)
     reader, writer = await asyncio.open_connection("127.0.0.1", int(url.rpartition(":")[2]))
     assert await asyncio.wait_for(reader.read(), 10) == b""
     writer.close()

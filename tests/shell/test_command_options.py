@@ -10,8 +10,8 @@ import pytest
 from lxml import etree
 
 from hashell.shell import commands
-from hashell.shell.command_classification import classify_command
 from hashell.shell.command_options import Option, OptionError, parse_arguments
+from hashell.shell.command_side_effects import classify_command
 from hashell.shell.command_types import iter_unique_levels
 from hashell.shell.commandtable.root import root_level
 from hashell.shell.global_options import parse_options

@@ -8,9 +8,9 @@ import sys
 
 import pytest
 
+from hashell.shell.command_dispatch import help_text, level_help
 from hashell.shell.command_types import Command, load_handler
 from hashell.shell.commandtable.root import root_level
-from hashell.shell.execute import help_text, level_help
 from hashell.shell.output import format_table
 from hashell.shell.standalone_subcommands import PROGRAMS
 

@@ -12,10 +12,10 @@ import pytest
 from hashell.client.diagnostics import Warned
 from hashell.grammar.tokenizer import logical_lines
 from hashell.model.exit_codes import ExitCode
+from hashell.shell.command_dispatch import run_line
 from hashell.shell.commit_preview import warn_of_duplicate_starts
-from hashell.shell.execute import run_line
 from hashell.shell.session import Session
-from hashell.status.membership.lease import LeaseView
+from hashell.status.membership.fencing_lease_status import LeaseView
 from tests.hashellcommand import Hashell
 from tests.shell.runningcib import let_run
 from tests.stack.crmd.remote.remotecluster import cluster

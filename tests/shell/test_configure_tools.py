@@ -80,7 +80,7 @@ def test_rsctest_runs_the_agents(hashell: Hashell, tmp_path: Path) -> None:
 
 
 def test_a_faulty_edit_can_be_edited_again(hashell: Hashell, tmp_path: Path, monkeypatch: object) -> None:
-    from hashell.shell.commands.configure.editing import edit
+    from hashell.shell.commands.configure.external_editor import edit
     from hashell.shell.session import Session
 
     hashell("configure", stdin=THREE)

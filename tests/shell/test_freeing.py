@@ -12,7 +12,7 @@ import pytest
 from lxml import etree
 
 from hashell.grammar.cib_object_access import Cib
-from hashell.grammar.edit import meta_attributes, nodes, nvpairs
+from hashell.grammar.edit import meta_attributes, node_attributes_and_removal, nvpairs
 from hashell.model.diagnostics import HashellError
 from hashell.shell.commands.confirmations.maintenance_mode_exit import confirm_edit
 from hashell.shell.session import Session
@@ -101,7 +101,7 @@ def test_a_maintenance_that_ends_with_the_stop_of_its_node(cib: etree._Element) 
     state = cib.find("status/node_state[@uname='node1']")
     state.append(etree.fromstring(f'<transient_attributes id="1">{attributes}</transient_attributes>'))
     assert find_fenced_by_stop(cib, ["node1"]) == ["node1"] and find_fenced_by_stop(cib, ["node2"]) == []
-    nodes.set_node_attribute(Cib(cib), "node1", "maintenance", "true")
+    node_attributes_and_removal.set_node_attribute(Cib(cib), "node1", "maintenance", "true")
     assert find_fenced_by_stop(cib, ["node1"]) == []
 
 
@@ -111,10 +111,12 @@ def test_a_maintenance_that_ends_with_the_stop_of_its_node(cib: etree._Element) 
 def test_an_attribute_until_the_restart_ends_it_too(
     cib: etree._Element, name: str, before: str | None, after: str | None
 ) -> None:
-    nodes.set_node_attribute(Cib(cib), "node1", "maintenance", None if before else "true")
-    nodes.set_transient(cib, "node1", "maintenance", before)
+    node_attributes_and_removal.set_node_attribute(Cib(cib), "node1", "maintenance", None if before else "true")
+    node_attributes_and_removal.set_transient(cib, "node1", "maintenance", before)
     cib.set("have-quorum", "0")
-    asked = questions(cib, lambda edited: nodes.set_transient(edited.root, name, "maintenance", after))
+    asked = questions(
+        cib, lambda edited: node_attributes_and_removal.set_transient(edited.root, name, "maintenance", after)
+    )
     assert asked and "services would stop" in asked[0]
 
 
@@ -134,7 +136,7 @@ primitive far Dummy
     state.set("in_ccm", "true")
     history = etree.SubElement(etree.SubElement(state, "lrm", id="edge"), "lrm_resources")
     history.append(root.find("status/node_state[@uname='node2']//lrm_resource[@id='far']"))
-    nodes.set_transient(root, "edge", "maintenance", "true")
+    node_attributes_and_removal.set_transient(root, "edge", "maintenance", "true")
     return root
 
 
@@ -160,7 +162,7 @@ def test_however_the_connection_of_a_remote_node_stops(
     assert asked.startswith(harm)
     assert any(said.startswith(harm) for said in effects(with_remote, _edited(with_remote, edit)))
     assert questions(with_remote, lambda cib: meta_attributes.set_target_role(cib, "far", "Stopped", follow=True)) == []
-    nodes.set_transient(with_remote, "edge", "maintenance", None)
+    node_attributes_and_removal.set_transient(with_remote, "edge", "maintenance", None)
     assert questions(with_remote, edit) == []
 
 
@@ -185,7 +187,7 @@ def _edited(root: etree._Element, edit: Callable[[Cib], object]) -> etree._Eleme
 def test_an_attribute_that_is_overruled_is_warned_of(
     hashell: Hashell, cib_file: Path, cib: etree._Element, transient: str | None, warned: bool
 ) -> None:
-    nodes.set_transient(cib, "node1", "maintenance", transient)
+    node_attributes_and_removal.set_transient(cib, "node1", "maintenance", transient)
     cib_file.write_bytes(etree.tostring(cib))
     done = hashell("node", "attribute", "node1", "set", "maintenance", "true")
     assert done.code == 0 and ("node status-attr node1 delete maintenance" in done.err) is warned

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.status.membership.lease import LeaseView
+from hashell.status.membership.fencing_lease_status import LeaseView
 from hashell.status.simulation.cib_status_writer import Recorder, as_if_up
 from tests.hashellcommand import Hashell
 

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.authoring.completion_cache import CompletionCache, Snapshot
 from hashell.authoring.highlighting import first_error_span, paint
+from hashell.authoring.tab_completion_cache import CompletionCache, Snapshot
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.shell.command_types import Level
 from hashell.shell.commandtable.root import root_level

@@ -9,7 +9,7 @@ import pytest
 from hashell.cli import main
 from hashell.grammar.cib_object_access import Cib
 from hashell.model.text.input_limits import MAX_ERRORS, MAX_LINES, MAX_STATEMENT_LENGTH, InputTooLarge, read_stream
-from hashell.shell import batch
+from hashell.shell import batch_mode
 from hashell.shell.session import Session
 from tests.hashellcommand import CIB, Hashell
 
@@ -27,7 +27,7 @@ def feed(route: str, data: bytes, monkeypatch: pytest.MonkeyPatch) -> int:
     session = Session()
     session.terminal = session.options.yes = True
     try:
-        return batch.run_arguments(session, ["configure", "edit", "type:primitive"])[0]
+        return batch_mode.run_arguments(session, ["configure", "edit", "type:primitive"])[0]
     finally:
         session.close()
 
@@ -146,7 +146,7 @@ def test_bulk_definitions_equal_single_ones(hashell: Hashell, monkeypatch: pytes
     lines += [rng.choice(forms).format(*rng.sample(range(25), 3)) for _ in range(90)]
     script = "\n".join([*lines, "undo", "show xml", "reset"])
     bulk = hashell("configure", stdin=script)
-    monkeypatch.setattr(batch, "apply_definitions", lambda _session, lines: lines)
+    monkeypatch.setattr(batch_mode, "apply_definitions", lambda _session, lines: lines)
     Path("cib.xml").write_text(CIB)
     assert bulk == hashell("configure", stdin=script) and "<group" in bulk.out
 

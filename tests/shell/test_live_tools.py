@@ -307,7 +307,8 @@ def test_yes_does_not_reopen_an_invalid_corosync_edit(monkeypatch: pytest.Monkey
         "hashell.shell.session.Session.terminal", property(lambda _: True, lambda *_: None), raising=False
     )
     monkeypatch.setattr(
-        "hashell.shell.commands.configure.editing.run_editor", lambda _, path: Path(path).write_text(edits.pop())
+        "hashell.shell.commands.configure.external_editor.run_editor",
+        lambda _, path: Path(path).write_text(edits.pop()),
     )
     before = run("corosync", "show").out
     refused = run("-y", "corosync", "edit")
@@ -365,7 +366,7 @@ def test_node_server_names_addresses() -> None:
 def meanwhile(*typed: str) -> Result:
     """Lines of a configure session; lines of another one, marked with `!`, are run between them."""
     from hashell.grammar.tokenizer import logical_lines
-    from hashell.shell.execute import run_line
+    from hashell.shell.command_dispatch import run_line
 
     out, err = io.StringIO(), io.StringIO()
     with contextlib.redirect_stdout(out), contextlib.redirect_stderr(err):

@@ -13,7 +13,7 @@ import pytest
 from hashell.client.cluster_selection import LiveSource
 from hashell.client.undo.history_file import Record
 from hashell.model.exit_codes import ExitCode
-from hashell.shell.batch import run_arguments
+from hashell.shell.batch_mode import run_arguments
 from hashell.shell.session import Session
 from hashell.stack.embedded import EmbeddedCluster
 from tests.hashellcommand import Hashell

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.model.values.scalars import integer
-from hashell.stack.election.core import ElectionState
+from hashell.stack.election.state_machine import ElectionState
 from tests.simulation.sites import REPLICATED
 
 if TYPE_CHECKING:

@@ -15,11 +15,11 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption
 from hashell.model.cib.version import CibVersion
-from hashell.stack.cib.core import CibCore
+from hashell.stack.cib.state_machine import CibCore
 from hashell.stack.crmd.state_machine_tables import State
-from hashell.stack.io_effects import Effect, LogLine
-from hashell.stack.membership.core import RingConfig
-from hashell.stack.membership.io_effects import CpgConfchg, DeliverCpg, QuorumChanged, ReloadConfig
+from hashell.stack.io_request_types import Effect, LogLine
+from hashell.stack.membership.io_request_types import CpgConfchg, DeliverCpg, QuorumChanged, ReloadConfig
+from hashell.stack.membership.state_machine import RingConfig
 from hashell.stack.membership.totem.config import TotemConfig
 from hashell.stack.membership.votequorum.quorum_calculation import VoteConfig
 from hashell.stack.stonithd.configuration import FencingConfiguration, read_configuration

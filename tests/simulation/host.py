@@ -14,10 +14,10 @@ from lxml import etree
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.cib.document import CallOption
 from hashell.model.operation import Operation, OperationResult
-from hashell.ra.agent import AgentId
-from hashell.stack.crmd import io_effects as fx
-from hashell.stack.crmd.core import Controller
-from hashell.stack.io_effects import (
+from hashell.ra.agent_data_types import AgentId
+from hashell.stack.crmd import io_request_types as fx
+from hashell.stack.crmd.controller import Controller
+from hashell.stack.io_request_types import (
     AskCib,
     CancelTimer,
     Effect,

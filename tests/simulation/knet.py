@@ -8,9 +8,9 @@ from dataclasses import replace
 
 from hashell.stack.membership.totem.packets import MergeDetect, OrfToken, RingId
 from hashell.stack.membership.transport.knet.config import KnetConfig, LinkConfig
-from hashell.stack.membership.transport.knet.core import TICK, KnetCore
 from hashell.stack.membership.transport.knet.frames import KnetError
 from hashell.stack.membership.transport.knet.link import Link
+from hashell.stack.membership.transport.knet.state_machine import TICK, KnetCore
 
 KEY = bytes(range(256))
 SEALED = {"cipher": "aes256", "digest": "sha256", "key": KEY}

@@ -9,9 +9,9 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
-from hashell.stack.io_effects import CancelTimer, Effect, LogLine, SetTimer
-from hashell.stack.membership.core import RingConfig, RingNode
-from hashell.stack.membership.io_effects import FlushSockets, SendPacket, StoreRingId
+from hashell.stack.io_request_types import CancelTimer, Effect, LogLine, SetTimer
+from hashell.stack.membership.io_request_types import FlushSockets, SendPacket, StoreRingId
+from hashell.stack.membership.state_machine import RingConfig, RingNode
 from hashell.stack.membership.totem.packets import MCAST
 
 _NEVER = float("inf")

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any
 
-from hashell.stack.io_effects import CancelTimer, Effect, Exit, LogLine, SetTimer
-from hashell.stack.supervisor import core
-from hashell.stack.supervisor.core import Kill, Panic, ReportState, Spawn, Supervisor, Terminate
+from hashell.stack.io_request_types import CancelTimer, Effect, Exit, LogLine, SetTimer
+from hashell.stack.supervisor import state_machine
+from hashell.stack.supervisor.state_machine import Kill, Panic, ReportState, Spawn, Supervisor, Terminate
 from tests.simulation.daemons.attributes import AttributeManager
 from tests.simulation.daemons.cib import CibManager
 from tests.simulation.daemons.controller import ControllerProcess
@@ -31,7 +31,7 @@ _KINDS: tuple[type[Process], ...] = (
     SchedulerProcess,
     ControllerProcess,
 )
-_SPECS = tuple(spec for spec in core.DAEMONS if spec.name in {kind.name for kind in _KINDS})
+_SPECS = tuple(spec for spec in state_machine.DAEMONS if spec.name in {kind.name for kind in _KINDS})
 _KILLED = -9
 _RING_AGAIN = 0.5
 

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from hashell.model.agent_result_codes import ExecStatus
-from hashell.ra.agent import AgentJob, FenceResult
+from hashell.ra.agent_data_types import AgentJob, FenceResult
 from tests.simulation.remote_node import RemoteNode
 
 if TYPE_CHECKING:

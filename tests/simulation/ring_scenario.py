@@ -5,10 +5,10 @@ from __future__ import annotations
 import struct
 from dataclasses import dataclass, field
 
-from hashell.stack.io_effects import Effect
-from hashell.stack.membership.core import RingNode
+from hashell.stack.io_request_types import Effect
 from hashell.stack.membership.cpg.messages import Mcast
-from hashell.stack.membership.io_effects import CpgConfchg, DeliverCpg, QuorumChanged, Refused, SyncState
+from hashell.stack.membership.io_request_types import CpgConfchg, DeliverCpg, QuorumChanged, Refused, SyncState
+from hashell.stack.membership.state_machine import RingNode
 from hashell.stack.membership.totem.packets import RingId
 from hashell.stack.membership.totem.ring_state import State
 from tests.simulation.network import RingNetwork, converged

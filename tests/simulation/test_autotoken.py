@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.stack.io_effects import Effect
-from hashell.stack.membership.auto_token_timeout.core import CommonToken
-from hashell.stack.membership.core import RingConfig
+from hashell.stack.io_request_types import Effect
+from hashell.stack.membership.auto_token_timeout.timeout_negotiation import CommonToken
+from hashell.stack.membership.state_machine import RingConfig
 from hashell.stack.membership.totem.config import TotemConfig
 from hashell.stack.membership.votequorum.quorum_calculation import VoteConfig
 from tests.simulation.network import RingNetwork, converged

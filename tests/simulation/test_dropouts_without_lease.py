@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.stack.corosyncconf.timing import DROPOUT_SECONDS, TOLERANT_TOKEN_MS, estimate_survivable_dropout
-from hashell.stack.membership.core import RingConfig
+from hashell.stack.membership.state_machine import RingConfig
 from hashell.stack.membership.totem.config import TotemConfig
 from hashell.stack.membership.votequorum.quorum_calculation import VoteConfig
 from tests.simulation.cluster_scenario import PAIR, ClusterScenario

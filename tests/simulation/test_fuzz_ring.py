@@ -7,12 +7,12 @@ from typing import Any
 
 import pytest
 
-from hashell.stack.membership.io_effects import SendPacket
+from hashell.stack.membership.io_request_types import SendPacket
 from hashell.stack.membership.totem.packets import ORF_TOKEN, PacketError
 from hashell.stack.membership.totem.ring_state import State
 from hashell.stack.membership.transport.knet.config import KnetConfig, LinkConfig
-from hashell.stack.membership.transport.knet.core import KnetCore
 from hashell.stack.membership.transport.knet.frames import KnetError
+from hashell.stack.membership.transport.knet.state_machine import KnetCore
 from tests.conformance import totem_vectors
 from tests.simulation.fuzz_ring import Target, fuzz
 from tests.simulation.network import RingNetwork, converged

@@ -6,10 +6,16 @@ from dataclasses import replace
 
 import pytest
 
-from hashell.stack.io_effects import Effect
-from hashell.stack.membership.core import RingConfig
-from hashell.stack.membership.io_effects import CpgConfchg, KeyChanged, NodelistChanged, QuorumChanged, VotesNodelist
-from hashell.stack.membership.lease_announcements.core import KEYS
+from hashell.stack.io_request_types import Effect
+from hashell.stack.membership.io_request_types import (
+    CpgConfchg,
+    KeyChanged,
+    NodelistChanged,
+    QuorumChanged,
+    VotesNodelist,
+)
+from hashell.stack.membership.lease_announcements.state_machine import KEYS
+from hashell.stack.membership.state_machine import RingConfig
 from hashell.stack.membership.totem.config import TotemConfig
 from hashell.stack.membership.votequorum.quorum_calculation import VoteConfig
 from tests.simulation.lease_scenario import LeaseNetwork

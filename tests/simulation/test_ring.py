@@ -6,7 +6,7 @@ import os
 
 import pytest
 
-from hashell.stack.membership.core import RingConfig
+from hashell.stack.membership.state_machine import RingConfig
 from tests.simulation.network import RingNetwork, converged
 from tests.simulation.ring_scenario import Scenario, run_seed
 

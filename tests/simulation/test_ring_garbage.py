@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.stack.io_effects import Effect
-from hashell.stack.membership.io_effects import SendPacket
+from hashell.stack.io_request_types import Effect
+from hashell.stack.membership.io_request_types import SendPacket
 from hashell.stack.membership.totem.packets import PacketError
 from tests.simulation.network import RingNetwork, converged
 

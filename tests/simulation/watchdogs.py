@@ -1,14 +1,14 @@
 """Clusters without a fence device: a watchdog resets each node that hangs or is without the majority.
 
-It is fed by the rules of `hashell.stack.watchdog.core`, and `stonith-watchdog-timeout` is ten seconds.
+It is fed by the rules of `hashell.stack.watchdog.feeding_policy`, and `stonith-watchdog-timeout` is ten seconds.
 """
 
 from __future__ import annotations
 
 import re
 
-from hashell.stack.supervisor.core import Phase
-from hashell.stack.watchdog.core import FeedPolicy
+from hashell.stack.supervisor.state_machine import Phase
+from hashell.stack.watchdog.feeding_policy import FeedPolicy
 from tests.simulation.cluster_scenario import ClusterScenario
 from tests.simulation.node import Node
 

@@ -10,7 +10,7 @@ from hashell.status.dashboard.informational_notices import notices_of
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.status_from_cib import build_board
 from hashell.status.time_formats import format_clock
-from hashell.status.why.explain import explain_resource
+from hashell.status.why.resource_explanation import explain_resource
 from tests.stack.pengine.cibs import NOW, cib, clone, group, options, primitive, state
 from tests.status.why.situations import FENCE, colocation
 

@@ -21,11 +21,11 @@ from hashell.client.diagnostics import Refused
 from hashell.client.fencing.history import FencingEvent
 from hashell.client.undo.reversible_config_diff import Change, change_between
 from hashell.model.diagnostics import HashellError
-from hashell.status.dashboard.snapshot import Snapshot, snapshot_of
-from hashell.status.history.replay import Replay
+from hashell.status.dashboard.cluster_snapshot import Snapshot, snapshot_of
+from hashell.status.history.scheduler_input_replay import Replay
 from hashell.status.membership.ring_status import LinkView, RingView, Votes
 from hashell.tui.app import Monitor
-from hashell.tui.cluster_changes.action_completion_wait import ProgressCallback
+from hashell.tui.cluster_changes.action_outcomes import ProgressCallback
 from hashell.tui.data_sources.monitored_clusters import MonitorTarget
 from hashell.tui.typeahead import TypeAhead
 from tests.patience import DEADLINE

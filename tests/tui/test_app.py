@@ -16,7 +16,7 @@ from textual.worker import WorkerFailed
 
 from hashell.client.cluster_selection import FileSource
 from hashell.model.text.xml_format import pretty
-from hashell.status.why.detail_reports import DetailReport
+from hashell.status.why.troubleshooting_reports import DetailReport
 from hashell.tui.actions import read_only_actions
 from hashell.tui.app import Monitor
 from hashell.tui.data_sources.monitored_clusters import parse_target

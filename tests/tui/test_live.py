@@ -20,7 +20,7 @@ from hashell.stack.embedded.node_paths_and_config import own_agents
 from hashell.stack.supervisor.process_cleanup import marked_processes
 from hashell.status.dashboard.status_from_cib import read_board
 from hashell.tui.app import Monitor
-from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
+from hashell.tui.cluster_changes.change_execution import ClusterChangeExecutor
 from hashell.tui.data_sources.monitored_clusters import target_for_source
 from tests.tui.stage import header, press, rows, until
 

@@ -12,8 +12,8 @@ from textual.widgets import OptionList
 import hashell.tui
 from hashell.api.cib_edits_for_actions import Action
 from hashell.client.diagnostics import failed
-from hashell.status.why.detail_reports import DetailReport
-from hashell.tui.cluster_changes.action_completion_wait import ProgressCallback
+from hashell.status.why.troubleshooting_reports import DetailReport
+from hashell.tui.cluster_changes.action_outcomes import ProgressCallback
 from hashell.tui.screens.dialogs import Choose
 from hashell.tui.screens.object_details import StoryView
 from tests.status.clusters import cluster

@@ -8,8 +8,8 @@ import pytest
 from lxml import etree
 
 from hashell.client.cluster_selection import FileSource
+from hashell.status.dashboard.cluster_snapshot import Snapshot
 from hashell.status.dashboard.pending_starts import GRACE, group_pending_starts
-from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.live.snapshot_reader import Reader
 from hashell.tui.app import Monitor
 from hashell.tui.data_sources.monitored_clusters import target_for_source
@@ -189,7 +189,7 @@ def test_what_is_starting_stands_where_problems_would() -> None:
 
 
 async def test_who_is_not_heard_is_not_said_to_have_no_problems(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("hashell.tui.cluster_view.problems_of", lambda board: [])
+    monkeypatch.setattr("hashell.tui.cluster_display_state.problems_of", lambda board: [])
     stage = Stage()
     async with stage.open() as (app, pilot):
         assert text_of(app, "#problems-line") == "no problems"

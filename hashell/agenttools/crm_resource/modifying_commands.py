@@ -9,7 +9,7 @@ from lxml import etree
 
 from hashell.agenttools.crm_resource.queries import locate
 from hashell.agenttools.errors import ToolError
-from hashell.client.cluster_interface import Cluster
+from hashell.client.cluster_backend_interface import Cluster
 from hashell.client.cluster_selection import find_source
 from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit import meta_attributes, move_and_ban, nvpairs

@@ -16,11 +16,11 @@ from hashell.grammar.constraint_text.constraint_fields import read_constraint_fi
 from hashell.grammar.constraint_text.crm_syntax import render_constraint
 from hashell.grammar.constraint_text.sentence_fragments import Piece, join_pieces
 from hashell.grammar.diagnostics import ObjectFault
-from hashell.grammar.render.clauses import comments_of
+from hashell.grammar.render.attribute_sets_and_rules import comments_of
 from hashell.grammar.syntax_tree import CONSTRAINTS, CONTAINERS
 from hashell.lightclass import dataclass, field, replace
 from hashell.model.diagnostics import HashellError
-from hashell.model.query.agents import is_fence_agent
+from hashell.model.query.agent_class_and_type import is_fence_agent
 
 # The final slot, which adds optional clauses.
 MORE = "more"

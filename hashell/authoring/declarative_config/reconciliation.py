@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 
 from lxml import etree
 
-from hashell.authoring.declarative_config.comparison import Key, compute_signature, identify, index_objects
+from hashell.authoring.declarative_config.cib_object_comparison import Key, compute_signature, identify, index_objects
 from hashell.authoring.declarative_config.runtime_settings import (
     DAEMON_PROPERTIES,
     OPERATOR_META,
@@ -20,12 +20,11 @@ from hashell.authoring.declarative_config.runtime_settings import (
 from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.diagnostics import CheckWarning
-from hashell.grammar.edit.apply import Mode, apply_statements
 from hashell.grammar.edit.deletion_and_renaming import keep_order
 from hashell.grammar.edit.group_change_warnings import LostRestriction
 from hashell.grammar.edit.legacy_syntax_conversion import convert_legacy
 from hashell.grammar.edit.statement_normalization import statement_error
-from hashell.grammar.ids import IdStore
+from hashell.grammar.edit.statements_to_cib import Mode, apply_statements
 from hashell.grammar.syntax_tree import (
     CONTAINERS,
     DEFAULT_SET_IDS,
@@ -36,6 +35,7 @@ from hashell.grammar.syntax_tree import (
     detach,
     keyword_of,
 )
+from hashell.grammar.xml_id_generation import IdStore
 from hashell.lightclass import replace
 from hashell.model.options.cluster import newer_name
 from hashell.model.values.scalars import is_true

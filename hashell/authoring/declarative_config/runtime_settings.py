@@ -10,8 +10,8 @@ from copy import deepcopy
 
 from lxml import etree
 
-from hashell.authoring.declarative_config.comparison import compute_signature
-from hashell.grammar.ids import IdStore
+from hashell.authoring.declarative_config.cib_object_comparison import compute_signature
+from hashell.grammar.xml_id_generation import IdStore
 from hashell.model.cib.secret_references import list_bans
 from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES, SET_BY_CLUSTER
 

@@ -7,7 +7,7 @@ from itertools import takewhile
 
 from lxml import etree
 
-from hashell.authoring.draft.differences import GONE
+from hashell.authoring.draft.changed_cib_objects import GONE
 from hashell.grammar.cib_object_access import Cib, object_id
 from hashell.grammar.syntax_tree import CONTAINERS, keyword_of
 from hashell.lightclass import dataclass

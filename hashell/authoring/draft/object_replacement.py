@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from hashell.grammar.cib_object_access import object_error, object_id
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.edit import deletion_and_renaming
-from hashell.grammar.edit.apply import Mode, apply_statements
 from hashell.grammar.edit.legacy_syntax_conversion import preserve_stored
+from hashell.grammar.edit.statements_to_cib import Mode, apply_statements
 from hashell.grammar.syntax_tree import Statement, keyword_of
 
 

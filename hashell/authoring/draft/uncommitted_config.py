@@ -19,6 +19,7 @@ from lxml import etree
 from hashell.atomicfile import write_atomically
 from hashell.authoring.cib_working_copy import Workspace, WorkspaceOptions, is_fatal
 from hashell.authoring.deletion_checks import deleted_resources, refuse_deleting_active_nodes
+from hashell.authoring.draft.changed_cib_objects import GONE, differences
 from hashell.authoring.draft.command_log import (
     COMMIT,
     DISCARD,
@@ -27,18 +28,17 @@ from hashell.authoring.draft.command_log import (
     group_by_commit,
     join_commands,
 )
-from hashell.authoring.draft.conflicts import DraftConflict, describe_conflict
-from hashell.authoring.draft.differences import GONE, differences
+from hashell.authoring.draft.concurrent_edit_conflicts import DraftConflict, describe_conflict
 from hashell.authoring.draft.object_replacement import put_statements
-from hashell.authoring.draft.storage import DraftStore, ResumedDraft
+from hashell.authoring.draft.saved_drafts import DraftStore, ResumedDraft
 from hashell.authoring.fencing_warnings import check_fencing_loss, check_unused_devices
 from hashell.client.diagnostics import UnreadableFile, UnwritableCib, failed
-from hashell.grammar.checks.semantic import check
+from hashell.grammar.checks.validation_before_commit import check
 from hashell.grammar.cib_object_access import object_id
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.diagnostics import ObjectFault
 from hashell.grammar.edit import deletion_and_renaming
-from hashell.grammar.edit.apply import Mode
+from hashell.grammar.edit.statements_to_cib import Mode
 from hashell.lightclass import dataclass, replace
 from hashell.model.cib.three_way_merge import MergeConflict, merge
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity

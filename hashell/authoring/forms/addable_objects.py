@@ -7,13 +7,13 @@ import re
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 
-from hashell.authoring.forms.form_selection import WIZARD
+from hashell.authoring.forms.form_factory import WIZARD
 from hashell.authoring.wizards import Wizard, load_wizard, wizard_names
 from hashell.grammar.cib_object_access import object_id
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
-from hashell.model.query.agents import is_fence_agent, read_agent
+from hashell.model.query.agent_class_and_type import is_fence_agent, read_agent
 from hashell.ra.catalogue import known_names, purposes, summary_of
 
 # The entry that opens the text editor instead of a form.

@@ -16,7 +16,7 @@ from lxml import etree
 from hashell.client.diagnostics import Warned
 from hashell.client.fencing.devices import fencing_of_nodes, find_nodes_with_failed_fencing, find_unfenceable_nodes
 from hashell.grammar.cib_object_access import Cib
-from hashell.grammar.edit.nodes import set_node_attribute
+from hashell.grammar.edit.node_attributes_and_removal import set_node_attribute
 from hashell.model.cib.three_way_merge import are_elements_equal
 from hashell.model.diagnostics import HashellError
 from hashell.model.lease_policy.unclean_nodes import find_possibly_unclean, is_member

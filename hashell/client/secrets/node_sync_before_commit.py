@@ -15,7 +15,7 @@ from hashell.client.connection import Connection
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.secrets.inventory import OK, Inventory, find_holders
 from hashell.client.secrets.node_discovery import Nodes
-from hashell.client.secrets.update import Update
+from hashell.client.secrets.secret_file_updates import Update
 from hashell.lightclass import replace
 from hashell.model.cib.secret_references import Secret, add_ban, find_ban, find_owner, is_online, required_secrets
 from hashell.model.diagnostics import Diagnostic

@@ -11,7 +11,7 @@ from hashell.client.diagnostics import Warned
 from hashell.client.host_command_runner import Host, local_or_first, map_hosts
 from hashell.deploy.corosync.conf_updates import read_cluster_conf
 from hashell.model.diagnostics import HashellError
-from hashell.stack.corosyncconf.text_reader import CorosyncText
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 
 # The sections that must match on all nodes, and the one key in them that may differ.
 _SHARED, _OWN = ("totem", "nodelist", "quorum"), "bindnetaddr"

@@ -20,17 +20,17 @@ from hashell.deploy.corosync.conf_validation import (
 )
 from hashell.deploy.init_and_join_options import check_name
 from hashell.deploy.local_cluster_interface import LocalCluster
-from hashell.deploy.plan import Plan, Step, note_step
 from hashell.deploy.progress_events import ProgressCallback, mark_changed, warn
+from hashell.deploy.setup_plan import Plan, Step, note_step
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
-from hashell.model.text.decoding import encode_text
+from hashell.model.text.character_encodings import encode_text
 from hashell.model.text.suspicious_characters import check_lines
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.line_syntax import decode_conf, is_portable
 from hashell.stack.corosyncconf.non_reloadable_options import RestartKeys, find_restart_keys
-from hashell.stack.corosyncconf.text_reader import CorosyncText, parse_configured_cluster
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText, parse_configured_cluster
 
 # Reloads corosync.conf under either hashell or Corosync.
 _RELOAD = "if command -v hashell >/dev/null; then hashell corosync reload; else corosync-cfgtool -R; fi"

@@ -20,7 +20,7 @@ from hashell.stack.corosyncconf.diagnostics import NotSupported, UnknownKey
 from hashell.stack.corosyncconf.links import crypto_names
 from hashell.stack.corosyncconf.nodes import ConfNode, read_nodes, required_nodes
 from hashell.stack.corosyncconf.parser import Conf, parse_conf
-from hashell.stack.corosyncconf.text_reader import CorosyncText
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.membership.effective_config import build_effective_config, find_short_timeouts
 from hashell.stack.membership.transport.knet.config_loader import check_knet
 from hashell.stack.supervisor.startup_checks import corosync_pid

@@ -13,14 +13,14 @@ from hashell.deploy.corosync.conf_validation import hosts_in_conf, validate_conf
 from hashell.deploy.corosync.token_choice import plan_short_token_warning
 from hashell.deploy.interrupt_handling import uninterrupted
 from hashell.deploy.local_cluster_interface import LocalCluster
-from hashell.deploy.lock import lock_node_list
-from hashell.deploy.machines.addresses import is_port_open
+from hashell.deploy.machines.ip_address_checks import is_port_open
 from hashell.deploy.node_control import control_nodes
-from hashell.deploy.plan import Plan, Step, execute_plan
+from hashell.deploy.node_list_lock import lock_node_list
 from hashell.deploy.progress_events import ProgressCallback, note
+from hashell.deploy.setup_plan import Plan, Step, execute_plan
 from hashell.model.exit_codes import ExitCode
 from hashell.stack.corosyncconf.editor import CorosyncEditor
-from hashell.stack.corosyncconf.text_reader import CorosyncText
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 
 _SERVICE = "corosync-qnetd"
 _PORT = "5403"

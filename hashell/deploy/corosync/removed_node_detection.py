@@ -10,7 +10,7 @@ from hashell.client.host_command_runner import Host, all_hosts, map_hosts
 from hashell.deploy.corosync.conf_updates import read_cluster_conf
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
-from hashell.stack.corosyncconf.text_reader import CorosyncText
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 
 # Seconds to wait for the other nodes. Short, because a lone node usually cannot reach them.
 _TIMEOUT_SECONDS = 3.0

@@ -10,10 +10,10 @@ from collections.abc import Sequence
 
 from hashell.client.host_command_runner import Host
 from hashell.deploy.machines.scheduling_latency import choose_token_timeout, measure_latency
-from hashell.deploy.plan import Step
 from hashell.deploy.progress_events import warn
+from hashell.deploy.setup_plan import Step
 from hashell.stack.corosyncconf.editor import CorosyncEditor
-from hashell.stack.corosyncconf.text_reader import CorosyncText
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.corosyncconf.timing import DROPOUT_SECONDS, MIN_LEASE_NODES, SAFE_TOKEN_MS, TOLERANT_TOKEN_MS
 
 _MINORITY_QUORUM_OPTIONS = ("two_node", "auto_tie_breaker", "last_man_standing", "allow_downscale")

@@ -9,15 +9,15 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from functools import partial
 
-from hashell.client.cluster_interface import Cluster
+from hashell.client.cluster_backend_interface import Cluster
 from hashell.client.host_command_runner import Host, local_or_first, map_hosts
-from hashell.deploy.lock import lock_node_list
 from hashell.deploy.migration import resume_state, stack_control, standby_and_maintenance
 from hashell.deploy.migration.health_checks import MonitoredCluster, wait_healthy
-from hashell.deploy.migration.node_plan import NodeOperation, plan
+from hashell.deploy.migration.per_node_steps import NodeOperation, plan
 from hashell.deploy.migration.resume_state import RollingJob
-from hashell.deploy.plan import execute_plan
+from hashell.deploy.node_list_lock import lock_node_list
 from hashell.deploy.progress_events import ProgressCallback, note, warn
+from hashell.deploy.setup_plan import execute_plan
 from hashell.grammar.cib_object_access import Cib
 from hashell.lightclass import replace
 from hashell.model import rolling_upgrade_markers

@@ -8,7 +8,7 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.grammar.cib_object_access import Cib
-from hashell.grammar.edit.nodes import set_node_attribute
+from hashell.grammar.edit.node_attributes_and_removal import set_node_attribute
 from hashell.grammar.edit.nvpairs import set_option
 from hashell.model.rolling_upgrade_markers import RollingMarker, build_marker_id, is_marker_id
 from hashell.model.values.scalars import is_true

@@ -15,20 +15,20 @@ from hashell.client.host_command_runner import Host, parse_ssh_host
 from hashell.deploy.corosync.conf_updates import read_cluster_conf
 from hashell.deploy.local_cluster_interface import LocalCluster, configuration
 from hashell.deploy.machines import ssh_keys
-from hashell.deploy.machines.addresses import is_port_open, resolve_address
+from hashell.deploy.machines.ip_address_checks import is_port_open, resolve_address
 from hashell.deploy.machines.systemd_and_firewall_setup import open_firewall
-from hashell.deploy.plan import Plan, Step
 from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.remotes import connection_resource, credentials, fencing, remote_host
 from hashell.deploy.remotes.credentials import Credentials
+from hashell.deploy.remotes.pacemaker_sysconfig import PORT, Settings
 from hashell.deploy.remotes.remote_host import RemoteHost
-from hashell.deploy.remotes.settings import PORT, Settings
 from hashell.deploy.secrets.provisioning import plan_provisioning
+from hashell.deploy.setup_plan import Plan, Step
 from hashell.grammar.cib_object_access import Cib
 from hashell.lightclass import dataclass, field
 from hashell.model.cib.node_kinds import DEFAULT_PORT, NodeKind, RemoteNode, remote_nodes
 from hashell.model.cib.secret_references import can_run_remotely, required_secrets
-from hashell.model.text.decoding import encode_text
+from hashell.model.text.character_encodings import encode_text
 from hashell.model.text.suspicious_characters import check_lines
 
 _PORT_SECONDS = 20.0

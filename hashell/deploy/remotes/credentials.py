@@ -9,10 +9,10 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.host_command_runner import Host, local_or_first, map_hosts
+from hashell.deploy.remotes.pacemaker_sysconfig import Settings
 from hashell.deploy.remotes.remote_host import RemoteHost, locate_settings
-from hashell.deploy.remotes.settings import Settings
 from hashell.lightclass import dataclass, field
-from hashell.model.text.decoding import decode_text
+from hashell.model.text.character_encodings import decode_text
 from hashell.stack.wire.remote.credentials import CERTIFICATES, DEFAULT_KEY, KEY
 
 # The key size used in Pacemaker's manual.

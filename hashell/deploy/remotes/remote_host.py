@@ -8,9 +8,9 @@ from pathlib import Path
 from hashell.client.diagnostics import failed
 from hashell.client.host_command_runner import Host, last_line
 from hashell.deploy.machines.systemd_and_firewall_setup import write_unit
-from hashell.deploy.remotes.settings import Settings
+from hashell.deploy.remotes.pacemaker_sysconfig import Settings
 from hashell.lightclass import dataclass
-from hashell.model.text.decoding import decode_text
+from hashell.model.text.character_encodings import decode_text
 from hashell.stack.sysconfig_files import find_settings
 
 # systemd unit by program name, hashell's first.

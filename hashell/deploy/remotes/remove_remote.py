@@ -9,11 +9,11 @@ from functools import partial
 from hashell.client.diagnostics import failed
 from hashell.client.host_command_runner import Host, last_line, parse_ssh_host
 from hashell.deploy.local_cluster_interface import LocalCluster, configuration
-from hashell.deploy.machines.addresses import is_port_open, resolve_address
-from hashell.deploy.plan import Plan, Step
+from hashell.deploy.machines.ip_address_checks import is_port_open, resolve_address
 from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.remotes import connection_resource, fencing, remote_host
 from hashell.deploy.remotes.remote_host import RemoteHost
+from hashell.deploy.setup_plan import Plan, Step
 from hashell.model.cib.node_kinds import NodeKind, RemoteNode, remote_nodes
 from hashell.model.diagnostics import HashellError
 from hashell.stack.wire.remote.credentials import DEFAULT_KEY, KEY

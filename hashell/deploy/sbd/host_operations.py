@@ -14,7 +14,7 @@ from hashell.deploy.machines.systemd_and_firewall_setup import UNIT
 from hashell.deploy.progress_events import ProgressCallback, note
 from hashell.deploy.sbd.settings import Header, Timeouts, read_dump, unit_seconds
 from hashell.lightclass import dataclass
-from hashell.model.text.decoding import decode_text, encode_text
+from hashell.model.text.character_encodings import decode_text, encode_text
 from hashell.stack.supervisor.startup_checks import WITH_SBD
 from hashell.stack.sysconfig_files import find_settings
 from hashell.stack.watchdog.sbd import read_variables

@@ -12,9 +12,9 @@ from hashell.deploy.sbd import host_operations
 from hashell.deploy.sbd.settings import MAX_DEVICES, QDEVICE_TIMEOUTS, TIMEOUTS, Timeouts, parse_devices
 from hashell.lightclass import dataclass, field, replace
 from hashell.model.diagnostics import HashellError
-from hashell.model.text.decoding import decode_text
+from hashell.model.text.character_encodings import decode_text
 from hashell.model.text.suspicious_characters import check_lines
-from hashell.stack.corosyncconf.text_reader import CorosyncText
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.watchdog.sbd import SCHEMAS
 from hashell.stack.watchdog.sbd_config_file import Variables
 

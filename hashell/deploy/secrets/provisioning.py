@@ -12,8 +12,8 @@ from hashell.client.host_command_runner import Host, last_line
 from hashell.client.secrets.files import Copy, read_copies, write_copies
 from hashell.client.secrets.inventory import Inventory
 from hashell.client.secrets.node_discovery import Nodes
-from hashell.deploy.plan import Step
 from hashell.deploy.progress_events import ProgressCallback, warn
+from hashell.deploy.setup_plan import Step
 from hashell.model.cib.secret_references import Secret
 from hashell.model.text.xml_format import parse
 

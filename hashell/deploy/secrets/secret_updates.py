@@ -18,11 +18,11 @@ from hashell.client.host_command_runner import all_hosts, in_cluster
 from hashell.client.secrets.files import Copy, write_copies
 from hashell.client.secrets.inventory import Inventory
 from hashell.client.secrets.node_discovery import Nodes
-from hashell.client.secrets.update import Update
+from hashell.client.secrets.secret_file_updates import Update
 from hashell.deploy.interrupt_handling import all_or_nothing, uninterrupted
-from hashell.deploy.lock import lock_node_list
+from hashell.deploy.node_list_lock import lock_node_list
 from hashell.deploy.progress_events import ProgressCallback, note, warn
-from hashell.deploy.secrets.resource_parameter import Parameter
+from hashell.deploy.secrets.secret_parameter_editing import Parameter
 from hashell.grammar.cib_object_access import Cib
 from hashell.model.cib import secret_references
 from hashell.model.cib.secret_references import Secret

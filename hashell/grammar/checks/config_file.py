@@ -13,11 +13,11 @@ from lxml import etree
 
 from hashell.grammar.agent_metadata import AgentDirectory
 from hashell.grammar.checks.schema_rules import find_schema_errors
-from hashell.grammar.checks.semantic import check
+from hashell.grammar.checks.validation_before_commit import check
 from hashell.grammar.cib_object_access import Cib, object_id
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.diagnostics import CheckError, WordedFault, diagnose_error_limit
-from hashell.grammar.edit.apply import Mode, apply_statements
+from hashell.grammar.edit.statements_to_cib import Mode, apply_statements
 from hashell.grammar.object_selectors import find_changed_objects
 from hashell.grammar.parse.parser import CrmParser
 from hashell.grammar.syntax_tree import CHILD_REF, CONSTRAINTS, REFERENCES, Statement

@@ -7,8 +7,8 @@ from lxml import etree
 from hashell.grammar.agent_metadata import resolve_provider
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.diagnostics import StatementFault
-from hashell.grammar.ids import IdStore
 from hashell.grammar.syntax_tree import PROPERTY_LIKE, Statement
+from hashell.grammar.xml_id_generation import IdStore
 from hashell.model.diagnostics import HashellError
 
 Element = etree._Element

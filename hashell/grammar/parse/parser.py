@@ -296,10 +296,10 @@ def _keywords_in(expected: str) -> list[str]:
 
 
 def _builders() -> dict[str, Callable[[], Any]]:
-    from hashell.grammar.parse import acl, alerts, constraints, options, resources
+    from hashell.grammar.parse import acl, alerts, constraints, node_and_cluster_statements, resources
 
     return {
-        "node": options.node,
+        "node": node_and_cluster_statements.node,
         "primitive": resources.primitive,
         "rsc_template": resources.rsc_template,
         "group": lambda: resources.container("group"),
@@ -310,13 +310,13 @@ def _builders() -> dict[str, Callable[[], Any]]:
         "colocation": constraints.colocation,
         "order": constraints.order,
         "rsc_ticket": constraints.rsc_ticket,
-        "property": lambda: options.property_set("cluster_property_set"),
-        "rsc_defaults": lambda: options.property_set("meta_attributes"),
-        "op_defaults": lambda: options.property_set("meta_attributes"),
-        "fencing_topology": options.fencing_topology,
-        "tag": options.tag,
-        "acl_target": lambda: options.acl_members("acl_target"),
-        "acl_group": lambda: options.acl_members("acl_group"),
+        "property": lambda: node_and_cluster_statements.property_set("cluster_property_set"),
+        "rsc_defaults": lambda: node_and_cluster_statements.property_set("meta_attributes"),
+        "op_defaults": lambda: node_and_cluster_statements.property_set("meta_attributes"),
+        "fencing_topology": node_and_cluster_statements.fencing_topology,
+        "tag": node_and_cluster_statements.tag,
+        "acl_target": lambda: node_and_cluster_statements.acl_members("acl_target"),
+        "acl_group": lambda: node_and_cluster_statements.acl_members("acl_group"),
         "role": acl.role,
         "user": acl.user,
         "alert": alerts.alert,

@@ -20,7 +20,13 @@ host. Such a service is *covered* by the lease. The rules are:
 The result reaches the scheduler as `requires=quorum` in its input. The stored configuration is never changed.
 """
 
-from hashell.model.lease_policy.eligibility import Coverage, Obstacle, ObstacleReason, coverage_of, find_covered
+from hashell.model.lease_policy.failover_eligibility import (
+    Coverage,
+    Obstacle,
+    ObstacleReason,
+    coverage_of,
+    find_covered,
+)
 from hashell.model.lease_policy.scheduler_input import SchedulerInputPreparer
 
 __all__ = ["Coverage", "Obstacle", "SchedulerInputPreparer", "ObstacleReason", "coverage_of", "find_covered"]

@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.model.lease_policy.double_promotion_guard import count_promoted_in_maintenance
-from hashell.model.lease_policy.eligibility import coverage_of
 from hashell.model.lease_policy.failover_before_fencing import (
     active_histories,
     find_early_failover_candidates,
     rewrite_as_succeeded,
 )
+from hashell.model.lease_policy.failover_eligibility import coverage_of
 from hashell.model.lease_policy.pending_stops import avoid_stopping_instances
 from hashell.model.lease_policy.resource_overrides import Overrides
 from hashell.model.lease_policy.runtime_obstacles import (

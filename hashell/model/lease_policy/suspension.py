@@ -16,7 +16,7 @@ from hashell.model.lease_policy.agent_classification import Trait, trait_of
 from hashell.model.lease_policy.dependency_chains import Chains, is_mandatory
 from hashell.model.lease_policy.required_settings import has_unmanaged_setting, is_unmanaged_setting
 from hashell.model.operation.history import was_active
-from hashell.model.query.agents import read_agent
+from hashell.model.query.agent_class_and_type import read_agent
 from hashell.model.values.ids import base_name
 
 if TYPE_CHECKING:

@@ -6,11 +6,11 @@ from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
-from hashell.model.query.agents import Agent, read_agent
+from hashell.model.query.agent_class_and_type import Agent, read_agent
 from hashell.model.query.attribute_sets import SetReader
-from hashell.model.query.attributes import Attributes, Setting, Settings
+from hashell.model.query.effective_nvpair_values import Attributes, Setting, Settings
+from hashell.model.query.id_ref_index import References
 from hashell.model.query.operations import inherited_operations
-from hashell.model.query.references import References
 from hashell.model.values.durations import interval_ms
 from hashell.model.values.scalars import is_true
 

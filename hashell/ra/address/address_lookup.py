@@ -12,7 +12,7 @@ from ipaddress import ip_address
 from hashell.model.lease_policy.agent_classification import ADDRESSES, NAMESPACE
 from hashell.ra.address.interface_selection import best_routes
 from hashell.ra.address.netlink import Address, Route
-from hashell.ra.agent import AgentJob
+from hashell.ra.agent_data_types import AgentJob
 
 _PROVIDERS = ("heartbeat", "hashell")
 

@@ -10,12 +10,12 @@ from dataclasses import replace
 from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.operation import OperationResult
 from hashell.model.values.durations import readable_interval
-from hashell.ra.address.actions import AddressActions
 from hashell.ra.address.address_lookup import Target, find_target, interface_for
 from hashell.ra.address.blocking_call_worker import KernelCalls
 from hashell.ra.address.fencing_lease_guard import ORDERED_AT, SILENCED, AddressGuard, NotCovered
 from hashell.ra.address.netlink import Netlink
-from hashell.ra.agent import AgentJob
+from hashell.ra.address.start_stop_monitor import AddressActions
+from hashell.ra.agent_data_types import AgentJob
 
 _STANDS_IN_FOR = "IPaddr2"
 

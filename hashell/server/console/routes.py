@@ -11,7 +11,7 @@ from pathlib import Path
 from aiohttp import web
 
 from hashell.server.acl_filtered_status import View
-from hashell.server.console.graph import build_graph
+from hashell.server.console.dependency_graph import build_graph
 from hashell.server.console.overview import build_overview
 from hashell.server.console.timeline import build_timeline
 from hashell.server.request_context import current_view, run_blocking

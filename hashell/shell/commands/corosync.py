@@ -14,7 +14,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.shell.session import Session
-from hashell.stack.corosyncconf.text_reader import CorosyncText
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.size_limited_reads import read_text
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ def _settings(session: Session) -> NodeSettings:
 
 def query_membership(session: Session, work: Coroutine[Any, Any, T]) -> T:
     """Run a query of the membership daemon and return its result, converting failures to HashellError."""
-    from hashell.status.membership.errors import translate_errors
+    from hashell.status.membership.error_translation import translate_errors
 
     with translate_errors():
         return session.run(work)
@@ -86,10 +86,14 @@ def status(session: Session, words: list[str]) -> None:
     if kind not in ("ring", *parts):
         raise failed(f"unknown status type '{kind}'", usage, reason="unexpected-argument")
     if kind == "ring":
-        from hashell.status.membership import output
+        from hashell.status.membership import output_formats
 
         view = _view(session, settings)
-        session.out({"text": output.status_text, "json": output.status_json, "xml": output.status_xml}[form](view))
+        session.out(
+            {"text": output_formats.status_text, "json": output_formats.status_json, "xml": output_formats.status_xml}[
+                form
+            ](view)
+        )
         if form == "text" and len(view.names) > 1 and len(view.members) == 1:
             from hashell.deploy.corosync.removed_node_detection import detect_local_removal
 
@@ -110,11 +114,15 @@ def _print_qnetd(session: Session, _settings: NodeSettings) -> None:
 
 def tune(session: Session, words: list[str]) -> None:
     form = session.options.form
-    from hashell.status.membership import output
+    from hashell.status.membership import output_formats
     from hashell.status.membership.token_tuning import propose
 
     proposal = propose(_view(session, _settings(session)))
-    session.out({"text": output.tune_text, "json": output.tune_json, "xml": output.tune_xml}[form](proposal))
+    session.out(
+        {"text": output_formats.tune_text, "json": output_formats.tune_json, "xml": output_formats.tune_xml}[form](
+            proposal
+        )
+    )
 
 
 def _view(session: Session, settings: NodeSettings) -> RingView:
@@ -199,7 +207,7 @@ def _read_loaded_config(session: Session, settings: NodeSettings) -> list[object
 
 def reload(session: Session, words: list[str]) -> None:
     from hashell.deploy.corosync.conf_updates import check_files, restart_hint
-    from hashell.shell.timeout_checks import warn_of_unsafe_timing
+    from hashell.shell.unsafe_timeout_warnings import warn_of_unsafe_timing
     from hashell.stack.corosyncconf.non_reloadable_options import find_pending_restart_keys
     from hashell.status.membership import membership_queries
 

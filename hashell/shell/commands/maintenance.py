@@ -11,7 +11,7 @@ from hashell.client.host_command_runner import all_hosts
 from hashell.grammar.edit.meta_attributes import in_maintenance
 from hashell.grammar.edit.nvpairs import set_option
 from hashell.model.exit_codes import ExitCode
-from hashell.shell.commands.resource.control import apply_edit, set_meta
+from hashell.shell.commands.resource.start_stop_and_manage import apply_edit, set_meta
 from hashell.shell.session import Session
 from hashell.stack.safe_python_launcher import python_command
 
@@ -73,7 +73,7 @@ def action(session: Session, words: list[str]) -> ExitCode:
 def _run_on_active_nodes(session: Session, name: str, what: str) -> ExitCode:
     """Run an agent action on every node where the resource is active."""
     from hashell.shell.commands.cluster.multi_node_commands import run
-    from hashell.shell.commands.resource.control import active_nodes
+    from hashell.shell.commands.resource.start_stop_and_manage import active_nodes
 
     nodes = active_nodes(session, name)
     if not nodes:

@@ -103,7 +103,7 @@ def _print_columns(session: Session, names: list[str]) -> None:
 
 def validate(session: Session, words: list[str]) -> ExitCode:
     """Run an agent's validate-all action with the given NAME=VALUE parameters."""
-    from hashell.ra.agent import AgentId, AgentJob
+    from hashell.ra.agent_data_types import AgentId, AgentJob
 
     agents = ClusterAgents(session.connection)
     agent = AgentId(*resolve_agent_name(agents, words[0]))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from hashell.shell.command_options import Option
 from hashell.shell.command_types import Argument, Command, Level
-from hashell.shell.commandtable import cluster_options as options
+from hashell.shell.commandtable import cluster_command_flags as options
 from hashell.shell.commandtable.setup_help import ADD_REMOTE_HELP, INIT_HELP, JOIN_HELP, MIGRATE_HELP, UPGRADE_HELP
 
 _WORDS = Argument("ARGUMENT", "cluster", optional=True, repeat=True)
@@ -40,7 +40,8 @@ def _setup_commands() -> tuple[Command, ...]:
                 "SSH host name differs from the node name. Use\n-F if the host is unreachable.", ("remove_remote",),
                 example="remove-remote -y node3", needs="machine", crmsh="new",
                 options=options.REMOVE_REMOTE, strict=True, changes_hosts=True),
-        Command("migrate", "cluster.migration:migrate", "switch nodes between Pacemaker and hashell, one at a time",
+        Command("migrate", "cluster.pacemaker_migration:migrate",
+                "switch nodes between Pacemaker and hashell, one at a time",
                 (nodes,),
                 MIGRATE_HELP, forms=True, confirmed=True, example="migrate --check --to pacemaker", needs="machine",
                 crmsh="new", options=options.MIGRATE, strict=True, changes_hosts=True),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hashell.shell.command_types import Argument, Command, LazyLevel, Level
-from hashell.shell.commandtable.cluster_options import CHECKSUM
+from hashell.shell.commandtable.cluster_command_flags import CHECKSUM
 
 _NODES = Argument("NODE", "nodes", optional=True, repeat=True)
 _ADDRESSES = Argument("NODE=ADDRESS", "link_nodes", optional=True, repeat=True)

@@ -36,13 +36,13 @@ def _attribute(name: str, handler: str, what: str, example: str, crmsh: str) -> 
 
 def _actions() -> tuple[Command, ...]:
     return (
-        Command("start", "resource.control:start", "start resources", (_RSCS,),
+        Command("start", "resource.start_stop_and_manage:start", "start resources", (_RSCS,),
                 "start RESOURCE…\n\nSets target-role to Started; constraints decide where the resource runs. "
                 "Members that were stopped\nindividually stay stopped, unless you confirm the prompt or pass -y. "
                 "`stop`, `manage`, `unmanage`\nand `maintenance` treat members in the same way. `options "
                 "manage-children` sets a fixed answer.",
                 changes=True, edits=True, example="start cache", crmsh="same"),
-        Command("stop", "resource.control:stop", "stop resources", (_RSCS,),
+        Command("stop", "resource.start_stop_and_manage:stop", "stop resources", (_RSCS,),
                 "stop RESOURCE…\n\nSets target-role to Stopped. Stopping a group or clone stops all its members. "
                 "Stopping a group\nmember also stops the members after it, which depend on it.", changes=True,
                 edits=True, example="stop cache", crmsh="same"),
@@ -50,17 +50,22 @@ def _actions() -> tuple[Command, ...]:
                 "restart RESOURCE…\n\nWaits for the stop and then for the start, and reports progress. If you "
                 "interrupt it, the resources\nare started again. A resource that is not running is just started.",
                 changes=True, example="restart web", needs="cluster", crmsh="same"),
-        Command("promote", "resource.control:promote", "promote a promotable clone", (_RSC,), "promote RESOURCE",
+        Command("promote", "resource.start_stop_and_manage:promote", "promote a promotable clone", (_RSC,),
+                "promote RESOURCE",
                 changes=True, edits=True, example="promote db-clone",
                 crmsh="better: also accepts the name of the cloned resource"),
-        Command("demote", "resource.control:demote", "demote a promotable clone", (_RSC,), "demote RESOURCE",
+        Command("demote", "resource.start_stop_and_manage:demote", "demote a promotable clone", (_RSC,),
+                "demote RESOURCE",
                 changes=True, edits=True, example="demote db-clone",
                 crmsh="better: also accepts the name of the cloned resource"),
-        Command("manage", "resource.control:manage", "let the cluster manage a resource", (_RSC,), "manage RESOURCE",
+        Command("manage", "resource.start_stop_and_manage:manage", "let the cluster manage a resource", (_RSC,),
+                "manage RESOURCE",
                 changes=True, edits=True, example="manage web", crmsh="same"),
-        Command("unmanage", "resource.control:unmanage", "stop managing a resource, without stopping it", (_RSC,),
+        Command("unmanage", "resource.start_stop_and_manage:unmanage", "stop managing a resource, without stopping it",
+                (_RSC,),
                 "unmanage RESOURCE", edits=True, example="unmanage web", crmsh="same"),
-        Command("maintenance", "resource.control:maintenance", "turn maintenance mode on or off for a resource",
+        Command("maintenance", "resource.start_stop_and_manage:maintenance",
+                "turn maintenance mode on or off for a resource",
                 (_RSC, Argument("on|off", "", ("on", "off"), optional=True)),
                 "maintenance RESOURCE [on|off]\n\nUnlike an unmanaged resource, a resource in maintenance mode is "
                 "not monitored.",
@@ -86,14 +91,16 @@ def _actions() -> tuple[Command, ...]:
                 example="ban spare --lifetime PT10M", needs="cluster",
                 crmsh="better: asks before causing an outage",
                 options=(_KEEP._replace(hidden=True), _LIFETIME)),
-        Command("clear", "resource.control:clear", "remove the constraints created by move and ban", (_RSC, _NODE),
+        Command("clear", "resource.start_stop_and_manage:clear", "remove the constraints created by move and ban",
+                (_RSC, _NODE),
                 "clear RESOURCE [NODE]", ("unmove", "unban", "unmigrate"), changes=True,
                 edits=True, example="clear spare", needs="cluster", crmsh="same"),
-        Command("cleanup", "resource.control:cleanup", "clear resource failures, so that the cluster tries again",
+        Command("cleanup", "resource.start_stop_and_manage:cleanup",
+                "clear resource failures, so that the cluster tries again",
                 (_OPT_RSC, _NODE, _FORCE), "cleanup [RESOURCE] [NODE] [force]", changes=True,
                 example="cleanup web", needs="cluster",
                 crmsh="better: refuses unknown names"),
-        Command("refresh", "resource.control:refresh",
+        Command("refresh", "resource.start_stop_and_manage:refresh",
             "delete the operation history of resources and probe them again", (_OPT_RSC, _NODE, _FORCE),
                 "refresh [RESOURCE] [NODE] [force]", ("reprobe",), changes=True,
                 example="refresh web node1", needs="cluster",
@@ -104,12 +111,12 @@ def _actions() -> tuple[Command, ...]:
 def _tracing() -> tuple[Command, ...]:
     words = (_RSC, Argument("OPERATION", optional=True), Argument("INTERVAL", optional=True))
     return (
-        Command("trace", "resource.control:trace", "enable tracing of a resource's agent",
+        Command("trace", "resource.start_stop_and_manage:trace", "enable tracing of a resource's agent",
                 (*words, Argument("FOLDER", "files", optional=True)),
                 "trace RESOURCE [OPERATION] [INTERVAL] [FOLDER]\n\nWithout OPERATION, traces all operations. Works "
                 "with shell agents that use ocf-shellfuncs.",
                 example="trace web monitor", crmsh="same"),
-        Command("untrace", "resource.control:untrace",
+        Command("untrace", "resource.start_stop_and_manage:untrace",
             "disable tracing of a resource's agent", words, "untrace RESOURCE [OPERATION] [INTERVAL]",
                 example="trace web monitor\nuntrace web monitor", crmsh="same"),
     )  # fmt: skip
@@ -117,20 +124,22 @@ def _tracing() -> tuple[Command, ...]:
 
 def resource_level() -> Level:
     looks = (
-        Command("status", "resource.control:status", "show resources and where they run",
+        Command("status", "resource.start_stop_and_manage:status", "show resources and where they run",
                 (Argument("RESOURCE", "resources", optional=True, repeat=True),), "status [RESOURCE…]",
                 ("show", "list"), tells=True, example="status web", crmsh="same"),
-        Command("locate", "resource.control:locate", "show where resources run",
+        Command("locate", "resource.start_stop_and_manage:locate", "show where resources run",
                 (Argument("RESOURCE", "resources", optional=True, repeat=True),), "locate [RESOURCE…]",
                 tells=True, example="locate web",
                 crmsh="better: without a name it shows all resources"),
-        Command("constraints", "resource.control:constraints", "show the constraints of a resource", (_RSC,),
+        Command("constraints", "resource.start_stop_and_manage:constraints", "show the constraints of a resource",
+                (_RSC,),
                 "constraints RESOURCE", tells=True, example="constraints web",
                 crmsh="better: prints statements, and includes ordering constraints"),
-        Command("operations", "resource.control:operations", "show the operation history of resources",
+        Command("operations", "resource.start_stop_and_manage:operations", "show the operation history of resources",
                 (_OPT_RSC, _NODE), "operations [RESOURCE] [NODE]", tells=True, example="operations web",
                 crmsh="better: also shows operations that later ones have superseded"),
-        Command("failcount", "resource.control:failcount", "show, set or delete a resource's fail count on a node",
+        Command("failcount", "resource.start_stop_and_manage:failcount",
+                "show, set or delete a resource's fail count on a node",
                 (_RSC, _VERB, Argument("NODE", "nodes"), _VALUE, Argument("OPERATION", optional=True),
                  Argument("INTERVAL", optional=True)),
                 "failcount RESOURCE show NODE\nfailcount RESOURCE delete NODE [OPERATION [INTERVAL]]\n"
@@ -162,16 +171,21 @@ def resource_level() -> Level:
                 "why RESOURCE|NODE [NODE] [--output-as=text|json|xml]\n\nExplains why the resource runs where it "
                 "does, or is stopped, moving or waiting. Each cause comes\nwith the command that removes it.",
                 forms=True, tells=True, example="why web node2", crmsh="new"),
-        Command("scores", "resource.control:scores", "show the placement score of each resource on each node", (),
+        Command("scores", "resource.start_stop_and_manage:scores",
+                "show the placement score of each resource on each node", (),
                 "scores", tells=True, example="scores",
                 crmsh="same"),
     )  # fmt: skip
     attributes = (
-        _attribute("meta", "resource.control:meta", "meta attribute", "meta web set priority 10", crmsh="same"),
-        _attribute("param", "resource.control:param", "parameter", "param web set op_sleep 1", crmsh="same"),
+        _attribute(
+            "meta", "resource.start_stop_and_manage:meta", "meta attribute", "meta web set priority 10", crmsh="same"
+        ),
+        _attribute(
+            "param", "resource.start_stop_and_manage:param", "parameter", "param web set op_sleep 1", crmsh="same"
+        ),
         _attribute(
             "utilization",
-            "resource.control:utilization",
+            "resource.start_stop_and_manage:utilization",
             "utilization attribute",
             "utilization web set memory 512",
             crmsh="same",

@@ -11,9 +11,9 @@ from hashell.model.cib.document import Rc
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.attrd import restart_recovery
-from hashell.stack.attrd.core import AttrdCore
+from hashell.stack.attrd.state_machine import AttrdCore
 from hashell.stack.daemon_base import Daemon, cpu_time
-from hashell.stack.io_effects import AskCib, SendAlert
+from hashell.stack.io_request_types import AskCib, SendAlert
 from hashell.stack.wire.access.permission_rules import Verdict
 from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.attrd.messages import PROTOCOL
@@ -22,7 +22,7 @@ from hashell.stack.wire.cib.permissions import AclChecker
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.lrmd.alerts import Alerter
 from hashell.stack.wire.pacemaker.server import Client, Request
-from hashell.stack.wire.peers.cache import Peer
+from hashell.stack.wire.peers.membership_cache import Peer
 
 _RECONNECT_SECONDS = 1.0
 

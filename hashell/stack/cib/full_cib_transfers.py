@@ -5,7 +5,7 @@ announcement, and copies its CIB when that announcement is delivered. The receiv
 point. It replays them on the copy before adopting it (docs/reference/daemons.md 2.6).
 
 No changes are replayed if the sender or the receiver knows that some node has a newer CIB than the copy. Replaying
-raises the copy's version, which could make an outdated CIB look like the newest (`peer_versions.py`).
+raises the copy's version, which could make an outdated CIB look like the newest (`peer_cib_versions.py`).
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from hashell.model.cib.document import copy_tree, shallow_copy
 from hashell.model.cib.version import CibVersion
 from hashell.model.cib_requests.request_processing import CibRequest, RequestContext
 from hashell.model.cib_requests.status_fast_path import execute_request
-from hashell.stack.io_effects import Effect, SendPeer
+from hashell.stack.io_request_types import Effect, SendPeer
 from hashell.stack.wire.cib import messages
 
 # Maximum changes and announcements buffered for a hung sender. Beyond that, its copy is used without replay.

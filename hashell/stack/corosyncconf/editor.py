@@ -10,7 +10,7 @@ from collections.abc import Collection, Mapping, Sequence
 from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.diagnostics import change_refused_error
 from hashell.stack.corosyncconf.keys import SECTIONS
-from hashell.stack.corosyncconf.text_reader import MAX_LINKS, CorosyncText, Section
+from hashell.stack.corosyncconf.section_and_value_lookup import MAX_LINKS, CorosyncText, Section
 from hashell.stack.corosyncconf.timing import (
     PROVISIONAL_TOKEN_COMMENT,
     TOLERANT_TOKEN_MS,

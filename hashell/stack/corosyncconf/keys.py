@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from hashell.stack.corosyncconf.text_reader import MAX_LINKS
+from hashell.stack.corosyncconf.section_and_value_lookup import MAX_LINKS
 from hashell.stack.wire.corosync.cmap import CmapType
 
 _RANGES = {

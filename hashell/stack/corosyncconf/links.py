@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from hashell.stack.corosyncconf.nodes import ConfNode
 from hashell.stack.corosyncconf.parser import Conf
-from hashell.stack.corosyncconf.text_reader import MAX_LINKS
+from hashell.stack.corosyncconf.section_and_value_lookup import MAX_LINKS
 
 DEFAULT_PORT = 5405
 PONG_COUNT = 2

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
-from hashell.stack.corosyncconf.text_reader import CorosyncText
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 
 # Nodes that differ in one of these cannot communicate.
 _SPLITS: Final = ("totem.transport", "totem.ip_version")

@@ -22,7 +22,7 @@ from hashell.model.cib.acl import SUPERUSERS
 from hashell.model.exit_codes import ExitCode
 from hashell.model.release import HASHELL_MARKER
 from hashell.settings import NodeSettings
-from hashell.stack.crmd import io_effects as fx
+from hashell.stack.crmd import io_request_types as fx
 from hashell.stack.crmd.connections.attributes import AttributesConnection
 from hashell.stack.crmd.connections.cib import CibConnection
 from hashell.stack.crmd.connections.executor import ExecutorConnection, add_start_timestamp
@@ -31,12 +31,12 @@ from hashell.stack.crmd.connections.lease import LeaseConnection
 from hashell.stack.crmd.connections.remotes import RemoteCallbacks, RemoteConnections
 from hashell.stack.crmd.connections.request_queue import CLIENT_NAME
 from hashell.stack.crmd.connections.scheduler import SchedulerConnection
-from hashell.stack.crmd.core import Controller
+from hashell.stack.crmd.controller import Controller
 from hashell.stack.crmd.fencing.late_results import FencingTiming
-from hashell.stack.crmd.pause_detector import PauseDetector
+from hashell.stack.crmd.process_stall_detector import PauseDetector
 from hashell.stack.crmd.transition.throttle import load_mode
 from hashell.stack.daemon_base import Daemon, cpu_time
-from hashell.stack.io_effects import AskCib, Effect, FetchMetadata, SendAlert
+from hashell.stack.io_request_types import AskCib, Effect, FetchMetadata, SendAlert
 from hashell.stack.watchdog import self_fencing_status
 from hashell.stack.wire.access import permission_rules as access
 from hashell.stack.wire.access.permission_rules import Verdict
@@ -46,7 +46,7 @@ from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.lrmd.alerts import Alerter
 from hashell.stack.wire.lrmd.client import LrmdError
 from hashell.stack.wire.pacemaker.server import Client, Request
-from hashell.stack.wire.peers.cache import Peer
+from hashell.stack.wire.peers.membership_cache import Peer
 
 log = logging.getLogger("crmd")
 

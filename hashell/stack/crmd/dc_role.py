@@ -15,7 +15,7 @@ from hashell.stack.crmd.membership.peers import OURS, JoinPhase
 from hashell.stack.crmd.scheduler.invocation import Scheduling
 from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.transition.engine import TransitionEngine
-from hashell.stack.io_effects import CancelTimer
+from hashell.stack.io_request_types import CancelTimer
 
 QUORUM_TIMER = "quorum-gained"
 _WATCHDOG = "have-watchdog"

@@ -22,8 +22,8 @@ from hashell.stack.crmd.node_state import NodeStates
 from hashell.stack.crmd.shared_controller_state import Context, can_join_dc
 from hashell.stack.crmd.state_machine_tables import State
 from hashell.stack.crmd.transition.graph import Completion
-from hashell.stack.election.core import Age, Election, ElectionOutcome, Outcome
-from hashell.stack.io_effects import CancelTimer, Effect, SendAlert, SetTimer
+from hashell.stack.election.state_machine import Age, Election, ElectionOutcome, Outcome
+from hashell.stack.io_request_types import CancelTimer, Effect, SendAlert, SetTimer
 from hashell.stack.wire.access.permission_rules import SHUTDOWN
 
 _QUORUM_SETTLES = 5.0

@@ -19,8 +19,8 @@ from hashell.model.text.xml_format import xpath_literal
 from hashell.stack.crmd.compat.rejoin_after_fencing import RejoinAfterFencing
 from hashell.stack.crmd.dc_role import DcRole
 from hashell.stack.crmd.election import Member, Membership
-from hashell.stack.crmd.executor.local import LocalExecutor
-from hashell.stack.crmd.failover.lease_recovery import LeaseRecovery
+from hashell.stack.crmd.executor.local_resource_operations import LocalExecutor
+from hashell.stack.crmd.failover.lease_expiry_handling import LeaseRecovery
 from hashell.stack.crmd.failover.on_demand_planner import LatePlanner
 from hashell.stack.crmd.failover.plan_execution import FailoverRunner
 from hashell.stack.crmd.failover.planner import FailoverPlanner
@@ -31,7 +31,7 @@ from hashell.stack.crmd.join.dc import DcJoin
 from hashell.stack.crmd.membership.peers import JoinPhase
 from hashell.stack.crmd.messages import Router
 from hashell.stack.crmd.node_state import NodeStates
-from hashell.stack.crmd.remote.core import RemoteNodeManager
+from hashell.stack.crmd.remote.remote_node_manager import RemoteNodeManager
 from hashell.stack.crmd.scheduler.invocation import Decision, Scheduling
 from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.startup import Startup
@@ -40,8 +40,8 @@ from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.operation_results import Results
 from hashell.stack.crmd.transition.throttle import LoadReporter
 from hashell.stack.crmd.wait_reasons import list_waits
-from hashell.stack.election.core import Age, Election, ElectionState
-from hashell.stack.io_effects import CancelTimer, Effect, Exit, SetTimer
+from hashell.stack.election.state_machine import Age, Election, ElectionState
+from hashell.stack.io_request_types import CancelTimer, Effect, Exit, SetTimer
 
 # Seconds to wait for a join offer when all configured nodes are present. An election aborts the join round of a DC that
 # is merely slow, so the wait doubles after each timeout.

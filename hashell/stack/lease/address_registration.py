@@ -18,7 +18,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from hashell.ra.address.fencing_lease_guard import NotCovered
-from hashell.stack.lease.interfaces import list_addresses, list_interfaces
+from hashell.stack.lease.network_interfaces import list_addresses, list_interfaces
 from hashell.stack.lease.packet_filter import OPEN, Filter, address_key, is_filter_pinned, pin_directory
 
 # Seconds to wait for the membership daemon to restore removed pins, and the polling interval.

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
 
-from hashell.stack.lease.interfaces import list_addresses
+from hashell.stack.lease.network_interfaces import list_addresses
 from hashell.stack.lease.packet_filter import Filter, address_from_key, address_key
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from hashell.stack.lease.interfaces import list_answering
+from hashell.stack.lease.network_interfaces import list_answering
 from hashell.stack.lease.packet_filter import Filter, address_key
 
 

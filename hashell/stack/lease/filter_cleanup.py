@@ -6,7 +6,7 @@ address may also be active on another node, and only the filter prevents a confl
 
 from __future__ import annotations
 
-from hashell.stack.lease.interfaces import list_addresses
+from hashell.stack.lease.network_interfaces import list_addresses
 from hashell.stack.lease.packet_filter import Filter, pin_directory
 
 

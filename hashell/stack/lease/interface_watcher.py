@@ -19,7 +19,7 @@ from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.lease.address_registration import adopt
 from hashell.stack.lease.address_tracker import AddressTracker
 from hashell.stack.lease.duplicate_addresses import DuplicateAddresses
-from hashell.stack.lease.interfaces import (
+from hashell.stack.lease.network_interfaces import (
     list_addresses,
     list_interfaces,
     read_address_events,

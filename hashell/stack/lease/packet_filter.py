@@ -17,9 +17,9 @@ from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
-from hashell.stack.lease import bpf_syscalls, interfaces
+from hashell.stack.lease import bpf_syscalls, network_interfaces
 from hashell.stack.lease.bpf_program import HIDDEN, STOPPED, lease_program
-from hashell.stack.lease.interfaces import EgressInterface
+from hashell.stack.lease.network_interfaces import EgressInterface
 
 HOME = Path("/sys/fs/bpf")
 OPEN = (1 << 64) - 1  #: a deadline that never comes: the filter lets everything pass
@@ -296,7 +296,7 @@ class Filter:
     def covers(self, index: int) -> bool:
         """Return whether the fencing lease's packet filter is attached to the network interface with this index."""
         return self._link(index) is not None or (
-            (self.folder / f"tc-{index}").exists() and interfaces.has_filter(index)
+            (self.folder / f"tc-{index}").exists() and network_interfaces.has_filter(index)
         )
 
     def _link(self, index: int) -> int | None:
@@ -326,8 +326,8 @@ class Filter:
         elif (link := self._new_link(index, program)) is not None:
             self._name(link, f"link-{index}")
         else:
-            if not (known and interfaces.has_filter(index)):
-                interfaces.put_filter(index, program)
+            if not (known and network_interfaces.has_filter(index)):
+                network_interfaces.put_filter(index, program)
             self._name(program, f"tc-{index}", anew=not known)
         self._renewed[index] = program
 
@@ -358,7 +358,7 @@ class Filter:
         (self.folder / f"link-{index}").unlink(missing_ok=True)
         if (self.folder / f"tc-{index}").exists():
             try:
-                interfaces.drop_filter(index)
+                network_interfaces.drop_filter(index)
             except OSError:
                 pass  # the interface is gone, and its filter with it
             (self.folder / f"tc-{index}").unlink()

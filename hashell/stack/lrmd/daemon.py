@@ -12,8 +12,8 @@ import logging
 from hashell.model.diagnostics import HashellError
 from hashell.ra.address.virtual_ip_action_dispatch import AddressDispatcher
 from hashell.ra.agent_class_interface import AgentClass
-from hashell.ra.ocf import OcfClass
-from hashell.ra.stonith import StonithClass
+from hashell.ra.ocf_agent_class import OcfClass
+from hashell.ra.stonith_agent_class import StonithClass
 from hashell.settings import NodeSettings
 from hashell.stack.lease.address_registration import LeaseGuard
 from hashell.stack.lrmd.executor_base import ExecutorBase

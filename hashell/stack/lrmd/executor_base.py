@@ -9,18 +9,18 @@ import time
 
 from hashell.model.diagnostics import HashellError
 from hashell.model.operation import OperationResult
-from hashell.ra.agent import AgentId
 from hashell.ra.agent_class_interface import AgentClass
+from hashell.ra.agent_data_types import AgentId
+from hashell.ra.installed_agents import AgentRegistry, standard_classes
 from hashell.ra.orphaned_processes import AgentRecord
-from hashell.ra.registry import AgentRegistry, standard_classes
 from hashell.ra.secrets import secrets_folder
 from hashell.settings import NodeSettings
 from hashell.stack.daemon_base import Daemon
-from hashell.stack.io_effects import FetchMetadata, KillRun, RunAgent
+from hashell.stack.io_request_types import FetchMetadata, KillRun, RunAgent
 from hashell.stack.lrmd.agenttools_socket_activation import serve_tools
-from hashell.stack.lrmd.core import Executor
-from hashell.stack.lrmd.io_effects import RunAlert
+from hashell.stack.lrmd.io_request_types import RunAlert
 from hashell.stack.lrmd.running_agents import AgentRuns
+from hashell.stack.lrmd.state_machine import Executor
 from hashell.stack.wire.access.permission_rules import Verdict
 from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.pacemaker.server import Client, Request

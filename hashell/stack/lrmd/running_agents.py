@@ -13,16 +13,16 @@ from hashell.lightclass import replace
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.cluster_log_events import EventId
 from hashell.model.operation import OperationResult
-from hashell.ra.agent import AgentJob
+from hashell.ra.agent_data_types import AgentJob
+from hashell.ra.agent_exit_status import exit_reason, process_outcome
+from hashell.ra.installed_agents import AgentRegistry, agent_working_directory
 from hashell.ra.redaction import redact_assignments, redact_values
-from hashell.ra.registry import AgentRegistry, agent_working_directory
-from hashell.ra.results import exit_reason, process_outcome
 from hashell.ra.subprocess_runner import RunningProcess
 from hashell.settings import NodeSettings
 from hashell.stack.internal_errors import report_task_failure
-from hashell.stack.io_effects import KillRun, RunAgent
+from hashell.stack.io_request_types import KillRun, RunAgent
 from hashell.stack.lrmd.agent_log import AgentLog
-from hashell.stack.lrmd.io_effects import RunAlert
+from hashell.stack.lrmd.io_request_types import RunAlert
 
 log = logging.getLogger(__name__)
 

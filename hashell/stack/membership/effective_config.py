@@ -15,7 +15,7 @@ from hashell.stack.corosyncconf.links import crypto_names, link_numbers, ping_ti
 from hashell.stack.corosyncconf.nodes import ConfNode
 from hashell.stack.corosyncconf.parser import Conf
 from hashell.stack.corosyncconf.timing import MIN_PING_TIMEOUT_MS, default_consensus, min_consensus
-from hashell.stack.membership.core import RingConfig
+from hashell.stack.membership.state_machine import RingConfig
 from hashell.stack.membership.totem.config import NET_MTU_OVERHEAD, TotemConfig
 from hashell.stack.membership.totem.ring_state import QUEUE_SLOTS
 from hashell.stack.membership.transport.knet.config import KnetConfig

@@ -13,22 +13,22 @@ from typing import Protocol
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
-from hashell.stack import io_effects as common
+from hashell.stack import io_request_types as common
 from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.corosyncconf.non_reloadable_options import is_restart_only
 from hashell.stack.daemon_process_setup import log_level
 from hashell.stack.internal_errors import internal_error, is_refused
-from hashell.stack.io_effects import Effect
+from hashell.stack.io_request_types import Effect
 from hashell.stack.lease.clocks import not_after_now, steady_time
-from hashell.stack.membership import io_effects as ring
-from hashell.stack.membership.cfg.core import ACTIVATE
+from hashell.stack.membership import io_request_types as ring
+from hashell.stack.membership.cfg.reload_and_shutdown_requests import ACTIVATE
 from hashell.stack.membership.clock_and_cpu_readings import ClockReader
-from hashell.stack.membership.core import RingNode
 from hashell.stack.membership.effective_config import EffectiveConfig
 from hashell.stack.membership.hostname_resolver import NameNotResolved, NameResolver
 from hashell.stack.membership.rejected_packets import Rejections
 from hashell.stack.membership.stall_detection import Stalls
 from hashell.stack.membership.state_files import RingStorage
+from hashell.stack.membership.state_machine import RingNode
 from hashell.stack.membership.timers import LazyTimers
 from hashell.stack.membership.totem.packets import PacketError
 from hashell.stack.membership.transport.knet.transport import KnetTransport

@@ -12,7 +12,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from math import ceil
 
-from hashell.stack.membership.latency import LatencyHistory
+from hashell.stack.membership.cpu_scheduling_latency import LatencyHistory
 
 TICK = 0.1
 _MAX_BEATS_PER_TICK = 10

@@ -1,7 +1,7 @@
 """The scheduler (policy engine): a pure function from a CIB to a transition graph.
 
-`run()` and `stage_pipeline.py` list the stages. Each stage is a package, finishes all resources before the next starts,
-and imports only from the rows above it in this table:
+`run()` and `scheduler_stages.py` list the stages. Each stage is a package, finishes all resources before the next
+starts, and imports only from the rows above it in this table:
 
 | module | subject |
 | --- | --- |
@@ -98,7 +98,7 @@ def run(ws: WorkingSet, *, transition_id: int = 1) -> Schedule:
     apply_criteria(ws)
     if ws.location_only:
         return Schedule(ws)
-    from hashell.stack.pengine.stage_pipeline import decide
+    from hashell.stack.pengine.scheduler_stages import decide
 
     decide(ws)
     return Schedule(ws, True, transition_id)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from hashell.stack.pengine.constructors.actions import find_actions
+from hashell.stack.pengine.constructors.resource_actions import find_actions
 from hashell.stack.pengine.enums import Role, Variant
 from hashell.stack.pengine.resource_queries import current_node
 

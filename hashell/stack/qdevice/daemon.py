@@ -17,9 +17,18 @@ from hashell.settings import NodeSettings
 from hashell.stack.daemon_base import Daemon
 from hashell.stack.daemon_process_setup import log_level
 from hashell.stack.qdevice.certificates import FOLDER, tls_context
-from hashell.stack.qdevice.core import CastVote, Close, Connect, Qdevice, QdeviceConfig, RunHeuristics, Send, StartTls
 from hashell.stack.qdevice.diagnostics import BadDevice
 from hashell.stack.qdevice.messages import ALGORITHMS
+from hashell.stack.qdevice.state_machine import (
+    CastVote,
+    Close,
+    Connect,
+    Qdevice,
+    QdeviceConfig,
+    RunHeuristics,
+    Send,
+    StartTls,
+)
 from hashell.stack.wire.corosync import cmap, votequorum
 from hashell.stack.wire.corosync.binary_codec import Event
 from hashell.stack.wire.corosync.ipc_clients import CfgClient, CmapClient, CorosyncError, VotequorumClient

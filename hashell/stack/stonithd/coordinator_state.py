@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from lxml import etree
 
 from hashell.model.text.xml_format import replace_invalid_xml
-from hashell.stack.io_effects import CancelTimer, Effect, SendPeer
+from hashell.stack.io_request_types import CancelTimer, Effect, SendPeer
 from hashell.stack.stonithd.peer_fence_devices import Offer
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.operation import FenceOp, Outcome, State

@@ -23,30 +23,30 @@ from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.scalars import integer_of
-from hashell.ra.agent import AgentId, AgentJob, FenceResult
+from hashell.ra.agent_data_types import AgentId, AgentJob, FenceResult
 from hashell.ra.environment import daemon_environment
-from hashell.ra.fence import FenceAgents
+from hashell.ra.fence_agent_runner import FenceAgents
+from hashell.ra.installed_agents import agent_working_directory
 from hashell.ra.orphaned_processes import AgentRecord
-from hashell.ra.registry import agent_working_directory
 from hashell.ra.secrets import SecretMissing, resolve, secrets_folder
 from hashell.settings import NodeSettings
 from hashell.stack.daemon_base import Daemon
-from hashell.stack.io_effects import FetchMetadata, KillRun, ReplyClient, RunAgent
+from hashell.stack.io_request_types import FetchMetadata, KillRun, ReplyClient, RunAgent
 from hashell.stack.stonithd import self_fencing
 from hashell.stack.stonithd.clock_and_randomness import InputContext
 from hashell.stack.stonithd.configuration import concerns_fencing, read_configuration
-from hashell.stack.stonithd.core import Fencer
 from hashell.stack.stonithd.device import FENCING_ACTIONS
 from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.stonithd.secret_sync import keep_secrets_synced
 from hashell.stack.stonithd.self_fencing import MustLeave, SaveWatchdogTimeouts
+from hashell.stack.stonithd.state_machine import Fencer
 from hashell.stack.watchdog import self_fencing_status
 from hashell.stack.wire.access.permission_rules import Verdict, classify_request
 from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.cib.permissions import AclChecker
 from hashell.stack.wire.corosync.membership_timeouts import TimingTracker
 from hashell.stack.wire.pacemaker.server import Client, Request
-from hashell.stack.wire.peers.cache import Peer
+from hashell.stack.wire.peers.membership_cache import Peer
 from hashell.stack.wire.stonithd import messages
 
 _WATCHDOG_PERIOD = 2.0

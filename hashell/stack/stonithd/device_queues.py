@@ -15,8 +15,8 @@ from dataclasses import dataclass
 
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.cluster_log_events import EventId
-from hashell.ra.agent import AgentId, AgentJob, FenceResult
-from hashell.stack.io_effects import CancelTimer, Effect, KillRun, LogLine, RunAgent, SetTimer
+from hashell.ra.agent_data_types import AgentId, AgentJob, FenceResult
+from hashell.stack.io_request_types import CancelTimer, Effect, KillRun, LogLine, RunAgent, SetTimer
 from hashell.stack.stonithd.device import Device
 
 RETRY_SECONDS = 1.0

@@ -25,7 +25,7 @@ from lxml import etree
 
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.text.xml_format import replace_invalid_xml
-from hashell.stack.io_effects import CancelTimer, Effect, LogLine, SendPeer, SetTimer
+from hashell.stack.io_request_types import CancelTimer, Effect, LogLine, SendPeer, SetTimer
 from hashell.stack.stonithd import watchdog_wait
 from hashell.stack.stonithd.coordinator_state import TIMEOUT_SHARE, OwnedOperation, PeerAnswer, command_for, end
 from hashell.stack.stonithd.membership_view import MembershipView

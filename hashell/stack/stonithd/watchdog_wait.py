@@ -14,7 +14,7 @@ from __future__ import annotations
 from math import ceil
 
 from hashell.model.agent_result_codes import ExecStatus
-from hashell.stack.io_effects import CancelTimer, Effect, LogLine, SendPeer, SetTimer
+from hashell.stack.io_request_types import CancelTimer, Effect, LogLine, SendPeer, SetTimer
 from hashell.stack.stonithd.coordinator_state import TIMEOUT_SHARE, OwnedOperation, command_for, end
 from hashell.stack.stonithd.reboot_detection import ALREADY_REBOOTED, Process
 from hashell.stack.stonithd.self_fencing import DEVICE

@@ -16,8 +16,8 @@ from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 
 from hashell.settings import NodeSettings
-from hashell.stack.supervisor.core import DaemonSpec
 from hashell.stack.supervisor.hang_detection import HANG_TIMEOUT, HangDetector, ProcessActivity
+from hashell.stack.supervisor.state_machine import DaemonSpec
 from hashell.stack.wire.ipc.frame import abstract_address
 
 # Seconds until a daemon is reported as unresponsive. This precedes the kill, so that users can see its cause.

@@ -15,8 +15,8 @@ from collections.abc import Iterable
 
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.supervisor.core import DaemonSpec
 from hashell.stack.supervisor.startup_checks import name_taken
+from hashell.stack.supervisor.state_machine import DaemonSpec
 from hashell.stack.wire.ipc.frame import abstract_address
 from hashell.stack.wire.ipc.service_names_and_owners import holder_of
 

@@ -24,8 +24,8 @@ from lxml import etree
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.daemon_base import Daemon
-from hashell.stack.supervisor.core import COMPLETE, MEMBERSHIP, STOPPING
 from hashell.stack.supervisor.hung_daemon_reporting import UnresponsiveAttribute
+from hashell.stack.supervisor.state_machine import COMPLETE, MEMBERSHIP, STOPPING
 from hashell.stack.watchdog import sbd, self_fencing_status
 from hashell.stack.watchdog.feeding_without_sbd import WatchdogManager
 from hashell.stack.watchdog.quorum_during_shutdown import ShutdownVote

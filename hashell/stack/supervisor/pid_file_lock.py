@@ -14,7 +14,7 @@ from typing import ClassVar
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
-from hashell.stack.supervisor.directories import FolderUnusable, make_node_directories
+from hashell.stack.supervisor.directory_creation import FolderUnusable, make_node_directories
 
 SUPERVISOR = "hashelld"  #: name of its process
 _TRIES = 20

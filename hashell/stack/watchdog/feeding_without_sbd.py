@@ -14,8 +14,8 @@ from hashell.model.node_loss_timeouts import WATCHDOG_CHECK_SHARE, compute_watch
 from hashell.model.options.self_fencing import read_watchdog_option_ms
 from hashell.model.query import CibQuery
 from hashell.settings import NodeSettings
-from hashell.stack.watchdog.core import FeedPolicy
 from hashell.stack.watchdog.device import Watchdog
+from hashell.stack.watchdog.feeding_policy import FeedPolicy
 from hashell.stack.watchdog.self_fencing_status import own_device, own_file, publish_reset_timeout
 from hashell.stack.wire.cib.client import CibClient, CibError
 from hashell.stack.wire.corosync.binary_codec import CodecError

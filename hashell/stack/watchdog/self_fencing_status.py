@@ -9,7 +9,7 @@ from pathlib import Path
 
 from hashell.atomicfile import write_atomically
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.text_reader import CorosyncText
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.size_limited_reads import read_text
 from hashell.stack.watchdog import sbd
 

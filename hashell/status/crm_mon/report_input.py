@@ -22,8 +22,8 @@ from hashell.status.failure_rate import FailureRateTracker
 if TYPE_CHECKING:
     from lxml import etree
 
-    from hashell.client.cluster_interface import Cluster
-    from hashell.client.saved_cib import SavedCib
+    from hashell.client.cluster_backend_interface import Cluster
+    from hashell.client.on_disk_cib_reader import SavedCib
     from hashell.stack.pengine.working_set import WorkingSet
     from hashell.status.dashboard.status_model import Board
     from hashell.status.listing.display_options import Display

@@ -9,14 +9,14 @@ from lxml import etree
 from hashell.model.agent_result_codes import describe_exec_status, describe_exit_code
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.scalars import integer
-from hashell.stack.pengine.unpack.health import health_class
 from hashell.stack.pengine.unpack.history.failcounts import failcount
+from hashell.stack.pengine.unpack.node_health import health_class
 from hashell.status.crm_mon.fencing import add_fencing
 from hashell.status.crm_mon.report_sections import bans, histories
 from hashell.status.crm_mon.summary import build_summary_fields
 from hashell.status.crm_mon.xml_resources import add_primitive, add_resources, bool_text
-from hashell.status.listing.attributes import expected_value, shown_attributes
 from hashell.status.listing.failures import format_ctime, iso_time, nodes_with_state, shown_failures
+from hashell.status.listing.node_attributes import expected_value, shown_attributes
 from hashell.status.listing.node_list import feature_set
 
 if TYPE_CHECKING:

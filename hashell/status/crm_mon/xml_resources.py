@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.model.query.agents import read_agent
+from hashell.model.query.agent_class_and_type import read_agent
 from hashell.stack.pengine.enums import Role, Variant
 from hashell.stack.pengine.resource_queries import is_active
-from hashell.stack.pengine.unpack.resources.resource import is_disabled
+from hashell.stack.pengine.unpack.resources.common_resource_settings import is_disabled
 from hashell.status.listing.resource_line import is_lost, pending_word, shown_role
 from hashell.status.listing.resource_list import configured_role_text, is_wanted
 

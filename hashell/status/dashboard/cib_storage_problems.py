@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from hashell.client.durability_diagnostics import describe_storage_problems
-from hashell.status.dashboard.problem import Problem
+from hashell.client.cib_persistence_errors import describe_storage_problems
+from hashell.status.dashboard.problem_dataclass import Problem
 from hashell.status.dashboard.status_model import Board
 
 #: The end of the advice, which `cluster health` omits from its own output.

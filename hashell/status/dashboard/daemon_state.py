@@ -13,10 +13,10 @@ from hashell.status.membership.absent_nodes import Membership
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.client.cluster_interface import Cluster
+    from hashell.client.cluster_backend_interface import Cluster
     from hashell.model.dc_wait_reasons import Wait
     from hashell.stack.wire.cib.storage_error_report import StorageReport
-    from hashell.status.membership.lease import LeaseView
+    from hashell.status.membership.fencing_lease_status import LeaseView
     from hashell.status.membership.node_list_comparison import NodeLists
     from hashell.status.membership.ring_status import RingView
 
@@ -71,7 +71,7 @@ async def _query_concurrently(cluster: Cluster) -> DaemonState:
     import asyncio  # these imports would double the time to show the status of a CIB file
     import contextlib
 
-    from hashell.status.membership.lease import lease_of
+    from hashell.status.membership.fencing_lease_status import lease_of
     from hashell.status.membership.membership_queries import (
         RING_QUERY_TIMEOUT,
         node_lists_of,

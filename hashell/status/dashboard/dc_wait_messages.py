@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from hashell.model.dc_wait_reasons import Expiry, Wait, WaitReason
-from hashell.status.dashboard.problem import Problem, abbreviate_names
+from hashell.status.dashboard.problem_dataclass import Problem, abbreviate_names
 from hashell.status.dashboard.status_model import Board
 from hashell.status.dc_wait_messages import describe_wait, is_noticeable, is_overdue
 

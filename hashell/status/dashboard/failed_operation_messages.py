@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from hashell.model.values.ids import base_name
-from hashell.status.dashboard.problem import Problem
+from hashell.status.dashboard.problem_dataclass import Problem
 from hashell.status.dashboard.status_model import Board, FailureView, failure_text
 from hashell.status.time_formats import format_span
 

@@ -9,7 +9,7 @@ from lxml import etree
 
 from hashell.model.agent_result_codes import ExecStatus, OcfCode, describe_agent_result
 from hashell.model.operation.failure_records import read_output, read_reason
-from hashell.model.query.agents import read_agent
+from hashell.model.query.agent_class_and_type import read_agent
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer, integer_of
 from hashell.stack.pengine.data_model import Resource

@@ -6,10 +6,10 @@ from collections.abc import Iterator
 
 from hashell.client.fencing.coverage import FENCING_GAP_EFFECT, FencingGap, group_by_gap
 from hashell.lightclass import replace
-from hashell.model.query.agents import is_fence_agent
+from hashell.model.query.agent_class_and_type import is_fence_agent
 from hashell.model.values.ids import base_name
 from hashell.status.dashboard.failed_operation_messages import group_failure_problems
-from hashell.status.dashboard.problem import Problem, abbreviate_names
+from hashell.status.dashboard.problem_dataclass import Problem, abbreviate_names
 from hashell.status.dashboard.status_model import Board
 
 _WHERE = "; {} shows the constraints that ban the device from the other nodes"

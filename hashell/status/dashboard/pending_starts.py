@@ -23,7 +23,7 @@ from hashell.model.lease_policy import SchedulerInputPreparer
 from hashell.model.values.dates import from_epoch
 from hashell.model.values.ids import base_name
 from hashell.stack.pengine import schedule
-from hashell.stack.pengine.unpack.resources.resource import is_disabled
+from hashell.stack.pengine.unpack.resources.common_resource_settings import is_disabled
 from hashell.stack.pengine.unpack.schema_upgrade import upgrade
 from hashell.status.dashboard.disabled_resources import list_dependencies
 from hashell.status.dashboard.failures import latest_operations

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from hashell.lightclass import replace
 from hashell.model.dc_wait_reasons import WaitReason
-from hashell.model.query.agents import is_fence_agent
+from hashell.model.query.agent_class_and_type import is_fence_agent
 from hashell.model.unresponsive_daemons import CONTROLLER, EXECUTOR
 from hashell.model.values.ids import base_name
 from hashell.status.dashboard.cib_storage_problems import list_storage_problems
@@ -26,7 +26,7 @@ from hashell.status.dashboard.fencing_problems import (
     report_unfenceable_nodes,
 )
 from hashell.status.dashboard.missing_nodes import explain_absences
-from hashell.status.dashboard.problem import Problem, abbreviate_names
+from hashell.status.dashboard.problem_dataclass import Problem, abbreviate_names
 from hashell.status.dashboard.status_model import Board, NodeView, ResourceView
 from hashell.status.dashboard.upgrade_problems import describe_rolling_step, find_mixed_cluster_problems
 from hashell.status.membership.troubleshooting_advice import CANNOT_JOIN

@@ -19,7 +19,7 @@ from hashell.model.lease_policy import SchedulerInputPreparer
 from hashell.model.operation.in_flight_operations import add_pending_entries, find_stops_delaying_join
 from hashell.model.options.self_fencing import ATTRIBUTE, MISSING
 from hashell.model.query import CibQuery
-from hashell.model.query.agents import read_agent
+from hashell.model.query.agent_class_and_type import read_agent
 from hashell.model.query.fencing import has_watchdog_fencing
 from hashell.model.release import HASHELL_MARKER
 from hashell.model.rolling_upgrade_markers import find_rolling_markers
@@ -55,13 +55,13 @@ from hashell.status.dashboard.pinned_resources import find_confined_resources, f
 from hashell.status.dashboard.recent_fencing import add_reasons, find_relevant_fencing
 from hashell.status.dashboard.status_model import Board, MoveConstraintView, NodeView, ResourceView
 from hashell.status.listing.resource_line import failed_probe, is_lost, pending_word, shown_role
+from hashell.status.missing_start_operations import LEAVING, restore_start_records
 from hashell.status.node_health import describe_health, is_banned_by_health
-from hashell.status.overwritten_start_history import LEAVING, restore_start_records
 from hashell.status.pending_nodes import find_missing_controller
 
 if TYPE_CHECKING:
-    from hashell.client.cluster_interface import Cluster
-    from hashell.status.membership.lease import LeaseView
+    from hashell.client.cluster_backend_interface import Cluster
+    from hashell.status.membership.fencing_lease_status import LeaseView
 
 
 def read_status(

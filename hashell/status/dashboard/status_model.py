@@ -22,8 +22,8 @@ if TYPE_CHECKING:
     from hashell.client.fencing.coverage import FencingGap
     from hashell.model.dc_wait_reasons import Wait
     from hashell.stack.wire.cib.storage_error_report import StorageReport
-    from hashell.status.dashboard.problem import Problem
-    from hashell.status.membership.lease import LeaseView
+    from hashell.status.dashboard.problem_dataclass import Problem
+    from hashell.status.membership.fencing_lease_status import LeaseView
     from hashell.status.membership.node_list_comparison import NodeLists
 
 

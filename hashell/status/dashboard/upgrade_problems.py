@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from hashell.model.rolling_upgrade_markers import RollingMarker
-from hashell.status.dashboard.problem import Problem
+from hashell.status.dashboard.problem_dataclass import Problem
 from hashell.status.dashboard.status_model import Board
 
 

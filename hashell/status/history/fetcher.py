@@ -19,7 +19,7 @@ from hashell.client.host_command_runner import Host
 from hashell.lightclass import dataclass, field
 from hashell.settings import NodeSettings
 from hashell.status.history import log_collection_script
-from hashell.status.history.archive import unpack
+from hashell.status.history.archive_extraction import unpack
 
 # The systemd units whose journal is collected.
 UNITS = ("hashelld", "corosync", "pacemaker", "corosync-qdevice", "corosync-qnetd", "sbd", "booth@*")

@@ -17,7 +17,7 @@ from hashell.model.text.xml_format import decompress_cib, parse
 from hashell.model.values import regular_expressions
 from hashell.model.values.scalars import integer
 from hashell.settings import NodeSettings
-from hashell.status.history.archive import unpack
+from hashell.status.history.archive_extraction import unpack
 from hashell.status.history.cache import ensure_cached_dir
 from hashell.status.history.fetcher import log_directories
 from hashell.status.history.legacy_log_parser import is_verbose

@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.client.cluster_selection import LiveSource
-from hashell.client.saved_cib import SavedCib
+from hashell.client.on_disk_cib_reader import SavedCib
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.dates import format_local_time

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.status.listing.attributes import write_attributes
 from hashell.status.listing.display_options import Display
 from hashell.status.listing.failures import shown_failures, write_failcounts, write_failed_actions
+from hashell.status.listing.node_attributes import write_attributes
 from hashell.status.listing.node_list import write_nodes
 from hashell.status.listing.resource_list import write_resources
 

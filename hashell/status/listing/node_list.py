@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.resource_queries import current_node
-from hashell.stack.pengine.unpack.health import health_class
+from hashell.stack.pengine.unpack.node_health import health_class
 from hashell.status.listing.resource_counts import write_briefly
 from hashell.status.listing.resource_line import is_hidden, primitive_line, resource_class
 

@@ -6,7 +6,7 @@ import re
 from typing import TYPE_CHECKING
 
 from hashell.model.agent_result_codes import describe_exit_code
-from hashell.model.query.agents import read_agent
+from hashell.model.query.agent_class_and_type import read_agent
 from hashell.model.values.scalars import is_true
 from hashell.stack.pengine.enums import Role, Variant, parse_role
 from hashell.stack.pengine.resource_queries import current_node

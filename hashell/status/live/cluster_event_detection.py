@@ -11,10 +11,10 @@ from hashell.model.cluster_log_events import Event, EventId
 from hashell.model.operation import TransitionKey
 from hashell.model.operation.failure_records import read_reason
 from hashell.model.operation.history import is_failure
-from hashell.model.query.agents import read_agent
+from hashell.model.query.agent_class_and_type import read_agent
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer
-from hashell.status.dashboard.problem import Problem
+from hashell.status.dashboard.problem_dataclass import Problem
 from hashell.status.dashboard.problem_detection import MAINTENANCE, NO_DC, NO_QUORUM
 from hashell.status.dashboard.status_model import Board, ResourceView, failure_text
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from hashell.lightclass import replace
 from hashell.model.cluster_log_events import Event
-from hashell.status.dashboard.snapshot import Snapshot
+from hashell.status.dashboard.cluster_snapshot import Snapshot
 from hashell.status.dashboard.status_model import Board
 from hashell.status.live.cluster_event_detection import events_between, events_of
 

@@ -15,7 +15,7 @@ from hashell.client.host_command_runner import Host, map_hosts, read_local_conf,
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError, printable
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.text_reader import CorosyncText
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.status.membership.absent_nodes import Absence, Membership
 
 #: Seconds. A node without power delays `status` by this much.

@@ -26,7 +26,7 @@ from hashell.stack.corosyncconf.timing import (
     default_consensus,
     estimate_survivable_dropout,
 )
-from hashell.status.membership.lease import LeaseView
+from hashell.status.membership.fencing_lease_status import LeaseView
 from hashell.status.membership.ring_status import RingView
 
 MAX_TOKEN_SECONDS = 30.0

@@ -11,7 +11,7 @@ from hashell.client.diagnostics import Warned, failed
 from hashell.client.fencing.coverage import fencing_gap_warnings
 from hashell.client.resource_history import check_nothing_left, find_histories
 from hashell.grammar.cib_object_access import Cib
-from hashell.grammar.edit.nodes import enable_node_attribute, node_attribute
+from hashell.grammar.edit.node_attributes_and_removal import enable_node_attribute, node_attribute
 from hashell.lightclass import dataclass
 from hashell.model.cib.node_kinds import NodeKind, has_remote_node_in_maintenance, remote_nodes
 from hashell.model.lease_policy.unclean_nodes import is_member

@@ -15,7 +15,7 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.values.dates import DateTime, from_epoch
 from hashell.model.values.scalars import integer_of, scan_integer
 from hashell.stack.pengine import Schedule, new_working_set, run
-from hashell.stack.pengine.gc_pause import collector_paused
+from hashell.stack.pengine.gc_suspension import collector_paused
 from hashell.stack.pengine.unpack import unpack_cluster
 from hashell.stack.pengine.unpack.schema_upgrade import upgrade
 from hashell.status.listing.full_cluster_status import write_status

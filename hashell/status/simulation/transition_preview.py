@@ -18,7 +18,7 @@ from hashell.stack.pengine import Schedule, schedule
 from hashell.stack.pengine.graph.dot import build_dot
 from hashell.stack.pengine.transition_summary import ResourceChange, resource_changes
 from hashell.stack.pengine.unpack.schema_upgrade import upgrade
-from hashell.status.overwritten_start_history import restore_start_records
+from hashell.status.missing_start_operations import restore_start_records
 from hashell.status.simulation.summary import CANNOT_FENCE, NodeAction, node_actions
 from hashell.status.time_formats import host_now
 

@@ -23,7 +23,7 @@ from hashell.status.history.cib_name_lookup import Names
 from hashell.status.history.fetcher import Progress
 from hashell.status.history.history_files import PeInput, Records, read_input, stored_records
 from hashell.status.history.live_cluster_history import LiveRecords, hosts_with_records
-from hashell.status.history.replay import replay_of
+from hashell.status.history.scheduler_input_replay import replay_of
 from hashell.status.timeline.timeline_entries import TimelineEntry, from_logs
 from hashell.status.timeline.transition_entries import decisions, placeholder_entry
 

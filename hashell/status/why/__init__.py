@@ -18,16 +18,16 @@ from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.status_from_cib import build_board
 from hashell.status.why.dc_wait_explanation import add_waits
 from hashell.status.why.excluded_nodes import mark_excluded_nodes
-from hashell.status.why.explain import explain_resource
 from hashell.status.why.explanation_model import INCIDENT, Explanation
 from hashell.status.why.failover_explanation import takeover_answers
 from hashell.status.why.failure_summary import lead_with_failures
+from hashell.status.why.resource_explanation import explain_resource
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.model.values.dates import DateTime
-    from hashell.status.membership.lease import LeaseView
+    from hashell.status.membership.fencing_lease_status import LeaseView
 
 
 def explain(cib: _Element, *words: str, form: str = "text", **state: Any) -> list[str]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.constructors.actions import effective_quorum_policy
+from hashell.stack.pengine.constructors.resource_actions import effective_quorum_policy
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import Act, Needs, QuorumPolicy
 from hashell.status.why.bans import MAX_CAUSE_DEPTH

@@ -12,7 +12,7 @@ from hashell.status.why.explanation_model import Answer, Cause
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.status.membership.lease import LeaseView
+    from hashell.status.membership.fencing_lease_status import LeaseView
 
 
 def takeover_answers(cib: _Element, name: str, lease: LeaseView) -> list[Answer]:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
 from hashell.model.cluster_log_events import Event
-from hashell.model.query.agents import is_fence_agent
+from hashell.model.query.agent_class_and_type import is_fence_agent
 from hashell.model.text.error_output_excerpts import find_further_lines
 from hashell.model.values.dates import format_local_time
 from hashell.model.values.ids import base_name

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from hashell.grammar.agent_metadata import package_of
 from hashell.model.agent_result_codes import describe_agent_result
 from hashell.model.operation.failure_records import read_reason
-from hashell.model.query.agents import read_agent
+from hashell.model.query.agent_class_and_type import read_agent
 from hashell.model.values.scalars import integer
 from hashell.stack.pengine.decision_log import Entry, Kind
 from hashell.stack.pengine.enums import INF

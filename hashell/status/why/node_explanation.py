@@ -10,10 +10,10 @@ from hashell.model.cib.node_kinds import remote_nodes
 from hashell.status.dashboard.recent_fencing import find_causes
 from hashell.status.dashboard.status_from_cib import build_board, find_connection_attempt
 from hashell.status.node_health import describe_health, is_banned_by_health
-from hashell.status.why.explain import CauseTracer, explain_resource
 from hashell.status.why.explanation_model import Answer, Cause, Explanation
 from hashell.status.why.failure_summary import explain_fencing
 from hashell.status.why.fencing import describe_fencing_and_loss, headline
+from hashell.status.why.resource_explanation import CauseTracer, explain_resource
 from hashell.status.why.unavailable_nodes import node_causes
 
 if TYPE_CHECKING:

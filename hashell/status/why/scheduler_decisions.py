@@ -20,7 +20,7 @@ from hashell.stack.pengine.transition_summary import resource_changes
 from hashell.stack.pengine.unpack import effective_now
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.stack.pengine.unpack.schema_upgrade import upgrade
-from hashell.status.overwritten_start_history import LEAVING, restore_start_records
+from hashell.status.missing_start_operations import LEAVING, restore_start_records
 from hashell.status.time_formats import host_now
 
 if TYPE_CHECKING:

@@ -9,9 +9,9 @@ from textual.widgets import TabbedContent
 from textual.worker import WorkerFailed
 
 from hashell.status.dashboard.status_model import NodeView, ResourceView
-from hashell.tui.cluster_view import ClusterView
+from hashell.tui.cluster_display_state import ClusterView
 from hashell.tui.data_sources.status_update_loop import Feed
-from hashell.tui.keys import key_for, replace_commands_with_keys
+from hashell.tui.key_bindings import key_for, replace_commands_with_keys
 from hashell.tui.typeahead import TypeAhead
 from hashell.tui.widgets.grid import Grid, Row
 

@@ -25,8 +25,8 @@ from hashell.model.shell_command_side_effects import CommandTraits
 from hashell.status.dashboard.status_model import NodeView, ResourceView
 from hashell.tui.actions.app_base_class import MonitorBase
 from hashell.tui.cluster_changes import browser_command_allowlist
-from hashell.tui.cluster_changes.action_completion_wait import ProgressCallback
-from hashell.tui.cluster_changes.executor import ChangeExecutor
+from hashell.tui.cluster_changes.action_outcomes import ProgressCallback
+from hashell.tui.cluster_changes.change_execution import ChangeExecutor
 from hashell.tui.cluster_changes.preview import (
     PlannedChange,
     planned_action,
@@ -36,10 +36,10 @@ from hashell.tui.cluster_changes.preview import (
 )
 from hashell.tui.cluster_changes.prompts import change_label, command_warning, describe_rollback, prompt_for
 from hashell.tui.cluster_changes.shell_command import classify_command, invocation, split_command
-from hashell.tui.cluster_view import ClusterView
+from hashell.tui.cluster_display_state import ClusterView
 from hashell.tui.screens.commit_confirm import TOO_LATE, FromElsewhere, PendingRollback, StillThere
 from hashell.tui.screens.dialogs import Choose, Confirm, PreviewStream, TypeName
-from hashell.tui.screens.text_pages import Page
+from hashell.tui.screens.text_and_help_dialogs import Page
 from hashell.tui.typeahead import OPENING
 
 # The hashell command that opens an external editor.

@@ -10,14 +10,14 @@ from contextlib import suppress
 from textual import events, on
 from textual.widgets import Static
 
-from hashell.authoring.draft.storage import DraftStore
+from hashell.authoring.draft.saved_drafts import DraftStore
 from hashell.client.cluster_selection import Source
 from hashell.client.connection import Connection
 from hashell.model.diagnostics import HashellError
 from hashell.tui.actions.read_only_actions import ViewActions
 from hashell.tui.cluster_changes.browser_command_allowlist import refusal
-from hashell.tui.cluster_view import ClusterView
-from hashell.tui.editor.draft_worker import DraftWorker, StaticConnection
+from hashell.tui.cluster_display_state import ClusterView
+from hashell.tui.editor.config_editing_thread import DraftWorker, StaticConnection
 from hashell.tui.editor.screen import Studio
 from hashell.tui.screens.dialogs import Confirm
 

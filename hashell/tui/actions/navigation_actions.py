@@ -9,7 +9,7 @@ from hashell.tui.editor.screen import Studio
 from hashell.tui.history.history_screen import PastView
 from hashell.tui.screens.cluster_list import ClusterList
 from hashell.tui.screens.pick_list import Item
-from hashell.tui.screens.text_pages import Page
+from hashell.tui.screens.text_and_help_dialogs import Page
 from hashell.tui.search.completion import CommandCompletions
 from hashell.tui.search.search_dialog import FindBox
 from hashell.tui.search.search_results import action_items, board_items, draft_items

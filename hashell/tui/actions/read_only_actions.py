@@ -10,18 +10,18 @@ from typing import TYPE_CHECKING, TypeVar
 from textual.widgets import Input, TabbedContent
 
 from hashell.model.diagnostics import HashellError
-from hashell.status.dashboard.problem import Problem
-from hashell.status.dashboard.snapshot import Snapshot
-from hashell.status.membership.lease import expected_lease
+from hashell.status.dashboard.cluster_snapshot import Snapshot
+from hashell.status.dashboard.problem_dataclass import Problem
+from hashell.status.membership.fencing_lease_status import expected_lease
 from hashell.status.simulation.what_if import WhatIfResult, fail_resource, lose_node
-from hashell.status.why.detail_reports import DetailReport
+from hashell.status.why.troubleshooting_reports import DetailReport
 from hashell.tui.actions.cluster_actions import ClusterActions
-from hashell.tui.cluster_view import ClusterView
-from hashell.tui.keys import GLOSSARY, help_lines, with_key
+from hashell.tui.cluster_display_state import ClusterView
+from hashell.tui.key_bindings import GLOSSARY, help_lines, with_key
 from hashell.tui.rows.row_details import explain_row, failed_since_change, is_all_nodes_row
 from hashell.tui.screens.dialogs import Choose
 from hashell.tui.screens.object_details import StoryView
-from hashell.tui.screens.text_pages import Help, Page
+from hashell.tui.screens.text_and_help_dialogs import Help, Page
 from hashell.tui.widgets.grid import Row
 
 if TYPE_CHECKING:

@@ -9,7 +9,7 @@ from hashell.authoring.draft.uncommitted_config import DRAFT_COMMIT_COMMAND
 from hashell.client.undo.reversible_config_diff import Change
 from hashell.model.shell_command_side_effects import CommandTraits
 from hashell.model.values.dates import format_local_time
-from hashell.tui.keys import COMMANDS
+from hashell.tui.key_bindings import COMMANDS
 
 # Key labels by action, for the placeholders in the prompts.
 KEYS = {command.action: command.label for command in COMMANDS}

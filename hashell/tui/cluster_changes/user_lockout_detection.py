@@ -18,7 +18,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.operation.digest import parameters_digest
 from hashell.model.query import Attributes, CibQuery
 from hashell.model.text.xml_format import xpath_literal
-from hashell.status.membership.lease import read_expired_leases
+from hashell.status.membership.fencing_lease_status import read_expired_leases
 from hashell.status.simulation.config_change_prediction import Forecast, forecast_of
 
 Element = etree._Element

@@ -10,10 +10,10 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from subprocess import DEVNULL, PIPE
 
-from hashell.health.results import Check, State
+from hashell.health.check_result_types import Check, State
 from hashell.lightclass import replace
 from hashell.stack.safe_python_launcher import python_command, with_hashell_pythonpath
-from hashell.status.dashboard.problem import Problem
+from hashell.status.dashboard.problem_dataclass import Problem
 from hashell.status.dashboard.status_model import Board
 
 _FIRST_DELAY, _INTERVAL, _TIMEOUT = 5.0, 60.0, 300.0

@@ -11,8 +11,8 @@ from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from hashell.client.cluster_backend_interface import Cluster
 from hashell.client.cluster_factory import open_cluster
-from hashell.client.cluster_interface import Cluster
 from hashell.client.cluster_selection import (
     FileSource,
     LiveSource,
@@ -31,18 +31,18 @@ from hashell.model.dc_wait_reasons import Wait
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.status.dashboard.cib_without_status import mark_config_only
+from hashell.status.dashboard.cluster_snapshot import Snapshot, snapshot_of
 from hashell.status.dashboard.config_warnings import with_warnings
-from hashell.status.dashboard.snapshot import Snapshot, snapshot_of
 from hashell.status.dashboard.status_model import Board
 from hashell.status.failure_rate import FailureRateTracker
 from hashell.status.fencing_reasons import FencingReasons
-from hashell.status.history.replay import Replay, replay_in, replay_of
-from hashell.status.live.hung_controller_watch import ControllerWatch
+from hashell.status.history.scheduler_input_replay import Replay, replay_in, replay_of
+from hashell.status.live.hung_controller_detection import ControllerWatch
 from hashell.status.live.snapshot_reader import Reader
-from hashell.status.membership.lease import LeaseView, lease_of
+from hashell.status.membership.fencing_lease_status import LeaseView, lease_of
 from hashell.status.membership.ring_status import RingView
 from hashell.status.membership.status_collector import read_ring
-from hashell.tui.cluster_changes.executor import ChangeExecutor, ClusterChangeExecutor
+from hashell.tui.cluster_changes.change_execution import ChangeExecutor, ClusterChangeExecutor
 from hashell.tui.data_sources.health_watch import HealthWatch
 from hashell.tui.data_sources.ssh import PREFIX, connect_by_ssh
 from hashell.tui.data_sources.status_update_loop import SnapshotSource

@@ -18,8 +18,8 @@ from hashell.client.diagnostics import Refused
 from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
+from hashell.status.dashboard.cluster_snapshot import Snapshot
 from hashell.status.dashboard.hung_controller import ANSWER_SECONDS, with_hung_controller
-from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.live.snapshot_reader import Reader
 from hashell.status.live.status_stream_format import (
     Frames,

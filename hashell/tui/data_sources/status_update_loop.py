@@ -9,9 +9,9 @@ from collections.abc import Awaitable, Callable, Coroutine
 from typing import Protocol
 
 from hashell.model.diagnostics import HashellError
+from hashell.status.dashboard.cluster_snapshot import Snapshot
 from hashell.status.dashboard.pending_starts import GRACE
 from hashell.status.dashboard.recent_fencing import RECENT_FENCING_SECONDS
-from hashell.status.dashboard.snapshot import Snapshot
 
 #: Notifications closer together than this are drawn as one, in seconds.
 COALESCE_SECONDS = 0.25

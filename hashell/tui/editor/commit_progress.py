@@ -10,7 +10,7 @@ from hashell.client.cluster_factory import open_cluster
 from hashell.client.transition_progress import follow_transition
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.status_from_cib import build_board
-from hashell.tui.keys import key_for
+from hashell.tui.key_bindings import key_for
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

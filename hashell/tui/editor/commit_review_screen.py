@@ -20,13 +20,13 @@ from textual.widgets import Static
 
 from hashell.authoring.draft.uncommitted_config import Draft, Finding
 from hashell.authoring.draft.unstartable_resources import with_unstartable_stopped
-from hashell.client.cib_commands import is_acl_filtered
 from hashell.client.cluster_selection import FileSource, LiveSource, Source
 from hashell.client.diagnostics import UNREACHABLE_CODES, Conflict, NoAnswer, failed
+from hashell.client.per_object_cib_requests import is_acl_filtered
 from hashell.model.cib.three_way_merge import are_elements_equal
 from hashell.model.diagnostics import HashellError
 from hashell.status.fencing_reasons import FencingWatch
-from hashell.status.membership.lease import read_expired_leases
+from hashell.status.membership.fencing_lease_status import read_expired_leases
 from hashell.status.simulation.config_change_prediction import Forecast
 from hashell.tui.cluster_changes.user_lockout_detection import (
     Lockout,
@@ -34,18 +34,18 @@ from hashell.tui.cluster_changes.user_lockout_detection import (
     fenced_local_node,
     ssh_server_address,
 )
-from hashell.tui.cluster_view import ClusterView
+from hashell.tui.cluster_display_state import ClusterView
 from hashell.tui.editor.commit_progress import new_problems, wait_for_commit
+from hashell.tui.editor.config_editing_thread import DraftWorker
 from hashell.tui.editor.conflict_dialog import OverlapBox
-from hashell.tui.editor.draft_worker import DraftWorker
 from hashell.tui.editor.file_dialog import saved_message
-from hashell.tui.editor.keys import with_editor_keys
-from hashell.tui.editor.review_text import EDITOR_KEYS_HINT, deferred_effects_warning, review_text
+from hashell.tui.editor.key_bindings import with_editor_keys
+from hashell.tui.editor.review_screen_text import EDITOR_KEYS_HINT, deferred_effects_warning, review_text
 from hashell.tui.editor.scheduler_preview import ACL_RESTRICTED_FORECAST, SimulationProcess
 from hashell.tui.panes.title_bar import Heading
 from hashell.tui.screens.commit_confirm import TOO_LATE, PendingRollback
 from hashell.tui.screens.dialogs import Confirm
-from hashell.tui.screens.text_pages import Page
+from hashell.tui.screens.text_and_help_dialogs import Page
 from hashell.tui.typeahead import ConfirmationMixin
 from hashell.tui.widgets.key_hints import KeyLine
 

@@ -11,7 +11,7 @@ from textual.containers import Vertical, VerticalScroll
 from textual.screen import ModalScreen
 from textual.widgets import Label, Static
 
-from hashell.authoring.draft.conflicts import DraftConflict
+from hashell.authoring.draft.concurrent_edit_conflicts import DraftConflict
 from hashell.tui.editor.colours import difference_text
 from hashell.tui.widgets.key_hints import KeyLine
 

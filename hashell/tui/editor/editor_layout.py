@@ -13,27 +13,27 @@ from textual.containers import Horizontal, Vertical, VerticalScroll
 from textual.screen import Screen
 from textual.widgets import Static
 
-from hashell.authoring.completion_cache import CompletionCache
-from hashell.authoring.draft.agent_completion_loader import DraftReader
+from hashell.authoring.config_object_diff import changed_lines, statement_lines
+from hashell.authoring.draft.agent_metadata_loader import DraftReader
 from hashell.authoring.draft.config_tree import CLUSTER, FENCING, RULES, SERVICES, Entry
 from hashell.authoring.draft.uncommitted_config import Draft, Finding
 from hashell.authoring.draft.unstartable_resources import find_unstartable
-from hashell.authoring.object_diff import changed_lines, statement_lines
-from hashell.client.cib_commands import is_acl_filtered
+from hashell.authoring.tab_completion_cache import CompletionCache
+from hashell.client.per_object_cib_requests import is_acl_filtered
 from hashell.grammar.cib_object_access import Cib
 from hashell.model.diagnostics import HashellError
-from hashell.status.dashboard.problem import abbreviate_names
-from hashell.status.membership.lease import read_expired_leases
+from hashell.status.dashboard.problem_dataclass import abbreviate_names
+from hashell.status.membership.fencing_lease_status import read_expired_leases
 from hashell.status.simulation.config_change_prediction import Forecast
-from hashell.tui.cluster_view import ClusterView
+from hashell.tui.cluster_display_state import ClusterView
 from hashell.tui.editor.colours import difference_text, word_styles
-from hashell.tui.editor.draft_worker import DraftWorker
-from hashell.tui.editor.keys import COMMANDS, with_editor_keys
+from hashell.tui.editor.config_editing_thread import DraftWorker
+from hashell.tui.editor.config_tree_widget import ConfigurationTree
+from hashell.tui.editor.key_bindings import COMMANDS, with_editor_keys
 from hashell.tui.editor.object_editor import Editor
 from hashell.tui.editor.object_status import describe_fencing, object_status_lines
 from hashell.tui.editor.scheduler_preview import ACL_RESTRICTED_FORECAST, Forecaster
 from hashell.tui.editor.text_view import TextView, highlight_statement
-from hashell.tui.editor.tree import ConfigurationTree
 from hashell.tui.editor.validation_summary import finding_lines
 from hashell.tui.panes.header import HeaderItem, footer_text, heading_text
 from hashell.tui.themes import palette

@@ -12,7 +12,7 @@ from hashell.authoring.draft.uncommitted_config import Draft
 from hashell.authoring.forms.form import Form
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.parse.parser import CrmParser
-from hashell.tui.editor.draft_worker import DraftWorker
+from hashell.tui.editor.config_editing_thread import DraftWorker
 
 
 async def build_form(desk: DraftWorker, make: Callable[[Configuration, ClusterAgents], Form]) -> Form:

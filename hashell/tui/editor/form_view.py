@@ -19,7 +19,7 @@ from hashell.authoring.forms.field import Field
 from hashell.authoring.forms.form import Form, find_field_errors
 from hashell.authoring.forms.sections import Section, label, sections
 from hashell.model.diagnostics import HashellError
-from hashell.tui.editor.keys import with_editor_keys
+from hashell.tui.editor.key_bindings import with_editor_keys
 from hashell.tui.editor.object_editor import Editor
 from hashell.tui.screens.pick_list import Item, PickList
 

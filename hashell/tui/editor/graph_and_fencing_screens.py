@@ -11,7 +11,7 @@ from textual.screen import Screen
 
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.model.cib.three_way_merge import are_elements_equal
-from hashell.tui.cluster_view import ClusterView
+from hashell.tui.cluster_display_state import ClusterView
 from hashell.tui.editor.fencing_page import DeviceTester, FencingPage
 from hashell.tui.editor.graph_view import GraphView
 from hashell.tui.panes.title_bar import Heading

@@ -8,31 +8,31 @@ from pathlib import Path
 from textual import events
 from textual.binding import Binding
 
+from hashell.authoring.draft.concurrent_edit_conflicts import DraftConflict
 from hashell.authoring.draft.config_tree import RULES, Entry, descendant_ids
-from hashell.authoring.draft.conflicts import DraftConflict
 from hashell.authoring.draft.uncommitted_config import Draft
 from hashell.authoring.forms.addable_objects import AS_TEXT
-from hashell.authoring.forms.form_selection import form_of, new_form
+from hashell.authoring.forms.form_factory import form_of, new_form
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.status.simulation.resource_impact_text import format_name_list
-from hashell.tui.cluster_view import ClusterView
+from hashell.tui.cluster_display_state import ClusterView
 from hashell.tui.editor.add_dialog import AddBox, agents_of
 from hashell.tui.editor.commit_review_screen import Review
+from hashell.tui.editor.config_editing_thread import DraftWorker
 from hashell.tui.editor.conflict_dialog import OverlapBox
-from hashell.tui.editor.constraint_actions import RuleActions
-from hashell.tui.editor.draft_worker import DraftWorker
+from hashell.tui.editor.constraint_commands import RuleActions
 from hashell.tui.editor.editor_layout import FOLLOW_SECONDS
 from hashell.tui.editor.file_dialog import FileBox, saved_message
 from hashell.tui.editor.form_builder import build_form
 from hashell.tui.editor.form_view import FormView
-from hashell.tui.editor.keys import COMMANDS, MISTYPED
+from hashell.tui.editor.key_bindings import COMMANDS, MISTYPED
 from hashell.tui.editor.object_editor import Editor
 from hashell.tui.editor.text_view import TextView
-from hashell.tui.keys import help_lines
+from hashell.tui.key_bindings import help_lines
 from hashell.tui.screens.dialogs import Choose, Confirm
-from hashell.tui.screens.text_pages import Help
+from hashell.tui.screens.text_and_help_dialogs import Help
 from hashell.tui.typeahead import OPENING
 from hashell.tui.widgets.grid import Grid
 

@@ -6,7 +6,7 @@ import textwrap
 from collections.abc import Iterator, Sequence
 
 from hashell.authoring.draft.uncommitted_config import Finding
-from hashell.tui.editor.keys import with_editor_keys
+from hashell.tui.editor.key_bindings import with_editor_keys
 
 # Number of lines available. Each is a text with a palette style name.
 _MAX_LINES = 4

@@ -21,13 +21,13 @@ from hashell.model.values.dates import format_local_time
 from hashell.status.dashboard.informational_notices import format_problem_count
 from hashell.status.history.live_cluster_history import PERIOD
 from hashell.status.timeline.timeline_entries import Kind, TimelineEntry, age, merge_timeline
-from hashell.tui.cluster_view import ClusterView
+from hashell.tui.cluster_display_state import ClusterView
 from hashell.tui.history.filters import HistoryFilter, filter_choices, parts_of
 from hashell.tui.history.loader import HistoryLoader, history_location
-from hashell.tui.keys import Command
+from hashell.tui.key_bindings import Command
 from hashell.tui.panes.header import HeaderItem, footer_text, heading_text
 from hashell.tui.screens.pick_list import PickList
-from hashell.tui.screens.text_pages import Page
+from hashell.tui.screens.text_and_help_dialogs import Page
 from hashell.tui.widgets.grid import Grid, Row
 
 COMMANDS = (

@@ -16,9 +16,9 @@ from hashell.lightclass import dataclass
 from hashell.model.cluster_log_events import Event
 from hashell.model.diagnostics import HashellError
 from hashell.model.values.dates import format_local_time
-from hashell.status.dashboard.snapshot import Snapshot
+from hashell.status.dashboard.cluster_snapshot import Snapshot
 from hashell.status.history.history_files import Records
-from hashell.status.why.detail_reports import (
+from hashell.status.why.troubleshooting_reports import (
     DetailReport,
     build_element_details,
     build_fencing_details,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from hashell.tui.cluster_view import ClusterView
+from hashell.tui.cluster_display_state import ClusterView
 from hashell.tui.rows.constraint_rows import constraint_rows
 from hashell.tui.rows.tab_rows import (
     attribute_rows,

@@ -8,10 +8,10 @@ from collections.abc import Callable, Sequence
 from hashell.client.fencing.history import FencingEvent
 from hashell.client.undo.reversible_config_diff import Change
 from hashell.model.values.ids import base_name
-from hashell.status.dashboard.snapshot import Snapshot
+from hashell.status.dashboard.cluster_snapshot import Snapshot
 from hashell.status.dashboard.status_model import Board
-from hashell.status.history.replay import Replay
-from hashell.status.why.detail_reports import (
+from hashell.status.history.scheduler_input_replay import Replay
+from hashell.status.why.troubleshooting_reports import (
     DetailReport,
     build_element_details,
     build_event_details,

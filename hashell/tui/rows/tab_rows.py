@@ -8,8 +8,8 @@ from hashell.client.fencing.history import FencingEvent
 from hashell.grammar.constraint_text.resource_dependencies import sentences_in
 from hashell.model.cluster_log_events import Event
 from hashell.model.values.dates import format_local_time
-from hashell.status.dashboard.problem import Problem
-from hashell.status.dashboard.snapshot import Snapshot, TicketView
+from hashell.status.dashboard.cluster_snapshot import Snapshot, TicketView
+from hashell.status.dashboard.problem_dataclass import Problem
 from hashell.status.dashboard.status_model import Board
 from hashell.status.history.operation_statistics import AgentTimes, OperationLog
 from hashell.status.membership.ring_status import RingView

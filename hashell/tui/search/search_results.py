@@ -15,8 +15,8 @@ from hashell.authoring.draft.config_tree import RULES, Entry, outline
 from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.constraint_text.resource_dependencies import sentences_in
 from hashell.status.dashboard.status_model import Board, ResourceView
-from hashell.tui.editor.keys import COMMANDS as OF_THE_CONFIGURATION
-from hashell.tui.keys import COMMANDS, Command
+from hashell.tui.editor.key_bindings import COMMANDS as OF_THE_CONFIGURATION
+from hashell.tui.key_bindings import COMMANDS, Command
 from hashell.tui.screens.pick_list import Item
 
 # Maximum number of results.

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from lxml import etree
 
+from hashell.authoring.draft.changed_cib_objects import differences
 from hashell.authoring.draft.config_tree import CLUSTER, FENCING, RULES, SERVICES, outline
-from hashell.authoring.draft.differences import differences
 from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit import deletion_and_renaming
 from tests.status.clusters import cluster

@@ -11,7 +11,7 @@ import pytest
 from lxml import etree
 
 from hashell.authoring.draft.command_log import redact_command
-from hashell.authoring.draft.storage import DraftStore
+from hashell.authoring.draft.saved_drafts import DraftStore
 from hashell.authoring.draft.uncommitted_config import Draft
 from hashell.client.cluster_selection import FileSource
 from hashell.client.connection import Connection

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.authoring.forms.addable_objects import list_catalogue, search_catalogue
-from hashell.authoring.forms.form_selection import new_form
+from hashell.authoring.forms.form_factory import new_form
 from hashell.authoring.wizards import wizard_names
 from hashell.ra.catalogue import known_names, purposes
 from tests.authoring.forms.desk import DESK, configured

@@ -10,7 +10,7 @@ from lxml import etree
 
 from hashell.authoring.draft.object_replacement import put_statements
 from hashell.authoring.example_configs import EXAMPLES
-from hashell.authoring.forms.form_selection import form_of
+from hashell.authoring.forms.form_factory import form_of
 from hashell.grammar.cib_object_access import object_id
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.syntax_tree import keyword_of

@@ -14,8 +14,8 @@ from hashell.client.fencing.coverage import FencingGap, device_users, find_fenci
 from hashell.client.fencing.devices import find_nodes_with_failed_fencing
 from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit.move_and_ban import ban
-from hashell.grammar.edit.nodes import set_node_attribute, set_transient
-from hashell.shell.command_classification import classify_command
+from hashell.grammar.edit.node_attributes_and_removal import set_node_attribute, set_transient
+from hashell.shell.command_side_effects import classify_command
 from hashell.stack.stonithd.configuration import read_configuration
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.status_from_cib import build_board
@@ -28,8 +28,8 @@ from hashell.status.simulation.outage_prediction import fencing_warnings_for_sto
 from hashell.status.simulation.resource_impact_text import effects
 from hashell.status.simulation.transition_preview import plan_of
 from hashell.status.time_formats import host_now
-from hashell.status.why.explain import explain_resource
 from hashell.status.why.node_explanation import explain_node
+from hashell.status.why.resource_explanation import explain_resource
 from hashell.tui.cluster_changes.preview import forecast_command
 from hashell.tui.editor.object_status import describe_fencing
 from tests.grammar.constraint_text.constraints import configured

@@ -13,17 +13,17 @@ from typing import cast
 import pytest
 
 from hashell.client.host_command_runner import Host
-from hashell.deploy import cluster_join, cluster_remove, geo
+from hashell.deploy import cluster_join, geo, node_removal
 from hashell.deploy.corosync import conf_updates, quorum_device
 from hashell.deploy.init_and_join_options import Options
 from hashell.deploy.local_cluster_interface import LocalCluster
-from hashell.deploy.plan import Plan
+from hashell.deploy.setup_plan import Plan
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.shell.commands.cluster import multi_node_commands, sbd
 from hashell.shell.session import Session
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.corosyncconf.template import generate_corosync_conf
-from hashell.stack.corosyncconf.text_reader import CorosyncText
 
 RUNNING = cast(LocalCluster, SimpleNamespace(node_state=lambda _: "offline"))
 HOSTS = [Host(f"node{number}", NodeSettings(), local=number == 1) for number in (1, 2, 3)]
@@ -51,7 +51,7 @@ def files(monkeypatch: pytest.MonkeyPatch) -> dict[str, str]:
 
     monkeypatch.setattr(Host, "run", run)
     monkeypatch.setattr(conf_updates, "check_machines", quiet)
-    for module in (cluster_join, cluster_remove):
+    for module in (cluster_join, node_removal):
         monkeypatch.setattr(module, "lock_node_list", lambda *_: nullcontext())
     return files
 
@@ -63,7 +63,7 @@ WAYS: dict[str, Callable[[], Plan]] = {
         quiet, RUNNING, HOSTS, OWN, lambda text: text.update_link(0, {"node3": "192.0.2.33"}, {})
     ),
     "device": lambda: quorum_device.plan(HOSTS, quiet),
-    "remove": lambda: cluster_remove.plan(RUNNING, HOSTS[2:], HOSTS[:2]),
+    "remove": lambda: node_removal.plan(RUNNING, HOSTS[2:], HOSTS[:2]),
     "geo": lambda: geo.plan_site(
         RUNNING, HOSTS, geo.new_booth(geo.parse_sites(SITES), ["t"], "192.0.2.30"), "192.0.2.10"
     ),
@@ -133,8 +133,8 @@ def test_a_removal_does_not_end_the_cluster_that_a_machine_is_in_by_now(
 ) -> None:
     files["node3"] = theirs
     lines: list[str] = []
-    monkeypatch.setattr(cluster_remove, "execute_plan", lambda plan, _: lines.extend(plan.lines()))
-    cluster_remove.remove(quiet, RUNNING, HOSTS, ["node3"], force=False)
+    monkeypatch.setattr(node_removal, "execute_plan", lambda plan, _: lines.extend(plan.lines()))
+    node_removal.remove(quiet, RUNNING, HOSTS, ["node3"], force=False)
     assert "  delete node node3 from the cluster" in lines
     assert ("  stop the cluster on node3" in lines) == stopped
     assert ("  delete the files of the cluster on node3" in lines) == stopped

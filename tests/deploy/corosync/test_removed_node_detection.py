@@ -11,7 +11,7 @@ from hashell.client.host_command_runner import Host
 from hashell.deploy.corosync import removed_node_detection
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.text_reader import CorosyncText
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 
 
 def conf(*names: str, cluster: str = "web") -> str:

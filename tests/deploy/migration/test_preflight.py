@@ -105,9 +105,9 @@ def test_agents_that_the_other_stack_does_not_have() -> None:
 def test_fence_agents_are_looked_for_where_each_stack_finds_them(
     agent: str, file: str, runs_under: list[Stack], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("hashell.ra.fence.PLUGINS", tmp_path / "lib")
-    monkeypatch.setattr("hashell.ra.fence._PLUGINS_64", tmp_path / "lib64")
-    monkeypatch.setattr("hashell.ra.fence._SYSTEM_FOLDERS", (f"{tmp_path}/sbin", f"{tmp_path}/local"))
+    monkeypatch.setattr("hashell.ra.fence_agent_runner.PLUGINS", tmp_path / "lib")
+    monkeypatch.setattr("hashell.ra.fence_agent_runner._PLUGINS_64", tmp_path / "lib64")
+    monkeypatch.setattr("hashell.ra.fence_agent_runner._SYSTEM_FOLDERS", (f"{tmp_path}/sbin", f"{tmp_path}/local"))
     monkeypatch.setattr("hashell.deploy.migration.stack_control.query_units", lambda host: Services({}))
     (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)
     (tmp_path / file).touch(0o755)

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, TypeVar
 
-from hashell.client.cluster_interface import Cluster
+from hashell.client.cluster_backend_interface import Cluster
 from hashell.client.diagnostics import failed
 from hashell.client.host_command_runner import Host
 from hashell.deploy.migration.stack_control import HASHELL, PACEMAKER

@@ -11,8 +11,8 @@ import pytest
 
 from hashell.client.host_command_runner import Host
 from hashell.deploy.remotes.credentials import DEFAULT_KEY, read_credentials
+from hashell.deploy.remotes.pacemaker_sysconfig import Settings
 from hashell.deploy.remotes.remote_host import RemoteHost
-from hashell.deploy.remotes.settings import Settings
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.wire.remote.credentials import CERTIFICATES

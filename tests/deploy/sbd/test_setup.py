@@ -11,10 +11,10 @@ import pytest
 
 from hashell.client.host_command_runner import Host
 from hashell.deploy.local_cluster_interface import LocalCluster
-from hashell.deploy.plan import execute_plan
-from hashell.deploy.sbd import fencing, host_operations, rollout, setup
+from hashell.deploy.sbd import fence_sbd_resources, host_operations, rollout, setup
 from hashell.deploy.sbd.settings import Timeouts
 from hashell.deploy.sbd.setup import Setup
+from hashell.deploy.setup_plan import execute_plan
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.shell.commands.cluster.sbd import confirm_overwrite
@@ -140,9 +140,9 @@ def test_nobody_is_taken_for_fenced_where_sbd_did_not_come_back(
     def fail(*_: object) -> None:
         raise HashellError()
 
-    monkeypatch.setattr(fencing, "devices_without_target_role", lambda _running: ["stonith-sbd"])
-    monkeypatch.setattr(fencing, "hold", lambda *_: None)
-    monkeypatch.setattr(fencing, "release", lambda _running, held: done.append(held))
+    monkeypatch.setattr(fence_sbd_resources, "devices_without_target_role", lambda _running: ["stonith-sbd"])
+    monkeypatch.setattr(fence_sbd_resources, "hold", lambda *_: None)
+    monkeypatch.setattr(fence_sbd_resources, "release", lambda _running, held: done.append(held))
     monkeypatch.setattr(rollout, "_restart_sbd", fail)
     monkeypatch.setattr(rollout, "_roll_back", lambda *_: lame)
     monkeypatch.setattr(rollout, "_fence_race_delay", lambda _hosts: 0)

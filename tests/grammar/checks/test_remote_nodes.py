@@ -6,7 +6,7 @@ import pytest
 
 from hashell.grammar.checks.remote_nodes import check_remote_conflicts
 from hashell.grammar.cib_object_rendering import Configuration
-from hashell.grammar.edit.apply import Mode, apply_statements
+from hashell.grammar.edit.statements_to_cib import Mode, apply_statements
 from hashell.grammar.parse.parser import CrmParser
 from hashell.model.cib.document import empty_cib
 

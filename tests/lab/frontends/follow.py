@@ -6,7 +6,7 @@ import asyncio
 import json
 
 from hashell.client.cluster_selection import find_source
-from hashell.status.dashboard.snapshot import Snapshot
+from hashell.status.dashboard.cluster_snapshot import Snapshot
 from hashell.tui.data_sources.monitored_clusters import target_for_source
 from hashell.tui.data_sources.status_update_loop import Feed
 

@@ -7,7 +7,7 @@ from lxml import etree
 
 from hashell.model.lease_policy import SchedulerInputPreparer
 from hashell.stack.crmd.transition.graph import unpack
-from hashell.status.why.explain import explain_resource
+from hashell.status.why.resource_explanation import explain_resource
 from tests.simulation.policy import decide
 from tests.stack.crmd.transition.test_dependent_actions import (
     EVERYWHERE,
@@ -19,7 +19,7 @@ from tests.stack.crmd.transition.test_dependent_actions import (
     order,
     pairs,
 )
-from tests.stack.crmd.transition.test_promotion_safety import ELSEWHERE
+from tests.stack.crmd.transition.test_double_promotion_prevention import ELSEWHERE
 
 AFTER = order("all", "x", 'first-action="promote" then-action="start"')
 BESIDE = '<rsc_colocation id="c" rsc="x" with-rsc="all" with-rsc-role="Promoted" score="INFINITY"/>'

@@ -14,8 +14,8 @@ from hashell.client.fencing.devices import fencing_of_nodes
 from hashell.deploy.remotes.fencing import check_coverage
 from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit.node_references import find_exclusive_references
-from hashell.model.lease_policy.eligibility import coverage_of
 from hashell.model.lease_policy.failover_before_fencing import find_early_failover_candidates
+from hashell.model.lease_policy.failover_eligibility import coverage_of
 from hashell.model.lease_policy.start_order import ResourceOrdering
 from hashell.shell.session import Session
 from hashell.status.failover_summary import takeovers

@@ -12,9 +12,9 @@ from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.operation import Operation, OperationResult
 from hashell.ra.address.fencing_lease_guard import NotCovered
 from hashell.ra.address.virtual_ip_action_dispatch import AddressDispatcher
-from hashell.ra.agent import AgentId, AgentJob
+from hashell.ra.agent_data_types import AgentId, AgentJob
 from hashell.stack.crmd.connections.executor import add_start_timestamp
-from hashell.stack.crmd.io_effects import ExecuteOperation
+from hashell.stack.crmd.io_request_types import ExecuteOperation
 
 
 class Guard:

@@ -10,13 +10,13 @@ from lxml import etree
 
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.scalars import integer_of
-from hashell.ra.agent import AgentId
-from hashell.stack.crmd import io_effects as fx
+from hashell.ra.agent_data_types import AgentId
+from hashell.stack.crmd import io_request_types as fx
 from hashell.stack.crmd.connections.executor import add_start_timestamp
-from hashell.stack.crmd.core import Controller
-from hashell.stack.crmd.pause_detector import PauseDetector
-from hashell.stack.io_effects import AskCib, Effect, FetchMetadata
-from hashell.stack.supervisor.core import Phase
+from hashell.stack.crmd.controller import Controller
+from hashell.stack.crmd.process_stall_detector import PauseDetector
+from hashell.stack.io_request_types import AskCib, Effect, FetchMetadata
+from hashell.stack.supervisor.state_machine import Phase
 from hashell.stack.wire.cib import messages as cib_messages
 from hashell.stack.wire.lrmd import messages as lrmd_messages
 from tests.simulation.daemons.connections import Attributes, FencerLink, LeaseLink, SchedulerLink

@@ -8,9 +8,9 @@ from lxml import etree
 
 from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.operation import OperationResult
-from hashell.ra.agent import AgentJob
-from hashell.stack.io_effects import FetchMetadata, KillRun, RunAgent
-from hashell.stack.lrmd.core import Executor
+from hashell.ra.agent_data_types import AgentJob
+from hashell.stack.io_request_types import FetchMetadata, KillRun, RunAgent
+from hashell.stack.lrmd.state_machine import Executor
 from hashell.stack.wire.stonithd import messages
 from tests.simulation.daemons.process import Connection, Process, connect
 

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from hashell.model.node_loss_timeouts import compute_report_delay
-from hashell.stack.io_effects import Effect
+from hashell.stack.io_request_types import Effect
 from hashell.stack.lease.blocked_addresses import BlockedAddresses
-from hashell.stack.lease.core import Lease
-from hashell.stack.membership.lease_announcements.core import KEYS, RingLease
+from hashell.stack.lease.state_machine import Lease
+from hashell.stack.membership.lease_announcements.state_machine import KEYS, RingLease
 from hashell.stack.membership.lease_service import find_quorum_obstacle
 from hashell.stack.membership.totem.config import TotemConfig
 from tests.simulation.daemons.process import Process

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.stack.io_effects import SendPeer
-from hashell.stack.membership.io_effects import CpgConfchg, DeliverCpg, QuorumChanged, Refused
+from hashell.stack.io_request_types import SendPeer
+from hashell.stack.membership.io_request_types import CpgConfchg, DeliverCpg, QuorumChanged, Refused
 from hashell.stack.wire.corosync.cpg import Reason
-from hashell.stack.wire.peers.cache import GroupChange, PeerCache
+from hashell.stack.wire.peers.membership_cache import GroupChange, PeerCache
 
 if TYPE_CHECKING:
     from tests.simulation.daemons.process import Process

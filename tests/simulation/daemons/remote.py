@@ -6,9 +6,9 @@ from collections import deque
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from hashell.stack.crmd import io_effects as fx
-from hashell.stack.crmd.core import Controller
-from hashell.stack.io_effects import Effect
+from hashell.stack.crmd import io_request_types as fx
+from hashell.stack.crmd.controller import Controller
+from hashell.stack.io_request_types import Effect
 
 if TYPE_CHECKING:
     from tests.simulation.daemons.process import Action, Process

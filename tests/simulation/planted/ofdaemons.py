@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from tests.simulation.planted.fault import Fault
 
-_CIB, _ATTRD, _ELECTION = "stack.cib.core", "stack.attrd.core", "stack.election.core"
+_CIB, _ATTRD, _ELECTION = "stack.cib.state_machine", "stack.attrd.state_machine", "stack.election.state_machine"
 _CRMD, _FENCER, _EXECUTOR = "stack.crmd", "stack.stonithd", "stack.lrmd.operation_queues"
-_SUPERVISOR = "stack.supervisor.core"
+_SUPERVISOR = "stack.supervisor.state_machine"
 
 FAULTS = (
     # The CIB manager
@@ -100,14 +100,14 @@ FAULTS = (
     ),
     Fault(
         "metadata-not-asked-for",
-        f"{_CRMD}.executor.operations",
+        f"{_CRMD}.executor.resource_operation_runner",
         "NodeExecutor._look_up",
         "self.ctx.emit(FetchMetadata(agent))",
         "pass",
     ),
     Fault(
         "starts-while-stopping",
-        f"{_CRMD}.executor.operations",
+        f"{_CRMD}.executor.resource_operation_runner",
         "NodeExecutor._is_barred_by_shutdown",
         "self.ctx.shutting_down",
         "False",
@@ -115,7 +115,7 @@ FAULTS = (
     ),
     Fault(
         "absence-not-considered",
-        f"{_CRMD}.failover.lease_recovery",
+        f"{_CRMD}.failover.lease_expiry_handling",
         "LeaseRecovery.await_lease_state",
         "self.ctx.leases and",
         "False and",
@@ -196,7 +196,7 @@ FAULTS = (
     ),
     Fault(
         "twins-not-answered",
-        f"{_FENCER}.operations",
+        f"{_FENCER}.fencing_operation_lifecycle",
         "Operations._end_duplicates",
         "effects += self._answer_op(twin)",
         "pass",
@@ -220,7 +220,7 @@ FAULTS = (
     ),
     Fault(
         "any-twin-will-do",
-        f"{_FENCER}.core",
+        f"{_FENCER}.state_machine",
         "Fencer._fence",
         "self._can_merge(twin, op)",
         "True",
@@ -315,7 +315,7 @@ FAULTS = (
     Fault("values-of-the-lost", _ATTRD, "AttrdCore._peer_lost", "self._drop_host(name)", "pass", "plain_loss"),
     Fault(
         "lost-owner-awaited",
-        f"{_FENCER}.core",
+        f"{_FENCER}.state_machine",
         "Fencer.members",
         "if op.id not in self._drives:",
         "if False:",

@@ -4,7 +4,11 @@ from __future__ import annotations
 
 from tests.simulation.planted.fault import Fault
 
-_CORE, _TERMS, _RING = "stack.lease.core", "stack.membership.lease_announcements.core", "stack.membership.core"
+_CORE, _TERMS, _RING = (
+    "stack.lease.state_machine",
+    "stack.membership.lease_announcements.state_machine",
+    "stack.membership.state_machine",
+)
 _ORDERS = "stack.crmd.failover.plan_execution"
 
 FAULTS = (
@@ -63,7 +67,7 @@ FAULTS = (
     ),
     Fault(
         "mute-services-stay",
-        "stack.crmd.failover.lease_recovery",
+        "stack.crmd.failover.lease_expiry_handling",
         "LeaseRecovery._begin",
         "if not self._reading:",
         "if False:",
@@ -139,7 +143,7 @@ FAULTS = (
     ),
     Fault(
         "joins-while-mute",
-        "stack.crmd.failover.lease_recovery",
+        "stack.crmd.failover.lease_expiry_handling",
         "LeaseRecovery._continue_join",
         "if self._waiting:",
         "if False:",
@@ -147,7 +151,7 @@ FAULTS = (
     ),
     Fault(
         "mute-address-is-well",
-        "stack.crmd.failover.lease_recovery",
+        "stack.crmd.failover.lease_expiry_handling",
         "LeaseRecovery._plan_stops",
         "self.lrm.mark_failed",
         "(lambda *_told: None)",
@@ -163,7 +167,7 @@ FAULTS = (
     ),
     Fault(
         "heir-starts-again",
-        "stack.crmd.executor.operations",
+        "stack.crmd.executor.resource_operation_runner",
         "NodeExecutor._execute",
         "and self._take_over(op)",
         "and False",
@@ -171,7 +175,7 @@ FAULTS = (
     ),
     Fault(
         "failures-not-recorded",
-        "stack.crmd.executor.operations",
+        "stack.crmd.executor.resource_operation_runner",
         "NodeExecutor._report",
         "recordable = ",
         "recordable = not done.failed and ",

@@ -11,8 +11,17 @@ from hashell.model.cib_requests.request_processing import CibRequest, RequestCon
 from hashell.model.cib_requests.xml_operations import query
 from hashell.model.text.xml_format import compact, parse
 from hashell.stack.attrd import restart_recovery
-from hashell.stack.attrd.core import AttrdCore
-from hashell.stack.io_effects import AckClient, AskCib, CancelTimer, Effect, LogLine, ReplyClient, SendPeer, SetTimer
+from hashell.stack.attrd.state_machine import AttrdCore
+from hashell.stack.io_request_types import (
+    AckClient,
+    AskCib,
+    CancelTimer,
+    Effect,
+    LogLine,
+    ReplyClient,
+    SendPeer,
+    SetTimer,
+)
 
 
 class Node:

@@ -9,9 +9,18 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption, empty_cib
 from hashell.model.text.xml_format import compact, parse
-from hashell.stack.cib.core import CibCore
-from hashell.stack.cib.io_effects import KeepDiscarded, NotifyClients, WriteDisk
-from hashell.stack.io_effects import AckClient, CancelTimer, Effect, Exit, LogLine, ReplyClient, SendPeer, SetTimer
+from hashell.stack.cib.io_request_types import KeepDiscarded, NotifyClients, WriteDisk
+from hashell.stack.cib.state_machine import CibCore
+from hashell.stack.io_request_types import (
+    AckClient,
+    CancelTimer,
+    Effect,
+    Exit,
+    LogLine,
+    ReplyClient,
+    SendPeer,
+    SetTimer,
+)
 
 SYNC = int(CallOption.SYNC_CALL)
 

@@ -2,7 +2,7 @@
 
 from hashell.model.text.xml_format import parse
 from hashell.stack.cib import admin_epoch_increments
-from tests.stack.cib.test_durable_commit_wait import Cluster, has, result_of
+from tests.stack.cib.test_commit_durability import Cluster, has, result_of
 
 
 class DelayingCluster(Cluster):

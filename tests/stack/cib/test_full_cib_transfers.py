@@ -11,7 +11,7 @@ from hashell.model.text.xml_format import parse
 from hashell.stack.cib import full_cib_transfers
 from hashell.stack.wire.cib import messages
 from tests.stack.cib.network import Network, Node
-from tests.stack.cib.test_peer_versions import ALL, configured, knowing, version
+from tests.stack.cib.test_peer_cib_versions import ALL, configured, knowing, version
 
 STOP = """<primitive id="web"><meta_attributes id="m"><nvpair id="m-r" name="target-role" value="Stopped"/>
 </meta_attributes></primitive>"""

@@ -9,8 +9,8 @@ from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.nodes import read_nodes
 from hashell.stack.corosyncconf.parser import parse_conf
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText, is_open
 from hashell.stack.corosyncconf.template import generate_corosync_conf
-from hashell.stack.corosyncconf.text_reader import CorosyncText, is_open
 
 DEVICE = {"host": "192.0.2.14", "algorithm": "ffsplit", "tls": "off"}
 NODES = {"node1": "192.0.2.1", "node2": "192.0.2.2"}

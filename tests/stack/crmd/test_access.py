@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.stack.crmd.io_effects import AttrdUpdate
-from tests.stack.crmd.test_core import attribute, cluster, envelope, rsc_op
+from hashell.stack.crmd.io_request_types import AttrdUpdate
+from tests.stack.crmd.test_controller import attribute, cluster, envelope, rsc_op
 
 
 @pytest.mark.parametrize("task", ["lrm_fail", "lrm_invoke", "probe_again", "lrm_delete"])

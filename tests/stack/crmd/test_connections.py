@@ -13,14 +13,14 @@ from lxml import etree
 from hashell.model.cib.alerts import AlertEvent
 from hashell.model.cib.version import CibVersion
 from hashell.settings import NodeSettings
-from hashell.stack.crmd import io_effects as fx
+from hashell.stack.crmd import io_request_types as fx
 from hashell.stack.crmd.connections import attributes
 from hashell.stack.crmd.connections.attributes import AttributesConnection
 from hashell.stack.crmd.connections.cib import CibConnection
 from hashell.stack.crmd.connections.fencer import FencerConnection
 from hashell.stack.crmd.connections.scheduler import SchedulerConnection
 from hashell.stack.crmd.fencing.late_results import FencingTiming
-from hashell.stack.io_effects import AskCib
+from hashell.stack.io_request_types import AskCib
 from hashell.stack.wire.cib import messages
 from hashell.stack.wire.cib.client import CibClient
 from hashell.stack.wire.ipc.client import IpcError

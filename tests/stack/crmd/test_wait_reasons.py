@@ -11,7 +11,7 @@ from hashell.stack.crmd.wait_reasons import check_waits
 from hashell.stack.wire.pacemaker.envelope import Envelope
 from hashell.status.dashboard.dc_wait_messages import wait_notices, wait_problems
 from hashell.status.why.dc_wait_explanation import add_waits
-from hashell.status.why.explain import explain_resource
+from hashell.status.why.resource_explanation import explain_resource
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 from tests.simulation.sites import pairs

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.stack.election.core import Election, ElectionOutcome, ElectionState, Outcome, version_key
-from hashell.stack.io_effects import SendPeer, SetTimer
+from hashell.stack.election.state_machine import Election, ElectionOutcome, ElectionState, Outcome, version_key
+from hashell.stack.io_request_types import SendPeer, SetTimer
 
 NAMES = ["n1", "n2", "n3"]
 

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.stack.supervisor.core import DAEMONS, MEMBERSHIP
+from hashell.stack.supervisor.state_machine import DAEMONS, MEMBERSHIP
 from hashell.status.dashboard.problem_detection import problems_of
 from tests.stack.embedded.test_daemon_kills import Stage, Watch, stage, until
 

@@ -15,8 +15,8 @@ from pathlib import Path
 
 import pytest
 
+from hashell.client.cluster_backend_interface import Cluster
 from hashell.client.cluster_factory import open_cluster
-from hashell.client.cluster_interface import Cluster
 from hashell.client.cluster_selection import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.stack.embedded import EmbeddedCluster

@@ -33,7 +33,7 @@ COMMAND = [
     textwrap.dedent("""
         import sys
         from hashell.stack import hashelld
-        from hashell.stack.supervisor.core import DaemonSpec
+        from hashell.stack.supervisor.state_machine import DaemonSpec
         specs = (
             DaemonSpec("membership", "tests.stack.supervisor.dummies.ring"),
             DaemonSpec("pacemakerd", "hashell.stack.supervisor.pacemakerd"),

@@ -33,15 +33,15 @@ from hashell.status.dashboard.status_from_cib import read_board
 
 #: By daemon: a class, and a method of it that some usual input reaches.
 SPOILT = {
-    "membership": "hashell.stack.membership.core:RingNode.timer",
+    "membership": "hashell.stack.membership.state_machine:RingNode.timer",
     "pacemakerd": "hashell.stack.supervisor.pacemakerd:PacemakerdService.request",
-    "cib": "hashell.stack.cib.core:CibCore.client_request",
-    "stonithd": "hashell.stack.stonithd.core:Fencer.client_request",
-    "lrmd": "hashell.stack.lrmd.core:Executor.client_request",
-    "attrd": "hashell.stack.attrd.core:AttrdCore.client_request",
+    "cib": "hashell.stack.cib.state_machine:CibCore.client_request",
+    "stonithd": "hashell.stack.stonithd.state_machine:Fencer.client_request",
+    "lrmd": "hashell.stack.lrmd.state_machine:Executor.client_request",
+    "attrd": "hashell.stack.attrd.state_machine:AttrdCore.client_request",
     "schedulerd": "hashell.stack.schedulerd.daemon:SchedulerDaemon.request",
-    "crmd": "hashell.stack.crmd.core:Controller.cib_changed",
-    "qdevice": "hashell.stack.qdevice.core:Qdevice.closed",
+    "crmd": "hashell.stack.crmd.controller:Controller.cib_changed",
+    "qdevice": "hashell.stack.qdevice.state_machine:Qdevice.closed",
 }
 POISON = "poisonous-for-all"
 WRAPPER = f"""
@@ -70,7 +70,7 @@ def spoil(daemon, place):
 for daemon, place in {SPOILT!r}.items():
     spoil(daemon, place)
 
-from hashell.stack.cib.core import CibCore
+from hashell.stack.cib.state_machine import CibCore
 whole = CibCore.peer_message
 
 def peer_message(self, sender, element, now):

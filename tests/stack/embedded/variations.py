@@ -22,9 +22,9 @@ from lxml import etree
 
 from hashell.model.cib_requests.request_processing import OPERATIONS
 from hashell.settings import NodeSettings
-from hashell.stack.crmd.core import Controller
-from hashell.stack.lrmd.core import Executor
-from hashell.stack.stonithd.core import Fencer
+from hashell.stack.crmd.controller import Controller
+from hashell.stack.lrmd.state_machine import Executor
+from hashell.stack.stonithd.state_machine import Fencer
 from hashell.stack.wire.ipc.client import IpcClient, IpcError
 from hashell.stack.wire.ipc.service_names_and_owners import trusted_servers
 from hashell.stack.wire.pacemaker import frame as pcmkframe

@@ -8,7 +8,7 @@ import subprocess
 import sys
 import time
 
-from hashell.stack.lease.interfaces import list_interfaces
+from hashell.stack.lease.network_interfaces import list_interfaces
 from hashell.stack.lease.packet_filter import OPEN, Filter, pin_directory
 from tests.stack.lease.frames import ipv4, wait_for_links
 

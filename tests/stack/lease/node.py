@@ -15,13 +15,13 @@ from collections.abc import Callable
 from pathlib import Path
 from unittest.mock import patch
 
-from hashell.stack.lease import bpf_syscalls, interfaces
+from hashell.stack.lease import bpf_syscalls, network_interfaces
 from hashell.stack.lease.address_registration import LeaseGuard
 from hashell.stack.lease.bpf_assembler import Assembler
 from hashell.stack.lease.bpf_program import NEXT
 from hashell.stack.lease.duplicate_addresses import DuplicateAddresses
 from hashell.stack.lease.interface_watcher import InterfaceWatcher
-from hashell.stack.lease.interfaces import has_filter, list_interfaces
+from hashell.stack.lease.network_interfaces import has_filter, list_interfaces
 from hashell.stack.lease.packet_filter import HOME, Filter, pin_directory
 from tests.stack.lease.frames import FLOATING, FLOATING6, FRAMES, STATE, ipv4, marked, state_frame
 
@@ -195,8 +195,13 @@ async def _police(found: Filter) -> None:
     print(keeper.failure)
     await keeper.close()
 
-    with patch.object(interfaces, "_is_clsact", return_value=True), patch.object(interfaces, "has_filter"):
-        interfaces.put_filter(card, bpf_syscalls.open_pinned(found.folder / f"tc-{card}"))  # as release 1.0.0 did
+    with (
+        patch.object(network_interfaces, "_is_clsact", return_value=True),
+        patch.object(network_interfaces, "has_filter"),
+    ):
+        network_interfaces.put_filter(
+            card, bpf_syscalls.open_pinned(found.folder / f"tc-{card}")
+        )  # as release 1.0.0 did
     assert not has_filter(card)
     keeper = InterfaceWatcher(found, NOTES)
     await _until(lambda: "wire0" in keeper.failure)

@@ -12,7 +12,7 @@ import pytest
 from hashell.stack.lease import interface_watcher
 from hashell.stack.lease.address_registration import LeaseGuard
 from hashell.stack.lease.interface_watcher import InterfaceWatcher
-from hashell.stack.lease.interfaces import EgressInterface
+from hashell.stack.lease.network_interfaces import EgressInterface
 
 
 class Covered:

@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 
 from hashell.model.operation import OperationResult
-from hashell.ra.agent import AgentId, AgentJob
-from hashell.ra.registry import AgentRegistry
+from hashell.ra.agent_data_types import AgentId, AgentJob
+from hashell.ra.installed_agents import AgentRegistry
 from hashell.ra.secrets import secrets_folder
 from hashell.settings import NodeSettings
-from hashell.stack.io_effects import RunAgent
+from hashell.stack.io_request_types import RunAgent
 from hashell.stack.lrmd.agent_log import MAX_LINE_LENGTH, MAX_LINES, PERIOD, AgentLog
 from hashell.stack.lrmd.running_agents import AgentRuns
 from tests.ra.test_secrets import keep

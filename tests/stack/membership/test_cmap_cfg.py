@@ -6,10 +6,10 @@ from dataclasses import replace
 
 import pytest
 
-from hashell.stack.io_effects import Effect, Exit
-from hashell.stack.membership.cmap.core import Cmap
-from hashell.stack.membership.core import RingConfig
-from hashell.stack.membership.io_effects import AskShutdown, Die, KeyChanged, Refused, ReloadConfig, ShutdownReply
+from hashell.stack.io_request_types import Effect, Exit
+from hashell.stack.membership.cmap.key_value_store import Cmap
+from hashell.stack.membership.io_request_types import AskShutdown, Die, KeyChanged, Refused, ReloadConfig, ShutdownReply
+from hashell.stack.membership.state_machine import RingConfig
 from hashell.stack.wire.corosync.cfg import SHUTDOWN_IMMEDIATE as IMMEDIATE
 from hashell.stack.wire.corosync.cfg import SHUTDOWN_REQUEST as REQUEST
 from hashell.stack.wire.corosync.cmap import TRACK_ADD as ADD

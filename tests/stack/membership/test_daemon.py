@@ -16,7 +16,7 @@ import pytest
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
-from hashell.stack.io_effects import Effect
+from hashell.stack.io_request_types import Effect
 from hashell.stack.membership.daemon import main, ring_host
 from hashell.stack.membership.ipc.client_authorization import Callers
 from hashell.stack.membership.ipc.cpg import CpgService

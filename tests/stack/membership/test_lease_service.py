@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.stack.io_effects import Effect
+from hashell.stack.io_request_types import Effect
 from hashell.stack.lease.clocks import not_after_now, steady_time
 from hashell.stack.lease.packet_filter import OPEN
 from hashell.stack.membership import lease_service

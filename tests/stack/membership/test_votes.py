@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from hashell.stack.io_effects import Effect
-from hashell.stack.membership.core import RingConfig
-from hashell.stack.membership.io_effects import QuorumChanged, Refused, StoreExpectedVotes, VotesChanged
+from hashell.stack.io_request_types import Effect
+from hashell.stack.membership.io_request_types import QuorumChanged, Refused, StoreExpectedVotes, VotesChanged
+from hashell.stack.membership.state_machine import RingConfig
 from hashell.stack.membership.totem.packets import RingId
 from hashell.stack.membership.votequorum.quorum_calculation import (
     DeviceConfig,

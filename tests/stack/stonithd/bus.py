@@ -11,8 +11,8 @@ from lxml import etree
 from hashell.model.agent_metadata import AgentMetadata, parse_metadata
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.text.xml_format import parse
-from hashell.ra.agent import FenceResult
-from hashell.stack.io_effects import (
+from hashell.ra.agent_data_types import FenceResult
+from hashell.stack.io_request_types import (
     AckClient,
     CancelTimer,
     Effect,
@@ -26,10 +26,10 @@ from hashell.stack.io_effects import (
     SetTimer,
 )
 from hashell.stack.stonithd.clock_and_randomness import InputContext
-from hashell.stack.stonithd.core import Fencer
 from hashell.stack.stonithd.device_registry import DeviceSpec
 from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.stonithd.self_fencing import SaveWatchdogTimeouts
+from hashell.stack.stonithd.state_machine import Fencer
 
 GOOD = FenceResult(0, ExecStatus.DONE)
 BAD = FenceResult(1, ExecStatus.ERROR, "agent says no")

@@ -6,7 +6,7 @@ import pytest
 
 from hashell.model.agent_metadata import parse_metadata
 from hashell.model.agent_result_codes import ExecStatus
-from hashell.ra.agent import FenceResult
+from hashell.ra.agent_data_types import FenceResult
 from hashell.stack.stonithd.configuration import FencingConfiguration
 from hashell.stack.stonithd.device_registry import DeviceSpec
 from tests.stack.stonithd.bus import BAD, CALL, GOOD, META, Bus, metadata, status

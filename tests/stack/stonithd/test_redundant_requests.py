@@ -7,10 +7,10 @@ from dataclasses import replace
 import pytest
 
 from hashell.model.text.xml_format import parse
-from hashell.stack.io_effects import SendPeer
-from hashell.stack.stonithd.core import Fencer
+from hashell.stack.io_request_types import SendPeer
 from hashell.stack.stonithd.history_sync import broadcast_message
 from hashell.stack.stonithd.redundant_requests import TARGET_REJOINED
+from hashell.stack.stonithd.state_machine import Fencer
 from hashell.stack.wire.stonithd.operation import FenceOp, State
 from tests.stack.stonithd.bus import BAD, GOOD, Bus, status
 

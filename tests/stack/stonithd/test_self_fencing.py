@@ -9,9 +9,9 @@ from lxml import etree
 
 from hashell.model.node_loss_timeouts import RingTiming
 from hashell.stack.stonithd.configuration import FencingConfiguration, read_configuration
-from hashell.stack.stonithd.core import Fencer
 from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.stonithd.self_fencing import MustLeave, SelfFencing
+from hashell.stack.stonithd.state_machine import Fencer
 from hashell.stack.wire.stonithd.messages import CAME_SINCE
 from tests.stack.stonithd.bus import GOOD, Bus, status
 

@@ -13,9 +13,9 @@ from pathlib import Path
 import pytest
 
 from hashell.stack.embedded import EmbeddedCluster
-from hashell.stack.supervisor.core import DAEMONS
 from hashell.stack.supervisor.daemon_liveness_checks import LivenessChecks
 from hashell.stack.supervisor.hang_detection import HANG_TIMEOUT, PERIOD
+from hashell.stack.supervisor.state_machine import DAEMONS
 from hashell.stack.wire.ipc.frame import abstract_address
 
 ROUNDS = round(HANG_TIMEOUT / PERIOD)

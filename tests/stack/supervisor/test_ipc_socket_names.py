@@ -14,8 +14,8 @@ import pytest
 
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.supervisor.core import DAEMONS, DaemonSpec
 from hashell.stack.supervisor.ipc_socket_names import HeldNames
+from hashell.stack.supervisor.state_machine import DAEMONS, DaemonSpec
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.ipc.frame import abstract_address
 from hashell.stack.wire.ipc.service_names_and_owners import SERVICES

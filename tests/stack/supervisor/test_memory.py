@@ -13,10 +13,10 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack import hashelld
-from hashell.stack.supervisor.core import DaemonSpec
-from hashell.stack.supervisor.processes import NodeProcess
+from hashell.stack.supervisor.daemon_forking_and_reaping import NodeProcess
 from hashell.stack.supervisor.startup_check_subprocess import run_forked
 from hashell.stack.supervisor.startup_checks import AlreadyRunning
+from hashell.stack.supervisor.state_machine import DaemonSpec
 
 
 def modules_after(code: str) -> set[str]:

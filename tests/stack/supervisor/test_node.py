@@ -18,8 +18,8 @@ from lxml import etree
 
 from hashell.settings import NodeSettings
 from hashell.stack import hashelld
+from hashell.stack.supervisor.daemon_forking_and_reaping import NodeProcess, _blame
 from hashell.stack.supervisor.process_cleanup import kill_marked, marked_processes
-from hashell.stack.supervisor.processes import NodeProcess, _blame
 from hashell.stack.supervisor.startup_checks import running_pid
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import PacemakerClient
@@ -78,7 +78,7 @@ class Node:
         code = f"""
             import sys
             from hashell.stack import hashelld
-            from hashell.stack.supervisor.core import DaemonSpec
+            from hashell.stack.supervisor.state_machine import DaemonSpec
             ring = ("cib", "stonithd", "attrd", "crmd")
             specs = tuple(DaemonSpec(n, m, on_ring=n in ring, stop_seconds=5.0) for n, m in {modules!r})
             hashelld.choose_daemons = lambda **options: specs

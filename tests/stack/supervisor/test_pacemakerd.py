@@ -12,8 +12,8 @@ import pytest
 from lxml import etree
 
 from hashell.settings import NodeSettings
-from hashell.stack.supervisor.core import COMPLETE, STOPPING
 from hashell.stack.supervisor.pacemakerd import PacemakerdService
+from hashell.stack.supervisor.state_machine import COMPLETE, STOPPING
 from hashell.stack.watchdog import sbd
 from tests.patience import DEADLINE
 from tests.stack.wire.fakering import FakeRing

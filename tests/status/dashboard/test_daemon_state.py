@@ -8,7 +8,7 @@ from typing import cast
 import pytest
 from lxml import etree
 
-from hashell.client.cluster_interface import Cluster
+from hashell.client.cluster_backend_interface import Cluster
 from hashell.status.dashboard.daemon_state import query_daemon_state
 
 

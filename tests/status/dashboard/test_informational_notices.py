@@ -10,6 +10,7 @@ from lxml import etree
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.model.cluster_log_events import EventId
+from hashell.status.dashboard.cluster_snapshot import snapshot_of
 from hashell.status.dashboard.failures import _find_blamed_parameter
 from hashell.status.dashboard.informational_notices import (
     attribute_to_author,
@@ -17,16 +18,15 @@ from hashell.status.dashboard.informational_notices import (
     merge_by_urgency,
     notices_of,
 )
-from hashell.status.dashboard.problem import Problem
+from hashell.status.dashboard.problem_dataclass import Problem
 from hashell.status.dashboard.problem_detection import problems_of
-from hashell.status.dashboard.snapshot import snapshot_of
 from hashell.status.dashboard.status_from_cib import build_board
 from hashell.status.dashboard.status_model import Board
 from hashell.status.live.cluster_event_detection import add_start_times, events_between
-from hashell.status.why.detail_reports import build_resource_details
-from hashell.status.why.explain import explain_resource
 from hashell.status.why.node_explanation import explain_node
-from hashell.tui.cluster_view import ClusterView
+from hashell.status.why.resource_explanation import explain_resource
+from hashell.status.why.troubleshooting_reports import build_resource_details
+from hashell.tui.cluster_display_state import ClusterView
 from hashell.tui.panes.header import header_text
 from hashell.tui.rows.status_table_rows import Folds, board_columns, board_rows
 from tests.status.clusters import _op, cluster

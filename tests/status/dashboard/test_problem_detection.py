@@ -15,15 +15,15 @@ from hashell.model.rolling_upgrade_markers import RollingMarker
 from hashell.model.unresponsive_daemons import ATTRIBUTE, format_unresponsive
 from hashell.status.crm_mon.report import full_report, status_report
 from hashell.status.crm_mon.report_input import facts_of
+from hashell.status.dashboard.cluster_snapshot import snapshot_of
 from hashell.status.dashboard.problem_detection import problems_of
-from hashell.status.dashboard.snapshot import snapshot_of
 from hashell.status.dashboard.status_from_cib import build_board
 from hashell.status.dashboard.status_model import Board, NodeView
 from hashell.status.listing.display_options import Display
 from hashell.status.live.cluster_event_detection import add_start_times
-from hashell.status.why.detail_reports import build_resource_details
 from hashell.status.why.node_explanation import explain_node
-from hashell.tui.cluster_view import ClusterView
+from hashell.status.why.troubleshooting_reports import build_resource_details
+from hashell.tui.cluster_display_state import ClusterView
 from hashell.tui.panes.header import cluster_summary_text, header_text
 from hashell.tui.plain.formatting import summary
 from hashell.tui.rows.status_table_rows import Folds, board_rows

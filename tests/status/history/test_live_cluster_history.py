@@ -10,7 +10,7 @@ from hashell.client import host_command_runner
 from hashell.client.cluster_selection import LiveSource
 from hashell.settings import NodeSettings
 from hashell.status.history.live_cluster_history import live_records
-from hashell.status.history.replay import replay_of
+from hashell.status.history.scheduler_input_replay import replay_of
 
 NODES = "".join(f"node {{\nname: member-{n}\nring0_addr: 192.0.2.{n}\n}}\n" for n in (1, 2))
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.stack.corosyncconf.text_reader import CorosyncText
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.membership.rejected_packets import Rejections
 from hashell.status.membership.absent_nodes import Absence
-from hashell.status.membership.lease import LeaseView
+from hashell.status.membership.fencing_lease_status import LeaseView
 from hashell.status.membership.peer_diagnosis import diagnose
 from hashell.status.membership.ring_status import LinkView, view
 from hashell.status.membership.troubleshooting_advice import advice

@@ -7,8 +7,8 @@ from pathlib import Path
 
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.template import generate_corosync_conf
+from hashell.status.dashboard.cluster_snapshot import snapshot_of
 from hashell.status.dashboard.problem_detection import problems_of
-from hashell.status.dashboard.snapshot import snapshot_of
 from hashell.status.membership.node_list_comparison import NodeLists, node_lists
 from tests.status.clusters import cluster
 

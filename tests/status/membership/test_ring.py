@@ -8,7 +8,7 @@ import pytest
 from lxml import etree
 
 from hashell.stack.membership.stall_detection import TICK
-from hashell.status.membership import output
+from hashell.status.membership import output_formats
 from hashell.status.membership.ring_status import LinkView, RingView, view
 from hashell.status.membership.token_tuning import propose
 from hashell.status.membership.troubleshooting_advice import advice
@@ -99,7 +99,7 @@ def test_a_node_that_is_not_there_is_named() -> None:
 def test_a_quiet_ring_keeps_its_token() -> None:
     proposal = propose(seen())
     assert (proposal.token, proposal.effective, proposal.changes) == (1000, 1650, False)
-    assert "keep 1000 ms" in output.tune_text(proposal)
+    assert "keep 1000 ms" in output_formats.tune_text(proposal)
 
 
 def late(usual: int, worst: int, minutes: int = 60) -> dict[str, object]:
@@ -126,7 +126,7 @@ def test_what_happens_in_most_minutes_asks_for_a_longer_token() -> None:
     proposal = propose(seen(FLAT, **late(120, 150)))
     assert proposal.token == 500 and "at most 120.0 ms" in proposal.reasons[0]
     assert "the last 60 min" in proposal.reasons[-1]
-    text = output.tune_text(proposal)
+    text = output_formats.tune_text(proposal)
     assert "hashell corosync set totem.token 500\n" in text and text.endswith("hashell corosync reload")
     slow = {**late(5, 5), LINK + "latency_max": 400_000, "stats.hashell.node2.link0.trip_usual_us": 200_000}
     assert propose(seen(FLAT, **slow)).token == 600
@@ -151,7 +151,7 @@ def test_a_token_that_is_too_long_is_shortened() -> None:
 def test_a_timeout_that_grows_with_the_nodes_is_made_flat() -> None:
     proposal = propose(seen(**late(12, 12)))
     assert (proposal.token, proposal.effective, proposal.changes) == (300, 300, True)
-    assert "totem.token_coefficient 0" in output.tune_text(proposal)
+    assert "totem.token_coefficient 0" in output_formats.tune_text(proposal)
 
 
 def test_loss_asks_for_more_retransmissions() -> None:
@@ -161,24 +161,26 @@ def test_loss_asks_for_more_retransmissions() -> None:
 
 def test_how_late_the_node_got_to_run_is_shown_where_it_is_known() -> None:
     ring = seen(**{"stats.hashell.late_us": 12_340})
-    assert "scheduling delay on this node in the last hour: 12.3 ms" in output.status_text(ring)
-    assert etree.fromstring(output.status_xml(ring)).get("late") == "0.012340"
-    assert "scheduling delay" not in output.status_text(seen())
+    assert "scheduling delay on this node in the last hour: 12.3 ms" in output_formats.status_text(ring)
+    assert etree.fromstring(output_formats.status_xml(ring)).get("late") == "0.012340"
+    assert "scheduling delay" not in output_formats.status_text(seen())
 
 
 def test_forms_say_the_same() -> None:
     ring = seen(**STALL)
-    assert json.loads(output.status_json(ring))["advice"] == advice(ring)
-    assert etree.fromstring(output.status_xml(ring)).findtext("advice") == advice(ring)
-    assert output.status_text(ring).endswith(advice(ring))
+    assert json.loads(output_formats.status_json(ring))["advice"] == advice(ring)
+    assert etree.fromstring(output_formats.status_xml(ring)).findtext("advice") == advice(ring)
+    assert output_formats.status_text(ring).endswith(advice(ring))
     proposal = propose(ring)
-    assert json.loads(output.tune_json(proposal))["token"] == proposal.token
-    assert etree.fromstring(output.tune_xml(proposal)).get("token") == str(proposal.token)
+    assert json.loads(output_formats.tune_json(proposal))["token"] == proposal.token
+    assert etree.fromstring(output_formats.tune_xml(proposal)).get("token") == str(proposal.token)
 
 
 def test_false_alarms_are_shown_where_the_ring_chooses_its_token() -> None:
     silent, told = (seen(conf, **late(5, 5)) for conf in ({}, {"runtime.token.false_alarms": 2}))
-    assert "false alarms" not in output.status_text(silent) and "`hashell help Token`" in output.status_text(silent)
-    assert "false alarms within a day: 2" in output.status_text(told)
-    assert json.loads(output.status_json(told))["false_alarms"] == 2
-    assert etree.fromstring(output.status_xml(told)).get("false-alarms") == "2"
+    assert "false alarms" not in output_formats.status_text(
+        silent
+    ) and "`hashell help Token`" in output_formats.status_text(silent)
+    assert "false alarms within a day: 2" in output_formats.status_text(told)
+    assert json.loads(output_formats.status_json(told))["false_alarms"] == 2
+    assert etree.fromstring(output_formats.status_xml(told)).get("false-alarms") == "2"

@@ -6,7 +6,7 @@ import pytest
 
 from hashell.lightclass import replace
 from hashell.status.membership.token_tuning import propose
-from tests.status.membership.test_lease import VAGUE
+from tests.status.membership.test_fencing_lease_status import VAGUE
 from tests.status.membership.test_ring import FLAT, late, seen
 
 

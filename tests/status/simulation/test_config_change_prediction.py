@@ -15,7 +15,7 @@ from hashell.status.simulation.config_change_prediction import Forecast, decode_
 from hashell.status.simulation.injectable_events import FailSpec
 from hashell.status.simulation.simulator import Request, Simulation
 from hashell.status.time_formats import host_now
-from hashell.tui.editor.review_text import review_text
+from hashell.tui.editor.review_screen_text import review_text
 from hashell.tui.editor.scheduler_preview import SimulationProcess
 from tests.grammar.constraint_text.constraints import configured
 from tests.stack.pengine.cibs import cib, primitive, ran, state

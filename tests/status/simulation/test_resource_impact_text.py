@@ -11,7 +11,7 @@ from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit import meta_attributes, move_and_ban
 from hashell.grammar.edit.nvpairs import set_parameter
 from hashell.model.operation.digest import parameters_digest
-from hashell.status.dashboard.snapshot import snapshot_of
+from hashell.status.dashboard.cluster_snapshot import snapshot_of
 from hashell.status.simulation.affected_services import find_affected_services
 from hashell.status.simulation.failure_cleanup import without_failures
 from hashell.status.simulation.resource_impact_text import effects

@@ -12,11 +12,11 @@ import pytest
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.model.text.xml_format import parse
-from hashell.status.dashboard.snapshot import snapshot_of
+from hashell.status.dashboard.cluster_snapshot import snapshot_of
 from hashell.status.history.history_files import Records, stored_records
-from hashell.status.history.replay import Replay
-from hashell.status.why.detail_reports import build_fencing_details, build_node_details
+from hashell.status.history.scheduler_input_replay import Replay
 from hashell.status.why.fencing import describe_fencing
+from hashell.status.why.troubleshooting_reports import build_fencing_details, build_node_details
 from hashell.tui.panes.detail_pane import DetailRequest
 from hashell.tui.rows.tab_rows import fencing_rows
 from tests.stack.pengine.cibs import cib, clone, options, primitive, ran, state

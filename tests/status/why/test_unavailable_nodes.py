@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.model.text.xml_format import parse
-from hashell.status.why.explain import CauseTracer
+from hashell.status.why.resource_explanation import CauseTracer
 from hashell.status.why.unavailable_nodes import node_causes
 from tests.stack.pengine.cibs import cib, options, primitive, ran, state
 

@@ -9,7 +9,7 @@ import pytest
 
 from hashell.client.cluster_selection import FileSource
 from hashell.model.text.xml_format import pretty
-from hashell.shell.command_classification import classify_command
+from hashell.shell.command_side_effects import classify_command
 from hashell.tui.app import Monitor
 from hashell.tui.cluster_changes import browser_command_allowlist
 from hashell.tui.data_sources.monitored_clusters import target_for_source

@@ -23,7 +23,7 @@ from hashell.settings import NodeSettings
 from hashell.tui.actions import cluster_actions
 from hashell.tui.app import Monitor
 from hashell.tui.cluster_changes import preview
-from hashell.tui.cluster_changes.action_completion_wait import ProgressCallback
+from hashell.tui.cluster_changes.action_outcomes import ProgressCallback
 from hashell.tui.cluster_changes.prompts import KEYS, prompt_for
 from hashell.tui.plain.commands import PROMPT_COMMANDS
 from hashell.tui.screens import commit_confirm

@@ -8,7 +8,7 @@ import uuid
 import pytest
 from lxml import etree
 
-from hashell.client.cluster_interface import Cluster
+from hashell.client.cluster_backend_interface import Cluster
 from hashell.client.cluster_selection import LiveSource
 from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import replace

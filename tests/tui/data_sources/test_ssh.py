@@ -16,8 +16,8 @@ from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import pretty
 from hashell.model.unresponsive_daemons import CONTROLLER
+from hashell.status.dashboard.cluster_snapshot import snapshot_of
 from hashell.status.dashboard.hung_controller import with_hung_controller
-from hashell.status.dashboard.snapshot import snapshot_of
 from hashell.tui import stdout_status_stream
 from hashell.tui.app import Monitor
 from hashell.tui.data_sources import ssh

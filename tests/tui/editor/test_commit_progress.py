@@ -5,8 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 
 from hashell.tui.editor.commit_progress import new_problems
+from hashell.tui.editor.config_tree_widget import ConfigurationTree
 from hashell.tui.editor.file_dialog import saved_message
-from hashell.tui.editor.tree import ConfigurationTree
 from tests.status.clusters import cluster
 from tests.tui.editor.alone import alone
 

@@ -11,7 +11,7 @@ from textual.pilot import Pilot
 from textual.widgets import Static
 
 from hashell.authoring.forms.form import Form
-from hashell.authoring.forms.form_selection import form_of, new_form
+from hashell.authoring.forms.form_factory import form_of, new_form
 from hashell.tui.editor.form_view import KEYS, FieldInput, FieldRow, Fold, FormView
 from hashell.tui.editor.object_editor import Editor
 from hashell.tui.screens.pick_list import PickList

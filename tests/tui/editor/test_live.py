@@ -13,7 +13,7 @@ from hashell.client.cluster_selection import LiveSource
 from hashell.model.cib.version import CibVersion
 from hashell.stack.wire.cib.client import CibClient
 from hashell.tui.app import Monitor
-from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
+from hashell.tui.cluster_changes.change_execution import ClusterChangeExecutor
 from hashell.tui.data_sources import status_update_loop
 from hashell.tui.data_sources.monitored_clusters import target_for_source
 from hashell.tui.editor import commit_review_screen

@@ -13,14 +13,14 @@ from hashell.tui.editor.commit_review_screen import Review
 from hashell.tui.editor.file_dialog import FileBox
 from hashell.tui.editor.form_view import FormView
 from hashell.tui.editor.graph_and_fencing_screens import FencingScreen
-from hashell.tui.editor.keys import COMMANDS
+from hashell.tui.editor.key_bindings import COMMANDS
 from hashell.tui.editor.screen import Studio
 from hashell.tui.editor.text_view import TextView
 from hashell.tui.history.history_screen import PastView
-from hashell.tui.keys import COMMANDS as OF_THE_BOARD
+from hashell.tui.key_bindings import COMMANDS as OF_THE_BOARD
 from hashell.tui.screens.cluster_list import ClusterList
 from hashell.tui.screens.dialogs import Choose, Confirm
-from hashell.tui.screens.text_pages import Page
+from hashell.tui.screens.text_and_help_dialogs import Page
 from tests.tui.editor.desk import begin_text, cib_file, monitor, said, shown, studio
 from tests.tui.stage import header, press, until
 

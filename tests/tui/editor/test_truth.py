@@ -17,7 +17,7 @@ from hashell.tui.actions import cluster_actions
 from hashell.tui.app import Monitor
 from hashell.tui.editor.form_view import FormView
 from hashell.tui.editor.object_status import describe_current_state, object_status_lines
-from hashell.tui.editor.review_text import deferred_effects_warning
+from hashell.tui.editor.review_screen_text import deferred_effects_warning
 from hashell.tui.editor.screen import Studio
 from hashell.tui.screens.object_details import StoryView
 from tests.authoring.forms.desk import configured

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from hashell.client.cluster_selection import LiveSource
 from hashell.tui.app import Monitor
-from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
+from hashell.tui.cluster_changes.change_execution import ClusterChangeExecutor
 from hashell.tui.data_sources.monitored_clusters import target_for_source
 from hashell.tui.editor.add_dialog import AddBox
 from hashell.tui.editor.commit_review_screen import Review

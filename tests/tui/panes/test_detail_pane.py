@@ -6,7 +6,7 @@ import pytest
 from lxml import etree
 
 from hashell.lightclass import replace
-from hashell.status.dashboard.snapshot import snapshot_of
+from hashell.status.dashboard.cluster_snapshot import snapshot_of
 from hashell.tui.panes.detail_pane import DetailRequest
 from hashell.tui.rows.tab_rows import fencing_rows
 from hashell.tui.widgets.grid import Row

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.status.dashboard.snapshot import snapshot_of
+from hashell.status.dashboard.cluster_snapshot import snapshot_of
 from hashell.tui.search.search_results import action_items, board_items, match_items
 from tests.status.clusters import cluster
 

@@ -10,7 +10,7 @@ from unittest import mock
 
 from hashell import demo
 from hashell.exporter import main as exporter
-from hashell.server import options as server
+from hashell.server import argument_parsers as server
 from hashell.shell import simulate
 from hashell.shell.command_types import Level, iter_unique_levels
 from hashell.shell.global_options import USAGE

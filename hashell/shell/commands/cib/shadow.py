@@ -15,8 +15,8 @@ from lxml import etree
 
 from hashell.atomicfile import write_atomically
 from hashell.authoring.deletion_checks import deleted_resources, resources_of
+from hashell.client.cluster_backend_interface import Cluster
 from hashell.client.cluster_factory import open_cluster
-from hashell.client.cluster_interface import Cluster
 from hashell.client.cluster_selection import FileSource, Source, find_shadow, find_source, list_shadows
 from hashell.client.diagnostics import NotConnected, Note, failed
 from hashell.grammar.checks.order_cycles import list_order_cycles

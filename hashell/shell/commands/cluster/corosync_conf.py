@@ -11,9 +11,9 @@ from hashell.client.diagnostics import failed
 from hashell.client.host_command_runner import Host, all_hosts, chosen_hosts
 from hashell.deploy.corosync import conf_updates
 from hashell.deploy.corosync.conf_validation import conf_warnings
-from hashell.deploy.plan import Plan, execute_plan
+from hashell.deploy.setup_plan import Plan, execute_plan
 from hashell.model.diagnostics import HashellError
-from hashell.model.text.decoding import encode_text
+from hashell.model.text.character_encodings import encode_text
 from hashell.model.text.input_limits import MAX_TEXT_BYTES
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands.cluster.local_cluster_access import SessionCluster
@@ -23,7 +23,7 @@ from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.line_syntax import decode_conf, is_portable
-from hashell.stack.corosyncconf.text_reader import CorosyncText
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.status.history.history_files import logs_of
 
 _SET = "set PATH VALUE [INDEX] [PATH VALUE [INDEX]]…"
@@ -72,7 +72,7 @@ def edit(session: Session, words: list[str]) -> None:
 
     A script can set EDITOR to a non-interactive program.
     """
-    from hashell.shell.commands.configure.editing import chosen_editor, editor_command, run_editor
+    from hashell.shell.commands.configure.external_editor import chosen_editor, editor_command, run_editor
 
     preferred = session.preferences.get("core.editor")
     if not session.terminal and not chosen_editor(preferred):

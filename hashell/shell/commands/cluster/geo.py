@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from hashell.client.host_command_runner import all_hosts
 from hashell.deploy import geo
-from hashell.deploy.plan import execute_plan
+from hashell.deploy.setup_plan import execute_plan
 from hashell.model.diagnostics import HashellError
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands.cluster.local_cluster_access import SessionCluster

@@ -216,8 +216,8 @@ def _warn_of_unstored_changes(session: Session) -> None:
 
     The check gives up after three seconds, so that a hung daemon cannot block the stop.
     """
+    from hashell.client.cib_persistence_errors import describe_storage_problems
     from hashell.client.cluster_factory import open_cluster
-    from hashell.client.durability_diagnostics import describe_storage_problems
 
     async def warn() -> None:
         async with asyncio.timeout(3.0):

@@ -10,13 +10,13 @@ from functools import partial
 from hashell.client.diagnostics import CommandFailed, Note, failed
 from hashell.client.host_command_runner import Host, all_hosts, local_or_first, map_hosts
 from hashell.client.voter_detection import resource_hosts
-from hashell.deploy.lock import lock_node_list
 from hashell.deploy.migration import host_facts, preflight, resume_state, rolling_upgrade_loop
 from hashell.deploy.migration.health_checks import wait_healthy
 from hashell.deploy.migration.host_facts import Facts
-from hashell.deploy.migration.node_plan import NodeOperation, plan
+from hashell.deploy.migration.per_node_steps import NodeOperation, plan
 from hashell.deploy.migration.resume_state import RollingJob
 from hashell.deploy.migration.version_skew import Release, version_skew_warnings
+from hashell.deploy.node_list_lock import lock_node_list
 from hashell.deploy.progress_events import note
 from hashell.grammar.cib_object_access import Cib
 from hashell.lightclass import dataclass, replace

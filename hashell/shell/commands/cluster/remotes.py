@@ -5,9 +5,9 @@ from __future__ import annotations
 from hashell.client.diagnostics import failed
 from hashell.client.host_command_runner import Host, all_hosts, parse_ssh_host
 from hashell.client.voter_detection import resource_hosts
-from hashell.deploy.plan import execute_plan
 from hashell.deploy.remotes import add_remote, remove_remote
 from hashell.deploy.remotes.add_remote import RemoteOptions
+from hashell.deploy.setup_plan import execute_plan
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.shell.command_options import Arguments

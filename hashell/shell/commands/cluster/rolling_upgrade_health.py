@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.model.query.agents import is_fence_agent
+from hashell.model.query.agent_class_and_type import is_fence_agent
 from hashell.shell.commands.cluster.local_cluster_access import SessionCluster
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.status_model import Board, ResourceView

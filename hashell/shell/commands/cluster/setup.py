@@ -7,14 +7,14 @@ from contextlib import suppress
 
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.host_command_runner import Host, all_hosts, chosen_hosts, local_hostname, this_host
-from hashell.deploy import cluster_init, cluster_join, cluster_remove, setup_stages
+from hashell.deploy import cluster_init, cluster_join, node_removal, setup_stages
 from hashell.deploy.corosync import conf_updates, quorum_device
 from hashell.deploy.init_and_join_options import Options
 from hashell.deploy.machines import packages
 from hashell.deploy.migration import version_skew
 from hashell.deploy.node_control import is_cluster_running
-from hashell.deploy.plan import execute_plan
 from hashell.deploy.sbd import setup as sbdsetup
+from hashell.deploy.setup_plan import execute_plan
 from hashell.grammar.checks.fence_race import RACE
 from hashell.grammar.edit.node_references import find_exclusive_references
 from hashell.model.diagnostics import HashellError
@@ -193,11 +193,11 @@ def remove(session: Session, words: Arguments) -> ExitCode:
     listed = [name for name in names if name not in [host.name for host in begun]]
     gone = [*begun, *(chosen_hosts(session.environ(), listed) if listed else ())]
     hosts += begun
-    cluster_remove.check(gone, hosts, force=force)
+    node_removal.check(gone, hosts, force=force)
     if not force and not words.has("--yes"):
         goes = f"{describe_outage(session, names)}{_describe_deletions(session, names)}"
         session.confirm(f"This removes {', '.join(names)} from the cluster{goes}. Continue")
-    cluster_remove.remove(session.tell, running, hosts, names, force=force)
+    node_removal.remove(session.tell, running, hosts, names, force=force)
     with suppress(HashellError):  # this host may be the one that was removed
         if corosync.has_fence_race(session):
             session.tell(Warned(message=RACE[0], hint=RACE[1]))

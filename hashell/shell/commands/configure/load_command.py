@@ -15,8 +15,8 @@ from hashell.authoring.input_files import read_source, read_source_bytes
 from hashell.client.diagnostics import Note, Warned, failed
 from hashell.grammar.cib_object_access import Cib, object_id
 from hashell.grammar.edit import deletion_and_renaming
-from hashell.grammar.edit.apply import Mode, apply_statements
 from hashell.grammar.edit.legacy_syntax_conversion import convert_legacy
+from hashell.grammar.edit.statements_to_cib import Mode, apply_statements
 from hashell.grammar.syntax_tree import CHILD_REF, PROPERTY_LIKE, Statement, detach, keyword_of
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.text.input_limits import MAX_XML_BYTES

@@ -9,7 +9,7 @@ from hashell.client.diagnostics import failed
 from hashell.model.exit_codes import ExitCode
 from hashell.model.operation import OperationResult
 from hashell.model.query import CibQuery
-from hashell.ra.registry import AgentRegistry
+from hashell.ra.installed_agents import AgentRegistry
 from hashell.settings import NodeSettings
 from hashell.shell.local_agent_calls import build_local_job
 from hashell.shell.session import Session

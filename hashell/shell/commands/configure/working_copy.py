@@ -10,7 +10,7 @@ from hashell.api.requested_states import Goal, State
 from hashell.authoring.deletion_checks import refuse_deleting_active_nodes
 from hashell.client.diagnostics import UnreadableFile, Warned, failed
 from hashell.grammar.cib_object_access import Cib
-from hashell.grammar.edit import deletion_and_renaming, operations
+from hashell.grammar.edit import deletion_and_renaming, resource_operations
 from hashell.grammar.object_selectors import select
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
@@ -207,11 +207,11 @@ def modgroup(session: Session, words: list[str]) -> None:
 
 
 def set_value(session: Session, words: list[str]) -> None:
-    _edit(session, lambda cib: operations.set_value(cib, *words))
+    _edit(session, lambda cib: resource_operations.set_value(cib, *words))
 
 
 def default_timeouts(session: Session, words: list[str]) -> None:
-    _edit(session, lambda cib: operations.apply_advised_timeouts(cib, words, session.workspace.agents))
+    _edit(session, lambda cib: resource_operations.apply_advised_timeouts(cib, words, session.workspace.agents))
 
 
 def erase(session: Session, words: Arguments) -> None:
@@ -417,12 +417,12 @@ def save(session: Session, words: list[str]) -> None:
 
 
 def edit(session: Session, words: list[str]) -> None:
-    from hashell.shell.commands.configure import editing
+    from hashell.shell.commands.configure import external_editor
 
-    editing.edit(session, words)
+    external_editor.edit(session, words)
 
 
 def filter_(session: Session, words: list[str]) -> None:
-    from hashell.shell.commands.configure import editing
+    from hashell.shell.commands.configure import external_editor
 
-    editing.filter_(session, words)
+    external_editor.filter_(session, words)

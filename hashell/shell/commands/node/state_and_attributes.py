@@ -12,7 +12,7 @@ from hashell.client.diagnostics import Warned, failed
 from hashell.client.resource_history import check_nothing_left
 from hashell.client.transient_attributes import clear_transient, clear_transient_if_false
 from hashell.grammar.cib_object_access import Cib, unknown_node_error
-from hashell.grammar.edit import nodes
+from hashell.grammar.edit import node_attributes_and_removal
 from hashell.grammar.edit.node_references import (
     delete_node_references,
     find_exclusive_references,
@@ -26,7 +26,7 @@ from hashell.model.values.scalars import boolean, is_true
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands.confirmations.maintenance_mode_exit import confirm_transient_attribute
 from hashell.shell.commands.confirmations.outages import confirm_outage, confirm_standby, describe_outage
-from hashell.shell.commands.resource.control import apply_edit
+from hashell.shell.commands.resource.start_stop_and_manage import apply_edit
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 
@@ -78,10 +78,10 @@ def _set(session: Session, words: Arguments, attribute: str, value: str) -> list
 
     def work(cib: Cib) -> None:
         for name in names:
-            nodes.set_node_attribute(cib, name, attribute, value)
+            node_attributes_and_removal.set_node_attribute(cib, name, attribute, value)
 
     cib = apply_edit(session, work)
-    for name in (name for name in names if nodes.find_transient_pairs(cib.root, name, attribute)):
+    for name in (name for name in names if node_attributes_and_removal.find_transient_pairs(cib.root, name, attribute)):
         session.run(clear_transient_if_false(session.cluster(), name, attribute))
     return names
 
@@ -109,7 +109,7 @@ def _clear_attribute(session: Session, words: Arguments, attribute: str) -> list
 
     def work(cib: Cib) -> None:
         for name in names:
-            nodes.clear_node_attribute(cib, name, attribute)
+            node_attributes_and_removal.clear_node_attribute(cib, name, attribute)
 
     apply_edit(session, work)
     for name in names:
@@ -223,7 +223,7 @@ def delete(session: Session, words: Arguments) -> None:
 
     def edit(cib: Cib) -> None:
         gone[:] = delete_node_references(cib, name) if words.has("--all") else []
-        nodes.delete_node(cib, name)
+        node_attributes_and_removal.delete_node(cib, name)
 
     cib = apply_edit(session, edit)
     if not session.is_file:
@@ -280,14 +280,14 @@ def _attribute(session: Session, words: list[str], tag: str, label: str) -> None
         value = words[3] if verb == "set" else None
 
         def work(cib: Cib) -> None:
-            nodes.set_node_attribute(cib, name, attribute, value, tag=tag)
+            node_attributes_and_removal.set_node_attribute(cib, name, attribute, value, tag=tag)
 
         confirm_outage(session, work)
         cib = apply_edit(session, work)
         if tag == "instance_attributes" and value is not None:
             _warn_if_ineffective(session, cib, name, attribute, value)
     elif verb == "show" and len(words) == 3:
-        value = nodes.node_attribute(Cib(session.connection.read_cib()), name, attribute, tag=tag)
+        value = node_attributes_and_removal.node_attribute(Cib(session.connection.read_cib()), name, attribute, tag=tag)
         if value is None:
             raise failed(f"{label} '{attribute}' of {name} is not set", reason="value-not-set")
         session.out(f"scope=nodes name={attribute} value={value}")
@@ -310,7 +310,10 @@ def _warn_if_ineffective(session: Session, cib: Cib, name: str, attribute: str, 
                 hint=f"`node {attribute} {name}` turns {attribute} mode on",
             )
         )
-    other = next((pair.get("value", "") for pair in nodes.find_transient_pairs(cib.root, name, attribute)), value)
+    other = next(
+        (pair.get("value", "") for pair in node_attributes_and_removal.find_transient_pairs(cib.root, name, attribute)),
+        value,
+    )
     if other != value and (boolean(value) is None or boolean(other) != boolean(value)):
         message = (
             f"the new value has no effect yet: "

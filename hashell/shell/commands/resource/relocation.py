@@ -21,7 +21,7 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.text.node_names import unknown_node_hint
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands.confirmations.outages import confirm_outage
-from hashell.shell.commands.resource.control import active_nodes, apply_edit, expand_tags
+from hashell.shell.commands.resource.start_stop_and_manage import active_nodes, apply_edit, expand_tags
 from hashell.shell.session import Session
 from hashell.status.resource_move import SECONDS
 

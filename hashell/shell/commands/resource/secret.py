@@ -12,7 +12,7 @@ from hashell.client.diagnostics import failed
 from hashell.client.secrets.inventory import OK
 from hashell.client.secrets.secret_value_reader import STDIN, read_value, validate_value
 from hashell.deploy.progress_events import warn
-from hashell.deploy.secrets.resource_parameter import Parameter
+from hashell.deploy.secrets.secret_parameter_editing import Parameter
 from hashell.deploy.secrets.secret_updates import ClusterSecrets, choose_shared_value
 from hashell.lightclass import dataclass, field
 from hashell.model.cib.secret_references import find_owner, required_secrets

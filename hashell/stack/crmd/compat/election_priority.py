@@ -12,7 +12,7 @@ from collections.abc import Iterable
 
 from hashell.model.cib.version import compare_feature_sets
 from hashell.stack.crmd.membership.peers import OURS, THEIRS, Peer
-from hashell.stack.election.core import Age
+from hashell.stack.election.state_machine import Age
 
 # More CPU seconds than any real controller has used.
 _SENIOR = 1_000_000_000

@@ -6,7 +6,7 @@ import asyncio
 import logging
 
 from hashell.settings import NodeSettings
-from hashell.stack.crmd import io_effects as fx
+from hashell.stack.crmd import io_request_types as fx
 from hashell.stack.crmd.connections.request_queue import CLIENT_NAME, RECONNECT, Worker
 from hashell.stack.wire.attrd.client import AttrdClient
 from hashell.stack.wire.ipc.client import IpcError

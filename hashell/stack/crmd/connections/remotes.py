@@ -21,7 +21,7 @@ from hashell.model.values.durations import milliseconds
 from hashell.model.values.scalars import integer, integer_of
 from hashell.settings import NodeSettings
 from hashell.stack.background_tasks import BackgroundTasks
-from hashell.stack.crmd import io_effects as fx
+from hashell.stack.crmd import io_request_types as fx
 from hashell.stack.crmd.connections.executor import send_to_executor
 from hashell.stack.crmd.connections.ipc_proxy import RemoteRelay
 from hashell.stack.crmd.connections.request_queue import Worker

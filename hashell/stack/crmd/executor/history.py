@@ -15,8 +15,8 @@ from hashell.model.cib.document import copy_tree
 from hashell.model.operation import PENDING, Operation, TransitionKey
 from hashell.model.operation.history import AgentTraits, record
 from hashell.model.operation.in_flight_operations import AT_JOIN, TASKS, mark_in_progress
-from hashell.model.query.agents import read_agent
-from hashell.ra.agent import AgentId
+from hashell.model.query.agent_class_and_type import read_agent
+from hashell.ra.agent_data_types import AgentId
 
 # The agent of remote node connections, which the controller implements itself.
 CONNECTION = AgentId("ocf", "pacemaker", "remote")

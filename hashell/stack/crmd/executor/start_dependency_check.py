@@ -1,7 +1,7 @@
 """Refuses to start resources whose dependencies are being stopped after a fencing lease expired.
 
-This node runs those stops on its own (`failover/lease_recovery.py`), and the DC learns of them one by one. The DC could
-therefore restart a service whose virtual IP is about to stop or has just stopped.
+This node runs those stops on its own (`failover/lease_expiry_handling.py`), and the DC learns of them one by one. The
+DC could therefore restart a service whose virtual IP is about to stop or has just stopped.
 
 A hashell DC retries a refused start after a second. A Pacemaker DC retries at once, so this node waits before it sends
 a refusal to a Pacemaker DC.
@@ -14,10 +14,10 @@ from dataclasses import dataclass
 
 from hashell.model.operation import Operation, TransitionKey
 from hashell.stack.crmd.executor.history import ExecutorState
-from hashell.stack.crmd.executor.operations import Requester
+from hashell.stack.crmd.executor.resource_operation_runner import Requester
 from hashell.stack.crmd.membership.peers import THEIRS
 from hashell.stack.crmd.shared_controller_state import Context
-from hashell.stack.io_effects import SetTimer
+from hashell.stack.io_request_types import SetTimer
 
 REFUSAL_TIMER = "refusal"
 _PAUSE = 1.0  #: seconds

@@ -23,13 +23,13 @@ from hashell.stack.crmd.failover.scheduler_input import (
     is_worth_planning,
     simulate_node_loss,
 )
-from hashell.stack.crmd.io_effects import InvokeScheduler
+from hashell.stack.crmd.io_request_types import InvokeScheduler
 from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.state_machine_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import GraphError, unpack
 from hashell.stack.crmd.transition.in_flight_actions import SentAction
-from hashell.stack.io_effects import SetTimer
+from hashell.stack.io_request_types import SetTimer
 
 BELATED_TIMER = "belated"
 # Seconds to let the transition finish first, as most do. Our scheduler run would delay the next transition.

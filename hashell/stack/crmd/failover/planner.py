@@ -28,12 +28,12 @@ from hashell.stack.crmd.failover.scheduler_input import (
     is_worth_planning,
     simulate_node_loss,
 )
-from hashell.stack.crmd.io_effects import InvokeScheduler
+from hashell.stack.crmd.io_request_types import InvokeScheduler
 from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.state_machine_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import GraphError, unpack
-from hashell.stack.io_effects import CancelTimer, SetTimer
+from hashell.stack.io_request_types import CancelTimer, SetTimer
 
 QUIET_TIMER = "quiet"
 TASK = "standing_orders"

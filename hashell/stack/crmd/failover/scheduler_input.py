@@ -19,11 +19,11 @@ from hashell.model.operation import PENDING
 from hashell.model.operation.history import AgentTraits, drop_resolved_failure, node_history, record, was_active
 from hashell.model.operation.in_flight_operations import find_unfinished_operations
 from hashell.model.query import CibQuery
-from hashell.model.query.agents import read_agent
+from hashell.model.query.agent_class_and_type import read_agent
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of
 from hashell.stack.crmd.executor.history import Resource, agent_of
-from hashell.stack.crmd.executor.operations import parse_operation_request
+from hashell.stack.crmd.executor.resource_operation_runner import parse_operation_request
 from hashell.stack.crmd.transition.in_flight_actions import InFlightTable, SentAction
 
 #: Values of the meta attribute `requires` with which a resource need not wait for the fencing of a lost node.

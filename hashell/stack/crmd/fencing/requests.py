@@ -17,7 +17,7 @@ from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scalars import integer
 from hashell.model.values.scores import INFINITY
 from hashell.stack.crmd.fencing.late_results import FencingTiming
-from hashell.stack.crmd.io_effects import AttrdPurge, AttrdUpdate, BlockVirtualIps, RequestFencing
+from hashell.stack.crmd.io_request_types import AttrdPurge, AttrdUpdate, BlockVirtualIps, RequestFencing
 from hashell.stack.crmd.membership.peers import OURS, Peer
 from hashell.stack.crmd.membership.remote_nodes import FENCING_NOTICE_DELAY
 from hashell.stack.crmd.membership.remote_nodes import TASK as REMOTE_STATE
@@ -27,7 +27,7 @@ from hashell.stack.crmd.state_machine_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import Action, Completion
 from hashell.stack.crmd.transition.in_flight_actions import FencingRequest
-from hashell.stack.io_effects import Exit, SetTimer
+from hashell.stack.io_request_types import Exit, SetTimer
 
 RECORD_TIMER = "fencing-record"
 _ORIGIN = "send_stonith_update"

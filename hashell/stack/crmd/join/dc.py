@@ -23,7 +23,7 @@ from hashell.stack.crmd.membership.peers import MARK, JoinPhase, Peer, set_phase
 from hashell.stack.crmd.node_state import nodes_element
 from hashell.stack.crmd.shared_controller_state import Context, can_join_dc
 from hashell.stack.crmd.state_machine_tables import State
-from hashell.stack.io_effects import SetTimer
+from hashell.stack.io_request_types import SetTimer
 from hashell.stack.wire.pacemaker.envelope import payload
 
 _OLD_DATA = -205

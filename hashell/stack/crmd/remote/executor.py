@@ -14,12 +14,12 @@ from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.cib.document import copy_tree
 from hashell.model.operation import Operation, OperationResult
 from hashell.model.operation.history import record
-from hashell.model.query.agents import is_fence_agent
+from hashell.model.query.agent_class_and_type import is_fence_agent
 from hashell.model.values.scalars import integer_of
-from hashell.ra.agent import AgentId
+from hashell.ra.agent_data_types import AgentId
 from hashell.stack.crmd.executor.history import ExecutorState, Resource, agent_of
-from hashell.stack.crmd.executor.operations import NodeExecutor, Requester
-from hashell.stack.crmd.io_effects import CancelOperation, ExecutorEffect, OnRemote
+from hashell.stack.crmd.executor.resource_operation_runner import NodeExecutor, Requester
+from hashell.stack.crmd.io_request_types import CancelOperation, ExecutorEffect, OnRemote
 from hashell.stack.crmd.shared_controller_state import Context
 
 _DROPPED = "Action was pending when executor connection was dropped"

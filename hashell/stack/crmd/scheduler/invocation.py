@@ -13,7 +13,7 @@ from hashell.model.cib.document import move_to_new_document
 from hashell.model.dc_wait_reasons import WaitReason
 from hashell.stack.crmd.failover.plan_execution import FailoverRunner
 from hashell.stack.crmd.fencing.requests import Fencing
-from hashell.stack.crmd.io_effects import InvokeScheduler
+from hashell.stack.crmd.io_request_types import InvokeScheduler
 from hashell.stack.crmd.membership.missing_node_attributes import UnwrittenAttributes
 from hashell.stack.crmd.membership.peers import JoinPhase, Peer
 from hashell.stack.crmd.scheduler.attribute_usage import AttributeUsage
@@ -30,7 +30,7 @@ from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.state_machine_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import Completion, GraphError, Transition, unpack
-from hashell.stack.io_effects import CancelTimer, SetTimer
+from hashell.stack.io_request_types import CancelTimer, SetTimer
 
 RETRY_TIMER = "scheduler-retry"
 _RETRY = 10.0

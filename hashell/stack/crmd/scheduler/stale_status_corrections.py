@@ -14,7 +14,7 @@ from hashell.model.operation.history import drop_resolved_failure
 from hashell.model.query import CibQuery
 from hashell.model.text.xml_format import xpath_literal
 from hashell.stack.crmd.executor.history import CONNECTION, agent_of
-from hashell.stack.crmd.io_effects import AttrdClearFailures, AttrdUpdate
+from hashell.stack.crmd.io_request_types import AttrdClearFailures, AttrdUpdate
 from hashell.stack.crmd.membership.peers import JoinPhase, Peer
 from hashell.stack.crmd.scheduler.orphan_fail_counts import find_orphan_failures
 from hashell.stack.crmd.shared_controller_state import Context

@@ -24,17 +24,17 @@ from hashell.stack.crmd.transition.dependent_actions import (
     find_missing_actions,
     find_possible_dependents,
 )
-from hashell.stack.crmd.transition.dropout_hold import find_postponable_actions
-from hashell.stack.crmd.transition.graph import Action, Transition
-from hashell.stack.crmd.transition.in_flight_actions import InFlightTable, InheritedOperation
-from hashell.stack.crmd.transition.postponed_stop_actions import find_failed_resources, find_premature_stops
-from hashell.stack.crmd.transition.promotion_safety import (
+from hashell.stack.crmd.transition.double_promotion_prevention import (
     PendingNode,
     fence_first,
     find_pending_nodes,
     probe_first,
     unsafe_promotions,
 )
+from hashell.stack.crmd.transition.dropout_hold import find_postponable_actions
+from hashell.stack.crmd.transition.graph import Action, Transition
+from hashell.stack.crmd.transition.in_flight_actions import InFlightTable, InheritedOperation
+from hashell.stack.crmd.transition.postponed_stop_actions import find_failed_resources, find_premature_stops
 
 
 class Hold(NamedTuple):

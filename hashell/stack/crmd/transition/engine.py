@@ -29,7 +29,7 @@ from hashell.stack.crmd.transition.remote_connection_batching import RemoteBatch
 from hashell.stack.crmd.transition.remote_probes import relax_probe_ordering
 from hashell.stack.crmd.transition.slow_remote_connections import SlowRemotes
 from hashell.stack.crmd.transition.throttle import Throttle
-from hashell.stack.io_effects import CancelTimer, SetTimer
+from hashell.stack.io_request_types import CancelTimer, SetTimer
 
 #: Prefix of the timers of single actions.
 ACTION_TIMER = "action-"

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.transition.graph import Action, Transition
-from hashell.stack.io_effects import SetTimer
+from hashell.stack.io_request_types import SetTimer
 
 TIMER = "newcomers"
 # Seconds after which a batch ends: without progress, and in total.

@@ -23,7 +23,7 @@ from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.target_role_override import force_stopped_role
 from hashell.stack.crmd.transition.graph import Action, Transition
 from hashell.stack.crmd.transition.in_flight_actions import InFlightTable, SentAction
-from hashell.stack.io_effects import SetTimer
+from hashell.stack.io_request_types import SetTimer
 
 TIMER = "slow_remotes"
 # Seconds without progress after which connection starts are no longer awaited.

@@ -5,9 +5,9 @@ from __future__ import annotations
 import logging
 from typing import Any
 
-from hashell.stack.io_effects import Effect
+from hashell.stack.io_request_types import Effect
 from hashell.stack.log_file import LogFile
-from hashell.stack.membership.io_effects import AskShutdown, Refused, ShutdownReply
+from hashell.stack.membership.io_request_types import AskShutdown, Refused, ShutdownReply
 from hashell.stack.membership.ipc.service_base import Service
 from hashell.stack.wire.corosync import cfg
 from hashell.stack.wire.corosync.binary_codec import CsError

@@ -14,7 +14,7 @@ import pwd
 from enum import IntEnum
 
 from hashell.settings import NodeSettings
-from hashell.stack.membership.cmap.core import Cmap
+from hashell.stack.membership.cmap.key_value_store import Cmap
 from hashell.stack.wire.ipc.frame import Credentials
 from hashell.stack.wire.pacemaker.unix_accounts import cluster_ids, create_user_quotas
 

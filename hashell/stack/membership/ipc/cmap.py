@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from hashell.stack.io_effects import Effect
-from hashell.stack.membership.io_effects import KeyChanged, Refused
+from hashell.stack.io_request_types import Effect
+from hashell.stack.membership.io_request_types import KeyChanged, Refused
 from hashell.stack.membership.ipc.client_authorization import Callers
 from hashell.stack.membership.ipc.cmap_and_cpg_iterators import Iterators
 from hashell.stack.membership.ipc.service_base import Service

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from hashell.stack.io_effects import Effect
-from hashell.stack.membership.io_effects import NodelistChanged, QuorumChanged, Refused
+from hashell.stack.io_request_types import Effect
+from hashell.stack.membership.io_request_types import NodelistChanged, QuorumChanged, Refused
 from hashell.stack.membership.ipc.client_authorization import Callers
 from hashell.stack.membership.ipc.dlm_event_order import LockspaceGate
 from hashell.stack.membership.ipc.service_base import Service

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from typing import Any
 
 from hashell.stack.internal_errors import is_refused
-from hashell.stack.io_effects import Effect
-from hashell.stack.membership.io_effects import Refused
+from hashell.stack.io_request_types import Effect
+from hashell.stack.membership.io_request_types import Refused
 from hashell.stack.membership.ipc.client_authorization import Callers, PrivilegeLevel
 from hashell.stack.membership.socket_and_timer_io import RingHost
 from hashell.stack.wire.access.permission_rules import Verdict, decide_access

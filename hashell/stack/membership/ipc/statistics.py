@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from hashell.stack.membership.core import RingNode
 from hashell.stack.membership.effective_config import SERVICES
 from hashell.stack.membership.ipc.client_authorization import Callers
 from hashell.stack.membership.socket_and_timer_io import RingHost
+from hashell.stack.membership.state_machine import RingNode
 from hashell.stack.membership.totem.packets import COMMIT_TOKEN, HOLD_CANCEL, JOIN, MCAST, MERGE_DETECT, ORF_TOKEN
 from hashell.stack.membership.transport.link_status import LinkCounters, LinkReport
 from hashell.stack.wire.corosync.cmap import CmapType, CmapValue, number, text

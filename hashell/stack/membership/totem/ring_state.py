@@ -11,8 +11,8 @@ from enum import StrEnum
 from typing import Protocol
 
 from hashell.model.cluster_log_events import Event
-from hashell.stack.io_effects import CancelTimer, Effect, LogLine, SetTimer
-from hashell.stack.membership.io_effects import SendPacket
+from hashell.stack.io_request_types import CancelTimer, Effect, LogLine, SetTimer
+from hashell.stack.membership.io_request_types import SendPacket
 from hashell.stack.membership.totem.config import TotemConfig
 from hashell.stack.membership.totem.packets import MAX_PROCESSORS, NO_RING, Join, RingId
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from hashell.model.values.scalars import is_true
 from hashell.stack.pengine.actions.notify import order_notifications
 from hashell.stack.pengine.actions.primitive import create_primitive_actions
-from hashell.stack.pengine.constructors.actions import pseudo_op
+from hashell.stack.pengine.constructors.resource_actions import pseudo_op
 from hashell.stack.pengine.enums import INF, Act, Variant
 from hashell.stack.pengine.resource_queries import instances_of
 

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.actions.notify import notify_after_fencing
 from hashell.stack.pengine.config_diagnostics import config_warning
-from hashell.stack.pengine.constructors.actions import newest_action
-from hashell.stack.pengine.constructors.fencing import can_fence, fencing_op
+from hashell.stack.pengine.constructors.action_orderings import new_ordering, relate
+from hashell.stack.pengine.constructors.fencing_actions import can_fence, fencing_op
 from hashell.stack.pengine.constructors.non_resource_actions import singleton
-from hashell.stack.pengine.constructors.orderings import new_ordering, relate
+from hashell.stack.pengine.constructors.resource_actions import newest_action
 from hashell.stack.pengine.enums import Act, Needs, Rel, Variant
 
 if TYPE_CHECKING:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.constructors.actions import rsc_op
-from hashell.stack.pengine.constructors.orderings import order_tasks
+from hashell.stack.pengine.constructors.action_orderings import order_tasks
+from hashell.stack.pengine.constructors.resource_actions import rsc_op
 from hashell.stack.pengine.enums import Act, Rel
 
 if TYPE_CHECKING:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.constructors.actions import newest_action
+from hashell.stack.pengine.constructors.resource_actions import newest_action
 from hashell.stack.pengine.enums import Act, Variant
 from hashell.stack.pengine.resource_queries import instances_of
 

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from hashell.model.values.scalars import is_true
 from hashell.stack.pengine.assign.instance_matching import compatible_instance
-from hashell.stack.pengine.constructors.actions import find_actions
-from hashell.stack.pengine.constructors.orderings import relate
+from hashell.stack.pengine.constructors.action_orderings import relate
+from hashell.stack.pengine.constructors.resource_actions import find_actions
 from hashell.stack.pengine.enums import Act, Rel, Variant
 
 if TYPE_CHECKING:

@@ -11,7 +11,7 @@ from hashell.model.values.durations import ms_to_s
 from hashell.model.values.scalars import integer
 from hashell.model.values.scores import add_scores
 from hashell.stack.pengine.config_diagnostics import config_warning
-from hashell.stack.pengine.constructors.actions import rsc_op
+from hashell.stack.pengine.constructors.resource_actions import rsc_op
 from hashell.stack.pengine.data_model import Location, Node, Resource, ScoredNode
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import INF, ProbeMode, Role, Variant

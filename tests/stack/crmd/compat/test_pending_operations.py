@@ -10,7 +10,7 @@ from hashell.model.cib.document import copy_tree
 from hashell.model.operation import PENDING, Operation, OperationResult
 from hashell.model.operation.history import AgentTraits, node_history, record
 from hashell.model.operation.in_flight_operations import AT_JOIN, TASKS, find_unfinished_operations
-from hashell.ra.agent import AgentId
+from hashell.ra.agent_data_types import AgentId
 from hashell.stack.crmd.compat.pending_operations import carry_over
 from hashell.stack.crmd.executor.history import Resource
 

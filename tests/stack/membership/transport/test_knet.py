@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from hashell.stack.membership.transport.knet.compress import Compressor, decompress
-from hashell.stack.membership.transport.knet.core import TICK, crypto_of
 from hashell.stack.membership.transport.knet.frames import Data, KnetError, Ping
 from hashell.stack.membership.transport.knet.receive_window import Window
+from hashell.stack.membership.transport.knet.state_machine import TICK, crypto_of
 from tests.simulation.knet import KEY, SEALED, Wire, config
 
 

@@ -15,11 +15,11 @@ import hashell.stack
 from hashell.model.cib.acl import Place, Step, may_write
 from hashell.model.cib_requests.request_processing import OPERATIONS
 from hashell.settings import NodeSettings
-from hashell.stack.attrd.core import AttrdCore
-from hashell.stack.crmd.core import Controller
+from hashell.stack.attrd.state_machine import AttrdCore
+from hashell.stack.crmd.controller import Controller
 from hashell.stack.crmd.messages import _INPUTS
-from hashell.stack.lrmd.core import Executor
-from hashell.stack.stonithd.core import Fencer
+from hashell.stack.lrmd.state_machine import Executor
+from hashell.stack.stonithd.state_machine import Fencer
 from hashell.stack.supervisor.pacemakerd import PacemakerdService
 from hashell.stack.wire.access import permission_rules as access
 from hashell.stack.wire.access.permission_rules import RESERVED, AllowedUsers, Verdict

@@ -13,9 +13,9 @@ from hashell.model.diagnostics import HashellError
 from hashell.stack.daemon_process_setup import log_level
 from hashell.stack.membership.totem.packets import MCAST
 from hashell.stack.membership.transport.knet.config import KnetConfig, LinkConfig
-from hashell.stack.membership.transport.knet.core import KnetCore, crypto_of
 from hashell.stack.membership.transport.knet.frames import KnetError
 from hashell.stack.membership.transport.knet.link import Link
+from hashell.stack.membership.transport.knet.state_machine import KnetCore, crypto_of
 from hashell.stack.membership.transport.link_status import LinkReport
 from hashell.stack.membership.transport.sockets import (
     SendErrorLog,

@@ -12,7 +12,7 @@ from hashell.stack.pengine.data_model import Location, Resource, ScoredNode
 from hashell.stack.pengine.enums import ProbeMode, Role
 from hashell.stack.pengine.operations.parameters import parameters
 from hashell.stack.pengine.resource_queries import node_attribute
-from hashell.stack.pengine.unpack.constraints.references import (
+from hashell.stack.pengine.unpack.constraints.resource_references import (
     Side,
     constraint_role,
     expand_set_tags,

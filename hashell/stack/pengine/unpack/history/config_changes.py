@@ -9,7 +9,9 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from hashell.model.values.durations import readable_interval
-from hashell.stack.pengine.constructors.actions import (
+from hashell.stack.pengine.constructors.action_orderings import new_ordering, order_tasks
+from hashell.stack.pengine.constructors.fencing_actions import trigger_unfencing
+from hashell.stack.pengine.constructors.resource_actions import (
     clear_failcount_op,
     new_action,
     new_cancel,
@@ -17,8 +19,6 @@ from hashell.stack.pengine.constructors.actions import (
     rsc_op,
     set_reason,
 )
-from hashell.stack.pengine.constructors.fencing import trigger_unfencing
-from hashell.stack.pengine.constructors.orderings import new_ordering, order_tasks
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import Act, DigestResult, Rel, Variant
 from hashell.stack.pengine.node_ranking import is_node_available

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.constructors.actions import rsc_op
-from hashell.stack.pengine.constructors.fencing import fence_node
+from hashell.stack.pengine.constructors.fencing_actions import fence_node
+from hashell.stack.pengine.constructors.resource_actions import rsc_op
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import INF, Act, MultiplyActive, OnFail, Role, Variant
 from hashell.stack.pengine.resource_queries import is_multiply_active

@@ -1,0 +1,236 @@
+"""Leader election within a process group: the DC in crmd, and the writer in attrd.
+
+A candidate broadcasts a *vote* with its round number and its process's CPU time (docs/reference/daemons.md 3.3). A
+worse receiver replies with a *no-vote*, and a better one starts its own election. A candidate wins once it has its own
+vote and a no-vote from every other active member. The lower feature set wins, then the higher CPU time, then the name
+that sorts first. A node that lost less than two seconds ago does not challenge, so that a join storm settles.
+
+There is no I/O: time, CPU time and members are arguments, and messages and results are effects. The caller must call
+`timeout()` when the `election` timer expires.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from enum import IntEnum, StrEnum
+
+from lxml import etree
+
+from hashell.model.cib.version import FEATURE_SET
+from hashell.model.values.scalars import integer
+from hashell.stack.io_request_types import CancelTimer, Effect, LogLine, SendPeer, SetTimer
+from hashell.stack.wire.pacemaker.envelope import Envelope
+
+# Name of the election timeout timer.
+TIMER = "election"
+_DAMPENING = 2.0
+_AGE_CACHE = 2.0
+
+#: CPU time used by the process: whole seconds and microseconds.
+Age = tuple[int, int]
+
+
+class ElectionState(IntEnum):
+    """This node's state in an election. The attribute manager sends the numeric value as `attr_writer`."""
+
+    START = 0
+    IN_PROGRESS = 1
+    LOST = 2
+    WON = 3
+
+
+class Outcome(StrEnum):
+    """The result of a vote for this node. `CHALLENGE` means that it should start its own election."""
+
+    WON = "won"
+    LOST = "lost"
+    CHALLENGE = "challenge"
+
+
+@dataclass(frozen=True, slots=True)
+class ElectionOutcome(Effect):
+    """Reports that this node won or lost an election, or should start one of its own.
+
+    `by` is the node whose vote decided it.
+    """
+
+    outcome: Outcome
+    by: str
+
+
+def version_key(version: str) -> tuple[int, ...]:
+    """Return a sort key for a feature set. A missing component sorts lowest, and a non-numeric one counts as 0."""
+    return tuple(max(0, integer(part)) for part in version.split("."))
+
+
+class Election:
+    """One node's state machine for electing a leader: the DC, or the node that writes attributes.
+
+    `protocol` is the message type (`crmd` or `attrd`), and `reference(task, now)` returns a message id. `timeout` is
+    how many seconds a candidate waits before it declares itself the winner.
+    """
+
+    def __init__(
+        self,
+        node_id: str,
+        name: str,
+        protocol: str,
+        reference: Callable[[str, float], str],
+        *,
+        timeout: float = 120.0,
+        feature_set: str = FEATURE_SET,
+    ) -> None:
+        self.node_id = node_id
+        self.name = name
+        self.protocol = protocol
+        self.feature_set = feature_set
+        self.timeout_seconds = timeout
+        self.state = ElectionState.START
+        self.round = 0
+        self.voted: dict[str, str] = {}
+        self._reference = reference
+        self._lost_at: float | None = None
+        self._lost_to = ""
+        self._age: Age = (0, 0)
+        self._age_read: float | None = None
+
+    def start(self, now: float, cpu: Age) -> list[Effect]:
+        """Start an election round by broadcasting this node's candidacy (a `vote`) and setting the election timer."""
+        self.round += 1
+        self.voted.clear()
+        self.state = ElectionState.IN_PROGRESS
+        age = self._sample_cpu_time(now, cpu)
+        vote = self._message("vote", None, self.node_id, str(self.round), now)
+        vote.set("election-age-sec", str(age[0]))
+        vote.set("election-age-nano-sec", str(age[1]))
+        return [SendPeer(vote), SetTimer(TIMER, self.timeout_seconds)]
+
+    def message(
+        self, sender: str, vote: etree._Element, now: float, cpu: Age, active: Sequence[str], *, can_win: bool = True
+    ) -> list[Effect]:
+        """Process a vote or no-vote from `sender`; `active` are the names of the active members.
+
+        If `can_win` is false (controller starting, attrd shutting down), this node concedes to every candidate.
+        """
+        owner, number = vote.get("election-owner", ""), vote.get("election-id", "")
+        if vote.get("crm_task") not in ("vote", "no-vote") or not owner or integer(number, -1) < 0:
+            return [LogLine("warning", f"ignored a malformed election message from {sender}")]
+        if not can_win or self.name not in active:
+            return self._lose(sender, owner, number, now) if vote.get("crm_task") == "vote" else []
+        if owner == self.node_id and integer(number) != self.round:
+            return [
+                LogLine(
+                    "debug", f"ignored {vote.get('crm_task')} from {sender} for election round {number}: superseded"
+                )
+            ]
+        if sender not in active:
+            return [LogLine("info", f"ignored an election message from {sender}: not an active member")]
+        if vote.get("crm_task") == "no-vote" or sender == self.name:
+            return self._count(sender, owner, vote.get("crm_task", ""), active)
+        if not self._beats_candidate(sender, vote, now, cpu):
+            return self._lose(sender, owner, number, now)
+        if self._lost_at is None or not 0 <= now - self._lost_at < _DAMPENING:
+            return [ElectionOutcome(Outcome.CHALLENGE, sender)]
+        # Conceding must not extend the dampening, or nodes could concede to each other forever.
+        return self._lose(sender, owner, number, now, again=True)
+
+    def check(self, active: Sequence[str]) -> list[Effect]:
+        """Declare this node the election winner if all active members have voted. Call after a membership change."""
+        if self.state is not ElectionState.IN_PROGRESS or not active:
+            return []
+        if sum(1 for name in active if name in self.voted) < len(active):
+            return []
+        return self._win()
+
+    def timeout(self) -> list[Effect]:
+        """Declare this node the winner when its election times out."""
+        if self.state is not ElectionState.IN_PROGRESS:
+            return []
+        return [LogLine("warning", "election timed out: declaring this node the winner"), *self._win()]
+
+    def peer_lost(self, name: str, *, was_owner: bool) -> None:
+        """Discard the election vote of a peer that has left, and allow this node to be a candidate again.
+
+        A node that has lost an election normally waits before it challenges another candidate. That wait ends if the
+        departed peer was the leader (`was_owner`), or was the last candidate that this node conceded to. If all nodes
+        had conceded to that candidate, there would otherwise be no leader.
+        """
+        self.voted.pop(name, None)
+        if name == self._lost_to:
+            self._lost_at = None
+        if was_owner:
+            self._lost_at = None
+            if self.state is ElectionState.LOST:
+                self.state = ElectionState.START
+
+    def reset(self) -> list[Effect]:
+        """Give up a running election without a result."""
+        self.voted.clear()
+        if self.state is ElectionState.IN_PROGRESS:
+            self.state = ElectionState.START
+        return [CancelTimer(TIMER)]
+
+    def _count(self, sender: str, owner: str, task: str, active: Sequence[str]) -> list[Effect]:
+        if owner != self.node_id:
+            return [
+                LogLine("error", f"ignored {task} from {sender} for an election started by another node (id {owner})")
+            ]
+        if self.state is not ElectionState.IN_PROGRESS:
+            return []
+        self.voted[sender] = task
+        return self.check(active)
+
+    def _beats_candidate(self, sender: str, vote: etree._Element, now: float, cpu: Age) -> bool:
+        """Return whether this node beats `sender` in an election.
+
+        The older feature set wins. Ties go to the daemon that has used more CPU time, and then to the lower node name.
+        """
+        theirs, ours = version_key(vote.get("version", "0")), version_key(self.feature_set)
+        if theirs != ours:
+            return theirs > ours
+        their_age = (integer(vote.get("election-age-sec")), integer(vote.get("election-age-nano-sec")))
+        our_age = self._sample_cpu_time(now, cpu)
+        if their_age != our_age:
+            return our_age > their_age
+        return self.name.lower() <= sender.lower()
+
+    def _win(self) -> list[Effect]:
+        self.state = ElectionState.WON
+        self.voted.clear()
+        return [CancelTimer(TIMER), ElectionOutcome(Outcome.WON, self.name)]
+
+    def _lose(self, sender: str, owner: str, number: str, now: float, *, again: bool = False) -> list[Effect]:
+        if not again:
+            self._lost_at, self._lost_to = now, sender
+        self.voted.clear()
+        self.state = ElectionState.LOST
+        answer = self._message("no-vote", sender, owner, number, now)
+        return [CancelTimer(TIMER), SendPeer(answer, sender), ElectionOutcome(Outcome.LOST, sender)]
+
+    def _sample_cpu_time(self, now: float, cpu: Age) -> Age:
+        """Return this process's CPU time, by which election candidates are ranked.
+
+        It is cached until two seconds after its last use, so that it stays constant during an election.
+        """
+        if self._age_read is None or not 0 <= now - self._age_read <= _AGE_CACHE:
+            self._age = cpu
+        self._age_read = now
+        return self._age
+
+    def _message(self, task: str, to: str | None, owner: str, number: str, now: float) -> etree._Element:
+        return Envelope(
+            task=task,
+            reference=self._reference(task, now),
+            sys_from=self.protocol,
+            sys_to=self.protocol,
+            host_to=to or "",
+            t=self.protocol,
+            origin="election_vote" if task == "vote" else "send_no_vote",
+            version=self.feature_set,
+        ).element(extra={"election-owner": owner, "election-id": number})
+
+    def check_invariants(self) -> None:
+        """Raise AssertionError if the election state is inconsistent."""
+        assert self.state is ElectionState.IN_PROGRESS or not self.voted, "votes outside a running election"
+        assert self.state is not ElectionState.IN_PROGRESS or self.round > 0, "running election without a round"

@@ -1,0 +1,381 @@
+"""The supervisor's rules, without processes."""
+
+from __future__ import annotations
+
+import itertools
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from hashell.stack.io_request_types import CancelTimer, Exit, LogLine, SetTimer
+from hashell.stack.supervisor.state_machine import (
+    COMPLETE,
+    CONNECT_SECONDS,
+    DAEMONS,
+    QDEVICE,
+    RESPAWN_LIMIT,
+    STOPPED_EARLY,
+    DaemonSpec,
+    Kill,
+    Panic,
+    Phase,
+    ReportState,
+    Spawn,
+    Supervisor,
+    Terminate,
+)
+
+NAMES = [spec.name for spec in DAEMONS]
+
+
+class Node:
+    """Carries the effects out on imaginary processes in virtual time."""
+
+    def __init__(self, *specs: DaemonSpec) -> None:
+        self.core = Supervisor(specs or DAEMONS)
+        self.now = 0.0
+        self.pids = itertools.count(100)
+        self.timers: dict[str, float] = {}
+        self.log: list[str] = []
+        self.state = ""
+        self.apply(self.core.start())
+
+    def apply(self, effects) -> None:
+        for effect in effects:
+            match effect:
+                case Spawn(name):
+                    assert not self.core.children[name].pid
+                    self.log.append(f"+{name}")
+                    self.apply(self.core.spawned(name, next(self.pids), self.now))
+                case Terminate(name):
+                    self.log.append(f"term {name}")
+                case Kill(name):
+                    self.log.append(f"kill {name}")
+                case Exit(code):
+                    self.log.append(f"finish {code}")
+                case Panic():
+                    self.log.append("panic")
+                case ReportState(state):
+                    self.state = state
+                case SetTimer(name, seconds):
+                    self.timers[name] = self.now + seconds
+                case CancelTimer(name):
+                    self.timers.pop(name, None)
+                case LogLine():
+                    pass
+
+    def exit(self, name: str, code: int = 1, words: str = "") -> list[str]:
+        self.log.clear()
+        self.apply(self.core.exited(name, code, words, self.now))
+        self.core.check_invariants()
+        return list(self.log)
+
+    def run_timers(self, seconds: float) -> list[str]:
+        self.log.clear()
+        end = self.now + seconds
+        while due := [name for name, at in self.timers.items() if at <= end]:
+            name = min(due, key=lambda name: self.timers[name])
+            self.now = self.timers.pop(name)
+            self.apply(self.core.timer(name, self.now))
+            self.core.check_invariants()
+        self.now = end
+        return list(self.log)
+
+    def running(self) -> list[str]:
+        return [name for name, child in self.core.children.items() if child.pid]
+
+
+def test_all_daemons_start_in_order():
+    node = Node()
+    assert node.log == [f"+{name}" for name in NAMES]
+    assert node.state == "running"
+
+
+def test_they_stop_in_reverse_order_one_at_a_time():
+    node = Node()
+    node.log.clear()
+    node.apply(node.core.stop())
+    for name in reversed(NAMES):
+        assert node.log == [f"term {name}"]
+        assert node.state == ("shutting_down" if name == "crmd" else COMPLETE)
+        node.exit(name, 0)
+    assert node.log == ["finish 0"] and node.core.phase is Phase.STOPPED
+
+
+def test_a_stop_is_complete_only_if_the_controller_has_left_in_order():
+    """The watchdog stays armed behind any other one."""
+    node = Node()
+    node.apply(node.core.stop())
+    assert node.exit("crmd", -9) == node.exit("crmd", -9) == ["+crmd"]
+    for name in reversed(NAMES):
+        node.exit(name, -9 if name == "crmd" else 0)
+        assert node.state == "shutting_down"
+    assert node.core.phase is Phase.STOPPED
+
+
+@pytest.mark.parametrize("died", [False, True])
+def test_a_controller_that_had_not_connected_has_left_in_order_only_if_it_was_the_first(died):
+    node = Node()
+    if died:
+        node.exit("crmd", -9)
+    node.apply(node.core.stop())
+    node.run_timers(CONNECT_SECONDS)
+    assert node.exit("crmd", STOPPED_EARLY) == (["+crmd"] if died else ["term schedulerd"])
+    assert (node.state == COMPLETE) is not died
+
+
+@pytest.mark.parametrize("deaths", [1, 3])
+def test_what_a_dead_controller_has_left_is_moved_away_by_the_next(deaths):
+    node = Node()
+    for _ in range(deaths):
+        node.exit("crmd")
+    node.log.clear()
+    node.apply(node.core.stop())
+    assert node.log == (["+crmd"] if deaths == 3 else []) and not node.timers.get("respawn crmd")
+    assert node.run_timers(CONNECT_SECONDS) == ["term crmd"]
+    assert node.exit("crmd", 0) == ["term schedulerd"] and node.state == COMPLETE
+
+
+def test_no_controller_is_started_for_one_that_was_too_slow_or_is_not_wanted():
+    slow, fenced = Node(), Node()
+    for node in (slow, fenced):
+        node.apply(node.core.stop())
+    assert slow.run_timers(2000.0) == ["kill crmd"]
+    assert slow.exit("crmd", -9) == fenced.exit("crmd", 100) == ["term schedulerd"]
+
+
+def test_a_stop_goes_on_without_a_controller_that_cannot_be_forked():
+    node = Node()
+    node.apply(node.core.stop())
+    assert Spawn("crmd") in node.core.exited("crmd", -9, "", 0.0)
+    assert Terminate("schedulerd") in node.core.not_spawned("crmd", "no memory")
+
+
+@pytest.mark.parametrize("name", ["schedulerd", "attrd", "stonithd"])
+def test_what_dies_while_the_controller_moves_everything_away_is_started_again(name):
+    node = Node()
+    node.apply(node.core.stop())
+    node.log.clear()
+    node.apply(node.core.exited(name, -9, "", node.now))
+    assert node.log == [f"+{name}"]
+    node.apply(node.core.exited("crmd", 0, "", node.now))
+    assert node.log[-1] == "term schedulerd"
+
+
+def test_nobody_is_started_for_a_ring_that_has_gone():
+    node = Node()
+    node.apply(node.core.stop())
+    node.exit("membership", -9)
+    assert node.exit("attrd", 102) == []
+
+
+def test_one_that_does_not_stop_is_killed():
+    node = Node()
+    node.apply(node.core.stop())
+    node.exit("crmd", 0)
+    assert node.run_timers(59.0) == []
+    assert node.run_timers(2.0) == ["kill schedulerd"]
+    assert node.exit("schedulerd", -9) == ["term attrd"]
+
+
+def test_a_dead_daemon_is_started_at_once_and_later_slower():
+    node = Node()
+    assert node.exit("attrd", -11) == ["+attrd"]
+    assert node.exit("attrd", 0) == ["+attrd"]
+    waits = []
+    for _ in range(6):
+        assert node.exit("attrd") == []
+        waits.append(node.timers["respawn attrd"] - node.now)
+        node.run_timers(waits[-1])
+        assert "attrd" in node.running()
+    assert waits == [1.0, 2.0, 4.0, 8.0, 10.0, 10.0]
+    node.now += 30.0
+    assert node.exit("attrd") == ["+attrd"]
+
+
+def test_a_daemon_that_cannot_live_brings_the_node_down():
+    node = Node()
+    for _ in range(RESPAWN_LIMIT):
+        node.exit("cib")
+        node.run_timers(10.0)
+    assert node.exit("cib") == ["term crmd"]
+    assert node.core.exit_code == 100
+
+
+def test_fatal_and_worded_errors_bring_the_node_down_with_their_code():
+    for code, words in ((100, ""), (78, "corosync.conf:3: error"), (6, "not configured")):
+        node = Node()
+        assert node.exit("membership", code, words)[:1] == ["term crmd"]
+        for name in reversed(NAMES[1:]):
+            node.exit(name, 0)
+        assert node.log == [f"finish {code}"]
+
+
+def test_panic_is_asked_for():
+    assert Node().exit("crmd", 101) == ["panic"]
+
+
+def test_a_node_that_is_stopping_panics_all_the_same():
+    node = Node()
+    node.core.stop()
+    assert node.exit("crmd", 101)[0] == "panic"
+
+
+def test_losing_membership_restarts_the_ring_daemons_and_spares_the_executor():
+    node = Node()
+    before = {name: node.core.children[name].pid for name in NAMES}
+    assert node.exit("membership", -11) == []
+    assert node.exit("crmd", 102) == []
+    assert node.exit("attrd", 102) == []
+    assert node.run_timers(1.5) == ["kill cib", "kill stonithd"]
+    assert node.exit("stonithd", -9) == []
+    assert node.exit("cib", -9) == ["+membership", "+cib", "+stonithd", "+attrd", "+crmd"]
+    for name in ("lrmd", "schedulerd", "pacemakerd"):
+        assert node.core.children[name].pid == before[name]
+
+
+def test_ring_daemons_that_went_first_do_not_wait_for_membership_alone():
+    node = Node()
+    assert node.exit("cib", 102) == ["+cib"]
+    assert node.exit("membership", -9) == []
+    assert set(node.run_timers(1.5)) == {"kill cib", "kill stonithd", "kill attrd", "kill crmd"}
+
+
+def test_membership_that_keeps_dying_waits_longer():
+    node = Node()
+    for _ in range(3):
+        node.exit("membership", 1)
+        for name in ("cib", "stonithd", "attrd", "crmd"):
+            node.exit(name, 102)
+    assert "membership" not in node.running()
+    assert node.run_timers(1.0)[0] == "+membership" and len(node.running()) == len(NAMES)
+
+
+def test_stop_while_the_ring_is_being_restarted():
+    node = Node()
+    node.exit("membership", -11)
+    node.log.clear()
+    node.apply(node.core.stop())
+    assert node.log == ["term crmd"]
+    for name in reversed(NAMES[1:]):
+        node.exit(name, 0)
+    assert node.log == ["finish 0"]
+
+
+def test_stop_cancels_a_waiting_start():
+    node = Node()
+    for _ in range(3):
+        node.exit("membership")
+        for name in ("crmd", "attrd", "stonithd", "cib"):
+            node.exit(name, 102)
+    node.log.clear()
+    node.apply(node.core.stop())
+    assert node.log == ["term schedulerd"] and not node.timers.get("respawn crmd")
+
+
+def test_but_not_that_of_a_daemon_which_the_controller_needs_to_leave():
+    node = Node()
+    for _ in range(3):
+        node.exit("attrd")
+    node.log.clear()
+    node.apply(node.core.stop())
+    assert node.log == ["+attrd", "term crmd"]
+
+
+def test_stop_now_kills_everything():
+    node = Node()
+    node.log.clear()
+    node.apply(node.core.stop_now())
+    assert node.log == ["term crmd"] + [f"kill {name}" for name in NAMES]
+
+
+def test_unresponsive_daemon_is_killed_and_started_again():
+    node = Node()
+    node.log.clear()
+    node.apply(node.core.unresponsive("cib"))
+    assert node.log == ["kill cib"]
+    assert node.exit("cib", -9) == ["+cib"]
+    assert node.core.unresponsive("nonsense") == []
+
+
+EVENT = st.one_of(
+    st.tuples(st.just("exit"), st.integers(0, 7), st.sampled_from([0, 1, 102, -9, -11])),
+    st.tuples(st.just("wait"), st.sampled_from([0.5, 3.0, 40.0]), st.none()),
+    st.tuples(st.just("stop"), st.none(), st.none()),
+)
+
+
+@given(st.lists(EVENT, max_size=60), st.booleans())
+def test_any_history_ends_with_everything_stopped(history, finally_stop):
+    node = Node()
+    for kind, first, second in history:
+        if kind == "exit":
+            running = node.running()
+            if running:
+                node.exit(running[first % len(running)], second)
+        elif kind == "wait":
+            node.run_timers(first)
+        else:
+            node.apply(node.core.stop())
+        node.core.check_invariants()
+    if finally_stop:
+        node.apply(node.core.stop())
+        for name in reversed(NAMES):
+            if name in node.running():
+                node.exit(name, 0)
+        assert node.core.phase is Phase.STOPPED
+    else:
+        for _ in range(50):
+            if node.core.phase is Phase.STOPPING or node.core.phase is Phase.STOPPED:
+                return
+            if node.core.ring_lost:
+                for name in ("crmd", "attrd", "stonithd", "cib"):
+                    if node.core.children[name].pid and node.core.ring_lost:
+                        node.exit(name, 102)
+            node.run_timers(15.0)
+        assert node.running() == NAMES
+
+
+def test_a_quorum_device_that_is_not_configured_any_more_stays_away() -> None:
+    node = Node(DAEMONS[0], QDEVICE, *DAEMONS[1:])
+    assert node.exit(QDEVICE.name, 1) == [f"+{QDEVICE.name}"]
+    assert node.exit(QDEVICE.name, 0) == [] and node.core.phase is Phase.RUNNING
+    node.run_timers(60)
+    assert not node.core.children[QDEVICE.name].pid
+
+
+def test_a_daemon_that_cannot_be_forked_is_tried_until_it_can():
+    node = Node()
+    node.core.children["crmd"].pid = 0
+    for _ in range(2 * RESPAWN_LIMIT):
+        effects = node.core.not_spawned("crmd", "no process to spare")
+        node.core.check_invariants()
+        assert effects[-1] == SetTimer("respawn crmd", 1.0)
+        assert node.core.timer("respawn crmd", node.now) == [Spawn("crmd")]
+    assert node.core.phase is Phase.RUNNING
+
+
+def test_what_half_a_turn_left_out_is_made_up_for():
+    node = Node()
+
+    def mend(*gone: str) -> None:
+        pids = {name: child.pid or 7 for name, child in node.core.children.items() if name not in gone}
+        node.log.clear()
+        node.apply(node.core.reconcile(pids))
+        node.core.check_invariants()
+
+    mend("crmd")  # its end was never told
+    assert node.run_timers(5) == ["+crmd"]
+    node.core.children["attrd"].pid = 0  # its start was never told
+    mend()
+    assert not node.run_timers(5) and node.core.children["attrd"].pid == 7
+    on_ring = ("membership", "cib", "stonithd", "attrd", "crmd")
+    node.core.exited("membership", 1, "", node.now)  # nobody carries out what it wants
+    mend("membership")
+    assert node.run_timers(5) == ["kill cib", "kill stonithd", "kill attrd", "kill crmd"]
+    mend(*on_ring)
+    assert [*node.log, *node.run_timers(5)] == [f"+{name}" for name in on_ring]
+    node.core.stop()
+    mend("crmd")
+    assert node.log == ["term schedulerd"]

@@ -1,0 +1,50 @@
+"""A DC that hangs is told of, although no change of the CIB comes."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+
+import pytest
+
+from hashell.lightclass import replace
+from hashell.status.dashboard.hung_controller import with_hung_controller
+from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.dashboard.status_from_cib import build_board
+from hashell.status.live import hung_controller_detection
+from hashell.status.live.hung_controller_detection import ControllerWatch
+from tests.status.clusters import cluster
+
+NOW = 1_700_000_100.0
+
+
+async def test_a_dc_that_hangs_is_the_first_problem(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(hung_controller_detection, "PAUSE", 0.0)
+    changed, answers = asyncio.Event(), iter([None])
+
+    async def ask(seconds: float) -> str | None:
+        return next(answers, "")
+
+    watch = ControllerWatch(ask, changed.set)
+    board = build_board(cluster(lost=3), now=NOW)
+    assert watch.told(board) == board
+    task = asyncio.ensure_future(watch.run())
+    async with asyncio.timeout(30):
+        await changed.wait()
+    task.cancel()
+    with contextlib.suppress(asyncio.CancelledError):
+        await task
+    first, *others = problems_of(watch.told(board))
+    assert first.what == "the DC node1 is not responding: no resources are started or recovered"
+    assert first.since and first.remedy == "corosync diff", "the ring may be the cause, and the DC well"
+    assert "Only if there is none, fence node1" in first.text
+    assert not [each for each in others if "not responding" in each.what]
+    successor = replace(board, dc="node2")
+    assert watch.told(successor) == successor
+
+
+def test_another_node_whose_controller_hangs_is_told_by_its_name() -> None:
+    board = build_board(cluster(lost=3), now=NOW)
+    told = [each.what for each in problems_of(with_hung_controller(board, "node2")) if "not responding" in each.what]
+    assert told == ["crmd is not responding on node2"]
+    assert with_hung_controller(board, None) == with_hung_controller(board, "node3") == board

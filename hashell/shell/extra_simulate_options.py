@@ -58,9 +58,9 @@ def print_analysis(options: argparse.Namespace, cib: _Element, now: DateTime) ->
     The CIB must already include the simulated events. Raises HashellError on unknown names.
     """
     for question in options.why:
-        from hashell.status.why import resource_explanation
+        from hashell.status.why import explain
 
-        print("\n".join(resource_explanation(cib, question, form=options.output_as, now=now)))
+        print("\n".join(explain(cib, question, form=options.output_as, now=now)))
     if options.survive is not None:
         _print_survival(options, cib, now)
 

@@ -13,7 +13,7 @@ from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.failover_summary import changed_takeovers, takeovers
 from hashell.status.listing.display_options import Display
 from hashell.status.membership.fencing_lease_status import LeaseView
-from hashell.status.why import resource_explanation
+from hashell.status.why import explain
 from tests.model.lease_policy.test_coverage import DB, DISK, HERE, SITE, cib, history
 
 ALL = f"{SITE}{DISK}\n{DB}\ngroup data disk db\nprimitive ipmi1 stonith:fence_ipmilan"
@@ -122,10 +122,10 @@ def test_a_slow_start_is_worth_a_clone() -> None:
 
 
 def test_why_tells_it_where_nodes_have_a_lease() -> None:
-    there = "\n".join(resource_explanation(cib(ALL, HERE, STARTED), "web", lease=LEASE))
+    there = "\n".join(explain(cib(ALL, HERE, STARTED), "web", lease=LEASE))
     assert "0.6 s when its node is lost" in there and "cloned on all nodes" in there
-    assert "node is lost" not in "\n".join(resource_explanation(cib(ALL, HERE, STARTED), "web"))
-    assert '"question": "node-lost"' in "\n".join(resource_explanation(cib(ALL, HERE), "db", form="json", lease=LEASE))
+    assert "node is lost" not in "\n".join(explain(cib(ALL, HERE, STARTED), "web"))
+    assert '"question": "node-lost"' in "\n".join(explain(cib(ALL, HERE), "db", form="json", lease=LEASE))
 
 
 def problems(root: etree._Element, lease: LeaseView | None) -> list[str]:
@@ -145,11 +145,9 @@ def test_status_speaks_of_leases_when_one_is_missed() -> None:
 
 def test_nothing_is_promised_of_a_service_that_no_other_node_can_run() -> None:
     bound = f"{ALL}\nlocation only site rule -inf: #uname ne n1"
-    assert "site stays down when its node is lost" in "\n".join(
-        resource_explanation(cib(bound, HERE, STARTED), "web", lease=LEASE)
-    )
+    assert "site stays down when its node is lost" in "\n".join(explain(cib(bound, HERE, STARTED), "web", lease=LEASE))
 
 
 def test_nor_in_maintenance() -> None:
-    said = resource_explanation(cib(f"{ALL}\nproperty maintenance-mode=true", HERE, STARTED), "web", lease=LEASE)
+    said = explain(cib(f"{ALL}\nproperty maintenance-mode=true", HERE, STARTED), "web", lease=LEASE)
     assert "site is not started elsewhere" in "\n".join(said)

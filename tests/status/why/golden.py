@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from hashell.model.text.xml_format import parse
 from hashell.model.values.dates import from_epoch
-from hashell.status.why import resource_explanation
+from hashell.status.why import explain
 from tests.stack.pengine.cibs import NOW
 from tests.status.why.situations import GOLDEN, Situation
 
@@ -12,7 +12,7 @@ PEER = "-- crm_resource --why:"
 
 
 def explained(situation: Situation, form: str = "text") -> list[str]:
-    return resource_explanation(parse(situation.xml), situation.ask, form=form, now=from_epoch(NOW, 0))
+    return explain(parse(situation.xml), situation.ask, form=form, now=from_epoch(NOW, 0))
 
 
 def read_golden() -> dict[str, tuple[list[str], list[str]]]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.status.why import resource_explanation
+from hashell.status.why import explain
 from hashell.status.why.clone_summary import condense_clone_answers
 from hashell.status.why.explanation_model import Answer, walk
 from hashell.status.why.resource_explanation import CauseTracer, explain_resource
@@ -15,7 +15,7 @@ from tests.status.why.situations import failcount, failed, location
 
 
 def ask(xml: str, name: str) -> str:
-    return "\n".join(resource_explanation(etree.XML(xml), name))
+    return "\n".join(explain(etree.XML(xml), name))
 
 
 def test_promoted_max_zero_blames_no_rival() -> None:
@@ -40,7 +40,7 @@ def test_only_a_failed_stop_is_blamed_on_missing_fencing(action: str) -> None:
     )
     operation = f'<operations><op id="o" name="{action}" interval="0" on-fail="block"/></operations>'
     next(root.iter("primitive")).insert(0, etree.XML(operation))
-    assert ("without fencing" in "".join(resource_explanation(root, "web"))) is (action == "stop")
+    assert ("without fencing" in "".join(explain(root, "web"))) is (action == "stop")
 
 
 def test_the_obstacle_on_the_groups_node_precedes_the_group() -> None:
@@ -55,8 +55,8 @@ def test_the_obstacle_on_the_groups_node_precedes_the_group() -> None:
 
 def test_starting_an_excluded_node_is_not_advised() -> None:
     root = etree.XML(cib(primitive("web"), states=state(1)))
-    assert "cluster start n2" in "".join(resource_explanation(root, "web", "n2"))
-    assert "cluster start" not in "".join(resource_explanation(root, "web", "n2", excluded=["n2"]))
+    assert "cluster start n2" in "".join(explain(root, "web", "n2"))
+    assert "cluster start" not in "".join(explain(root, "web", "n2", excluded=["n2"]))
 
 
 def test_the_cause_for_several_remote_nodes_is_a_sentence() -> None:

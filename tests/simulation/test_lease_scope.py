@@ -132,6 +132,30 @@ def test_a_partition_may_race_with_maintenance(calm: Scenario, before: str, afte
     run_in_copy(steps)
 
 
+def test_a_blocked_unmanaged_address_causes_no_stops_after_a_later_dropout(calm: Scenario) -> None:
+    def steps() -> None:
+        calm.set_maintenance("b", "true")
+        calm.net.run(0.02)
+        calm.stories._cut_off(calm.third)
+        calm.net.run(2.0)
+        calm.net.heal()
+        calm.net.run(5.0)
+        assert calm.third.machine.filter.stale == ["b"]
+        calm.prefer("site", calm.third, 200_000)
+        calm.set_maintenance("site", "true")
+        calm.net.run(2.0)
+        calm.net.partition()
+        calm.net.run(1.5)
+        calm.net.heal()
+        assert not calm.net.run_until(lambda: calm.list_senders() != [calm.third], 5.0)
+        for id in ("site", "b"):
+            calm.set_maintenance(id, "false")
+        calm.peace()
+        assert calm.list_senders("b")
+
+    run_in_copy(steps)
+
+
 @pytest.mark.parametrize("is_older", [False, True], ids=["current", "older_release"])
 def test_an_address_fails_over_from_the_host_of_a_remote_connection(
     is_older: bool, monkeypatch: pytest.MonkeyPatch

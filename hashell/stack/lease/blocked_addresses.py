@@ -9,6 +9,8 @@ from collections.abc import Callable, Sequence
 
 # Seconds after rejoining within which the controller gets the report, even if it hangs and must be restarted.
 HEARD_WITHIN = 60.0
+# Seconds after rejoining for which a node that has given up its lease still asks its controller to recover.
+_RECENT = 3.0
 
 
 class BlockedAddresses:
@@ -24,6 +26,14 @@ class BlockedAddresses:
     def __init__(self) -> None:
         self._epoch = -1
         self._back: float | None = None  # start of the uninterrupted lease in this epoch
+
+    def is_recent(self, now: float) -> bool:
+        """Return whether this node has only just returned from its latest exclusion.
+
+        A node without a lease asks for recovery only that long. An unmanaged address can stay blocked for hours, and
+        the controller would otherwise stop healthy services again after every loss of quorum.
+        """
+        return self._back is None or now - self._back < _RECENT
 
     def addresses(
         self, old: Sequence[str], on_card: Callable[[str], bool], *, epoch: int, leased: bool, now: float

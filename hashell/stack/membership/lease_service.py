@@ -251,7 +251,7 @@ class LeaseHolder:
         """
         lease, cmap = self.ring.lease, self.host.node.cmap
         until = lease.until()
-        if self._stale:  # giving up the lease does not unblock these
+        if self._stale and (until is not None or self._muteness.is_recent(self.host.now())):
             state = "muted"
             reason = f"the node was excluded from the membership, and {self._stale[0]} has not been restarted since"
         elif until is None:

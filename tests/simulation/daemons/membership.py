@@ -110,7 +110,9 @@ class RingProcess(Process):
         gate, prefix = self.node.machine.filter, f"{KEYS}silent."
         on_card, now = gate.addresses.__contains__, self.node.monotonic
         mute = self._muteness.addresses(gate.stale, on_card, epoch=gate.epoch, leased=not gate.late, now=now)
-        state = "muted" if mute else "none" if self._lease.lease.until() is None else "held"
+        has_lease = self._lease.lease.until() is not None
+        is_muted = mute and (has_lease or self._muteness.is_recent(now))
+        state = "muted" if is_muted else "held" if has_lease else "none"
         keys = self._lease.node.cmap.values
         return state, frozenset(n for n in self.world.nodes if f"{prefix}{n}" in keys)
 

@@ -124,7 +124,7 @@ async def test_nodes_answer_one_that_wants_a_lease_and_nobody_asks_without(
     cmap = lab.hosts[1].node.cmap
     assert cmap.get("runtime.lease.state").python() == "none"
     assert lab.hosts[1].node.cpg.groups() == []
-    lab.hosts[1].node.cmap.put_number(WANTED, CmapType.U8, 1)
+    lab.hosts[1].perform(lab.hosts[1].node.call(lambda: cmap.put_number(WANTED, CmapType.U8, 1)))
     await until(lambda: "embedded" in str(cmap.get("runtime.lease.reason").python()))
     await until(lambda: cmap.names("runtime.lease.late.") == ["runtime.lease.late.2", "runtime.lease.late.3"])
     await lab.hosts[3].close()

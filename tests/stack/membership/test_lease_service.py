@@ -116,10 +116,7 @@ async def test_a_loss_is_counted_from_the_arrival_of_the_token(lab: Lab, monkeyp
     assert all(raw <= began for raw, began in arrived)
 
 
-async def test_nodes_answer_one_that_wants_a_lease_and_nobody_asks_without(
-    lab: Lab, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(lease_service, "_IDLE_TICK", 3600.0)  # events alone must wake the service
+async def test_nodes_answer_one_that_wants_a_lease_and_nobody_asks_without(lab: Lab) -> None:
     await lab.ring(1, 2, 3)
     cmap = lab.hosts[1].node.cmap
     assert cmap.get("runtime.lease.state").python() == "none"

@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from hashell.cli import main
+from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_options import Arguments
-from hashell.shell.commandtable.root import root_level
 
 CIB = """<cib crm_feature_set="3.20.0" validate-with="pacemaker-4.0" epoch="5" num_updates="0" admin_epoch="0">
   <configuration>

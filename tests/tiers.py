@@ -17,7 +17,7 @@ SLOW = (
     "compat/*",
     "conformance/*",
     "contrib/*",
-    "deploy/migration/*",
+    "deploy/rolling_upgrade/*",
     "examples/*",
     "health/test_wait_for_all_override.py",
     "model/query/test_equivalence.py",

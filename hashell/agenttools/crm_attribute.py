@@ -8,7 +8,7 @@ import os
 from lxml import etree
 
 from hashell.agenttools.argument_parsing import Options
-from hashell.agenttools.attribute_scope import NODE_SECTIONS, SECTIONS, Scope
+from hashell.agenttools.attribute_lifetime_and_section import NODE_SECTIONS, SECTIONS, Scope
 from hashell.agenttools.cib_access import CibAccess, find_all, open_cib, select_source
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.local_node import own_name

@@ -23,9 +23,9 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import pretty
 from hashell.model.values.durations import milliseconds
 from hashell.settings import NodeSettings
+from hashell.status.crm_mon.cluster_state_for_report import Facts, facts_of, gather
 from hashell.status.crm_mon.options import add_options, display_of
 from hashell.status.crm_mon.report import status_report
-from hashell.status.crm_mon.report_input import Facts, facts_of, gather
 from hashell.status.crm_mon.xml_report import report_xml
 
 

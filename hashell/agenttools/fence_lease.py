@@ -17,8 +17,8 @@ from lxml import etree
 from hashell.client.cluster_factory import open_cluster
 from hashell.client.cluster_selection import LiveSource
 from hashell.model.diagnostics import HashellError
-from hashell.model.lease_policy.agent_classification import ADDRESSES, Trait, trait_of
-from hashell.model.lease_policy.resource_overrides import Overrides
+from hashell.model.fencing_lease_policy.failover_safety_by_agent import ADDRESSES, Trait, trait_of
+from hashell.model.fencing_lease_policy.per_resource_failover_settings import Overrides
 from hashell.model.query import Attributes, CibQuery
 from hashell.model.query.agent_class_and_type import read_agent
 from hashell.settings import NodeSettings

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.editable_cib import Cib
 from hashell.model.cib.document import Rc
 from hashell.model.cib_requests.request_processing import CibRequest, RequestContext, perform
 from hashell.model.schema import describe

@@ -17,14 +17,14 @@ from hashell.api.predicted_actions import find_risks, predict_steps
 from hashell.api.requested_states import Goal, State
 from hashell.api.results import ACTIONS, DISRUPTIONS, Change, Plan
 from hashell.client.diagnostics import Warned, failed
-from hashell.client.fencing.coverage import fencing_gap_warnings
+from hashell.client.fencing.unfenceable_nodes import fencing_gap_warnings
 from hashell.client.per_object_cib_requests import is_acl_filtered
-from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.edit.node_attributes_and_removal import find_transient_pairs
+from hashell.grammar.editable_cib import Cib
 from hashell.model.values.scalars import is_true
 from hashell.status.dashboard.status_from_cib import build_board
-from hashell.status.simulation.failure_cleanup import without_failures
+from hashell.status.simulation.simulated_resource_cleanup import without_failures
 
 Element = etree._Element
 

@@ -11,9 +11,9 @@ from hashell.client.cluster_backend_interface import Cluster
 from hashell.client.diagnostics import Refused
 from hashell.client.transient_attributes import clear_transient, clear_transient_if_false
 from hashell.client.undo.reversible_config_diff import Change, revert_changes
-from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit import meta_attributes, move_and_ban, nvpairs
 from hashell.grammar.edit import node_attributes_and_removal as nodes
+from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import HashellError
 
 if TYPE_CHECKING:

@@ -12,7 +12,7 @@ from hashell.api.session_context import Context
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.transition_progress import DEFAULT_SECONDS, follow_transition
 from hashell.grammar.checks.order_cycles import list_order_cycles
-from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import replace
 from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError

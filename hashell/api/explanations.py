@@ -6,8 +6,8 @@ from collections.abc import Sequence
 
 from hashell.api.session_context import Context
 from hashell.client.cluster_selection import LiveSource
-from hashell.client.dc_wait_conditions import read_waits
 from hashell.client.diagnostics import Warned, failed
+from hashell.client.events_awaited_by_dc import read_waits
 from hashell.client.fencing.history import FencingEvent
 from hashell.status.dashboard.acl_filter import is_partial
 from hashell.status.dashboard.fencing_problems import STARTING
@@ -18,10 +18,10 @@ from hashell.status.membership.membership_queries import read_excluded_nodes, re
 from hashell.status.membership.peer_diagnosis import inspect_absent_nodes
 from hashell.status.membership.troubleshooting_advice import CANNOT_JOIN
 from hashell.status.why import build_explanation
-from hashell.status.why.dc_wait_explanation import add_waits
-from hashell.status.why.excluded_nodes import mark_excluded_nodes
 from hashell.status.why.explanation_model import Explanation
 from hashell.status.why.node_explanation import explain_node, explain_voter, is_node
+from hashell.status.why.nodes_unable_to_join import mark_excluded_nodes
+from hashell.status.why.reasons_for_dc_delays import add_waits
 
 
 def explain_state(context: Context, names: list[str], *, thorough: bool = False) -> Explanation:
@@ -35,7 +35,7 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
         raise failed(STARTING, "try again when `status` shows a DC", reason="cluster-starting")
     excluded = _warn_of_absences(context, names, thorough) if is_live else ()
     if thorough and isinstance(source, LiveSource) and not source.settings.embedded:
-        from hashell.health.node_or_resource_checks import find_latent_faults
+        from hashell.health.quick_host_checks import find_latent_faults
 
         faults = find_latent_faults(context.connection, names[0].partition("@")[0])
         context.tell(*(Warned(message=fault.text) for fault in faults))

@@ -9,11 +9,11 @@ from hashell.api.requested_states import Goal, State
 from hashell.api.session_context import Context
 from hashell.client.diagnostics import failed
 from hashell.deploy.interrupt_handling import uninterrupted
-from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit import move_and_ban
+from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.status.resource_move import Move
+from hashell.status.move_with_temporary_constraint import Move
 
 
 class MoveRequest(NamedTuple):

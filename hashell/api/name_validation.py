@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.editable_cib import Cib
 
 
 def require_known(cib: Cib, names: list[str]) -> None:

@@ -12,9 +12,9 @@ from hashell.api.errors import Refused
 from hashell.api.result_conversion import convert_diagnostics
 from hashell.api.results import Change, Kept, Plan, Step
 from hashell.authoring.declarative_config.cib_object_comparison import index_objects
+from hashell.authoring.declarative_config.cib_values_set_at_runtime import list_volatile_pairs
 from hashell.authoring.declarative_config.config_text_editing import compute_revision
 from hashell.authoring.declarative_config.reconciliation import Leftovers
-from hashell.authoring.declarative_config.runtime_settings import list_volatile_pairs
 from hashell.authoring.declarative_config.secret_masking import build_masked_copy, mask_attribute
 from hashell.client.diagnostics import Warned, failed
 from hashell.grammar.cib_object_rendering import Configuration

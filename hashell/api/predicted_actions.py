@@ -14,7 +14,7 @@ from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_primitives
 from hashell.model.values.ids import base_name
 from hashell.status.membership.fencing_lease_status import read_expired_leases
-from hashell.status.remote_address_changes import find_readdressed_remotes, warning
+from hashell.status.remote_node_address_changes import find_readdressed_remotes, warning
 from hashell.status.simulation.config_change_prediction import forecast_of
 from hashell.status.simulation.outage_prediction import describe_disconnect_risk, predict_maintenance_end
 from hashell.status.simulation.transition_preview import Plan

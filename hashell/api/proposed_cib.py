@@ -21,14 +21,14 @@ from hashell.api.predicted_actions import find_risks, join_transitions, predict_
 from hashell.api.results import Plan, Step
 from hashell.api.secrets import SecretSync, read_secret_directory
 from hashell.authoring.cib_working_copy import Workspace, downgrade_to_warning
+from hashell.authoring.declarative_config.cib_values_set_at_runtime import find_lost_constraints
 from hashell.authoring.declarative_config.config_text_editing import apply_edited, compute_revision, render_editable
 from hashell.authoring.declarative_config.reconciliation import Leftovers, reconcile
-from hashell.authoring.declarative_config.runtime_settings import find_lost_constraints
 from hashell.authoring.deletion_checks import resources_of
 from hashell.client.diagnostics import Warned, failed
-from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit.constraint_references import list_references
 from hashell.grammar.edit.nvpairs import set_parameter
+from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import Statement, substitute
 from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.exit_codes import ExitCode

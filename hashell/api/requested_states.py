@@ -12,7 +12,7 @@ from hashell.model.values.ids import base_name
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.grammar.cib_object_access import Cib
+    from hashell.grammar.editable_cib import Cib
     from hashell.status.dashboard.status_model import Board, ResourceView
 
 

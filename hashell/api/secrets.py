@@ -17,7 +17,7 @@ from hashell.client.secrets.node_discovery import Nodes
 from hashell.client.secrets.secret_file_updates import Update
 from hashell.client.secrets.secret_value_reader import read_value, validate_value
 from hashell.deploy.secrets.secret_updates import refuse_fencing_newline
-from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.editable_cib import Cib
 from hashell.model.cib.secret_references import Secret, find_ban, is_portable, remove_ban, required_secrets
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import HIDDEN, has_secrets

@@ -12,7 +12,7 @@ from hashell.model.diagnostics import Diagnostic
 
 if TYPE_CHECKING:
     from hashell.client.cluster_backend_interface import Cluster
-    from hashell.grammar.cib_object_access import Cib
+    from hashell.grammar.editable_cib import Cib
     from hashell.status.dashboard.status_model import Board
 
 T = TypeVar("T")

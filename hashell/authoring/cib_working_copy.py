@@ -13,16 +13,16 @@ from lxml import etree
 
 from hashell.authoring.agent_metadata_lookup import ClusterAgents
 from hashell.authoring.diagnostics import NotCommitted
-from hashell.authoring.resource_revert import revert_resources
+from hashell.authoring.resource_edit_rollback import revert_resources
 from hashell.client.diagnostics import Conflict, Note
-from hashell.grammar.cib_object_access import Cib, object_id
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.diagnostics import CheckError, CheckWarning, OneNodeOnly, OrderCycle, UnknownNode, UnusableValue
+from hashell.grammar.editable_cib import Cib, object_id
 from hashell.grammar.parse.parser import CrmParser
 from hashell.lightclass import dataclass
 from hashell.model.cib.three_way_merge import MergeConflict, are_elements_equal, merge
 from hashell.model.cib.version import CibVersion
-from hashell.model.commands_in_error_hints import commands_in
+from hashell.model.command_rewriting_in_hints import commands_in
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.secrets import has_secrets, redact_diff
 
@@ -457,7 +457,7 @@ class Workspace:
 
         with self._connection.deferring_caveats(to_outer=True):  # a change that is in effect keeps its secrets
             if cluster.live and has_secrets(self.config.root):
-                from hashell.client.secrets.node_sync_before_commit import SecretDelivery
+                from hashell.client.secrets.distribution_before_commit import SecretDelivery
 
                 old, new, forced = self.present(), self.outcome(replace=replace), force or self._choices.forced
                 SecretDelivery(self._connection, old, new, self._dialogue.tell, force=forced).commit(
@@ -548,7 +548,7 @@ class Workspace:
         """
         from hashell.client.cluster_selection import LiveSource
         from hashell.model.query import CibQuery
-        from hashell.model.timeout_safety_checks import TimingSettings, read_settings
+        from hashell.model.split_brain_timeout_checks import TimingSettings, read_settings
 
         if not isinstance(cluster.source, LiveSource):
             return

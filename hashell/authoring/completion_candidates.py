@@ -10,8 +10,8 @@ from hashell.model.cib.node_kinds import NodeKind, remote_nodes
 
 if TYPE_CHECKING:
     from hashell.grammar.agent_metadata import AgentDirectory
-    from hashell.grammar.cib_object_access import Cib
     from hashell.grammar.cib_object_rendering import Configuration
+    from hashell.grammar.editable_cib import Cib
 
 
 @dataclass(frozen=True)
@@ -53,7 +53,7 @@ def templates(cib: Cib) -> list[Candidate]:
 
 
 def _objects(cib: Cib, *tags: str) -> list[Candidate]:
-    from hashell.grammar.cib_object_access import object_id
+    from hashell.grammar.editable_cib import object_id
     from hashell.grammar.syntax_tree import keyword_of
 
     return [Candidate(object_id(e), keyword_of(e)) for e in cib.objects() if not tags or e.tag in tags]

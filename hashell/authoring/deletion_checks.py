@@ -8,7 +8,7 @@ from lxml import etree
 
 from hashell.client.diagnostics import failed
 from hashell.grammar.syntax_tree import RESOURCES
-from hashell.model.lease_policy.unclean_nodes import is_member
+from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.values.scalars import is_true
 
 Element = etree._Element

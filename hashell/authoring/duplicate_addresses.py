@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from hashell.grammar.checks.addresses import find_virtual_ips
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.diagnostics import CheckError
-from hashell.model.lease_policy.failover_before_fencing import running_histories
+from hashell.model.fencing_lease_policy.failover_before_fencing import running_histories
 
 
 def check_duplicate_addresses(before: Configuration, after: Configuration) -> Iterator[CheckError]:

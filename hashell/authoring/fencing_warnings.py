@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from hashell.client.fencing.coverage import fencing_gap_warnings_for_edit
-from hashell.grammar.cib_object_access import Cib, object_id
+from hashell.client.fencing.unfenceable_nodes import fencing_gap_warnings_for_edit
 from hashell.grammar.diagnostics import CheckWarning
+from hashell.grammar.editable_cib import Cib, object_id
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.query.fencing import find_fence_devices, is_fencing_enabled
 

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from hashell.client.fencing.device_check import FenceTest
     from hashell.client.fencing.history import FencingEvent
     from hashell.client.undo.history_file import Record
-    from hashell.grammar.cib_object_access import Cib
+    from hashell.grammar.editable_cib import Cib
     from hashell.stack.wire.cib.storage_error_report import StorageReport
 
 # How many times a change is attempted when it conflicts with concurrent changes.
@@ -148,7 +148,7 @@ class Cluster(ABC):
         To save a query, pass an already fetched CIB as `read`. That CIB is not copied, so `edit` must not modify it in
         place. Instead, `edit` must assign a new document to its argument's `root`.
         """
-        from hashell.grammar.cib_object_access import Cib
+        from hashell.grammar.editable_cib import Cib
 
         old = await self.cib() if read is None else read
         cib = Cib(copy.deepcopy(old) if read is None else old)

@@ -21,7 +21,7 @@ async def open_file(source: FileSource) -> Cluster:
     This coroutine never suspends, so it can be run without an event loop.
     """
     if is_crm_file(source.path):
-        from hashell.client.crm_config_file_backend import CrmFile
+        from hashell.client.crm_syntax_file_backend import CrmFile
 
         return await CrmFile.open(source)
     from hashell.client.cib_file import CibFile

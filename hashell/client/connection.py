@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from hashell.client.cluster_backend_interface import Cluster
     from hashell.client.cluster_selection import Source
     from hashell.client.event_loop_thread import LoopThread
-    from hashell.grammar.cib_object_access import Cib
+    from hashell.grammar.editable_cib import Cib
 
 T = TypeVar("T")
 
@@ -158,7 +158,7 @@ class Connection:
 
     def cib(self) -> Cib:
         """Return the current CIB."""
-        from hashell.grammar.cib_object_access import Cib
+        from hashell.grammar.editable_cib import Cib
 
         return Cib(self.result_of(self.cluster().cib()))
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from hashell.lightclass import dataclass
 from hashell.model.node_loss_timeouts import CMAP_KEYS, RingTiming
-from hashell.model.timeout_safety_checks import NodeTiming, SbdDisk, TimingSettings, UnsafeTiming, find_hazards
+from hashell.model.split_brain_timeout_checks import NodeTiming, SbdDisk, TimingSettings, UnsafeTiming, find_hazards
 from hashell.model.values.durations import milliseconds
 from hashell.settings import NodeSettings
 from hashell.stack.watchdog import sbd

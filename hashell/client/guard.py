@@ -23,7 +23,7 @@ from hashell.client.cluster_factory import open_cluster
 from hashell.client.cluster_selection import LiveSource
 from hashell.client.diagnostics import ChangedSince, failed
 from hashell.client.undo.reversible_config_diff import Change, change_between, revert_changes
-from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import parse

@@ -24,7 +24,6 @@ from hashell.client.cib_persistence_errors import (
 )
 from hashell.client.cluster_backend_interface import Cluster
 from hashell.client.cluster_selection import LiveSource, embedded_dir, embedded_nodes
-from hashell.client.connection_failover import wait_for_fencing_result
 from hashell.client.diagnostics import (
     CibInvalid,
     Conflict,
@@ -37,9 +36,10 @@ from hashell.client.diagnostics import (
 )
 from hashell.client.fencing.device_check import FenceTest, probe_device
 from hashell.client.fencing.history import FencingEvent
-from hashell.client.pending_operations import describe_pending_operations
+from hashell.client.pending_resource_operations import describe_pending_operations
 from hashell.client.per_object_cib_requests import CibCommand, cib_commands, is_acl_filtered
-from hashell.client.remote_node_routing import host_of, is_remote
+from hashell.client.reconnection_to_peer_node import wait_for_fencing_result
+from hashell.client.remote_connection_host_lookup import host_of, is_remote
 from hashell.client.resource_history import HistoryPlace, find_cleaned_failures, find_histories, select_deletable
 from hashell.model.cib import patchset
 from hashell.model.cib.document import CallOption, Rc, move_to_new_document, rc_text, shallow_copy
@@ -47,7 +47,7 @@ from hashell.model.cib.feature_set import TRANSACTIONS, is_feature_set_at_least,
 from hashell.model.cib.version import FEATURE_SET, CibVersion
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.model.lease_policy.unclean_nodes import is_member
+from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.operation.history import is_failure
 from hashell.model.text.xml_format import xpath_literal
 from hashell.settings import NodeSettings
@@ -616,7 +616,7 @@ class LiveCluster(Cluster):
             where, installed = str(self.source), not self.settings.embedded and is_real_tool("pacemakerd")
             installed = installed and not _OURS_AT_BOOT.is_symlink()
             from hashell.client.host_command_runner import in_cluster
-            from hashell.client.voter_detection import nodes_to_ask
+            from hashell.client.quorum_only_node_detection import nodes_to_ask
 
             ask, member = nodes_to_ask(self.settings), in_cluster(self.settings)
             embedded = not (ask or member) and bool(embedded_nodes(embedded_dir(os.environ)))

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator
 from lxml import etree
 
 from hashell.client.diagnostics import failed
-from hashell.client.remote_node_routing import host_of
+from hashell.client.remote_connection_host_lookup import host_of
 from hashell.lightclass import dataclass
 from hashell.model.cib.node_kinds import NodeKind, remote_nodes
 from hashell.model.operation.history import was_active

@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from hashell.client.pending_operations import describe_pending_operations
+from hashell.client.pending_resource_operations import describe_pending_operations
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

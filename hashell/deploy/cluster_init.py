@@ -22,18 +22,18 @@ from hashell.client.host_command_runner import (
     read_local_conf,
     this_host,
 )
-from hashell.deploy import node_control
+from hashell.deploy import node_start_and_stop
 from hashell.deploy.config_file_backups import archive_cib_directory, back_up_file
 from hashell.deploy.corosync import conf_updates
 from hashell.deploy.corosync.conf_validation import validate_conf
+from hashell.deploy.corosync.initial_token_timeout import choose_initial_token
 from hashell.deploy.corosync.quorum_device import server_setup_step, strip_login
-from hashell.deploy.corosync.token_choice import choose_initial_token
+from hashell.deploy.host_setup import ssh_keys
+from hashell.deploy.host_setup.ip_address_checks import address_in_same_subnet, check_address_free, find_local_address
+from hashell.deploy.host_setup.systemd_and_firewall_setup import NODE_SECONDS, START, enable_running, prepare
 from hashell.deploy.init_and_join_options import Options
 from hashell.deploy.local_cluster_interface import LocalCluster, cluster_property
-from hashell.deploy.machines import ssh_keys
-from hashell.deploy.machines.ip_address_checks import address_in_same_subnet, check_address_free, find_local_address
-from hashell.deploy.machines.systemd_and_firewall_setup import NODE_SECONDS, START, enable_running, prepare
-from hashell.deploy.node_control import is_cluster_running
+from hashell.deploy.node_start_and_stop import is_cluster_running
 from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.sbd import rollout
 from hashell.deploy.sbd.host_operations import disable_if_unconfigured
@@ -321,7 +321,7 @@ def _announce(text: CorosyncText, options: Options, tell: ProgressCallback) -> N
 
 def first_start(running: LocalCluster, options: Options, tell: ProgressCallback) -> ExitCode:
     """Start and enable the local node, and set the initial properties of a new cluster."""
-    node_control.start(tell)
+    node_start_and_stop.start(tell)
     code = running.settle()
     enable_running(tell, this_host())
     if cluster_property(running, "stonith-enabled") is None:

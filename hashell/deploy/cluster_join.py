@@ -28,19 +28,19 @@ from hashell.client.host_command_runner import (
     read_local_conf,
     this_host,
 )
-from hashell.deploy import node_control
+from hashell.deploy import node_start_and_stop
 from hashell.deploy.config_file_backups import archive_cib_directory, back_up_file
 from hashell.deploy.corosync import certificates, conf_updates
 from hashell.deploy.corosync.conf_validation import validate_conf
-from hashell.deploy.corosync.token_choice import can_have_lease
+from hashell.deploy.corosync.initial_token_timeout import can_have_lease
+from hashell.deploy.host_setup import ssh_keys
+from hashell.deploy.host_setup.ip_address_checks import find_local_address, is_reachable
+from hashell.deploy.host_setup.scheduling_latency import choose_token_timeout, measure_latency
+from hashell.deploy.host_setup.systemd_and_firewall_setup import enable_running, prepare
 from hashell.deploy.init_and_join_options import Options
 from hashell.deploy.local_cluster_interface import LocalCluster
-from hashell.deploy.machines import ssh_keys
-from hashell.deploy.machines.ip_address_checks import find_local_address, is_reachable
-from hashell.deploy.machines.scheduling_latency import choose_token_timeout, measure_latency
-from hashell.deploy.machines.systemd_and_firewall_setup import enable_running, prepare
-from hashell.deploy.node_control import is_cluster_running
-from hashell.deploy.node_list_lock import lock_node_list
+from hashell.deploy.lock_for_nodelist_changes import lock_node_list
+from hashell.deploy.node_start_and_stop import is_cluster_running
 from hashell.deploy.progress_events import ProgressCallback, note
 from hashell.deploy.sbd import host_operations as sbdmachine
 from hashell.deploy.sbd import rollout
@@ -415,7 +415,7 @@ def _undo_peer_update(joining: JoinTarget) -> None:
 def _start(running: LocalCluster, joining: JoinTarget, tell: ProgressCallback) -> ExitCode:
     try:
         if not is_cluster_running(NodeSettings()):
-            node_control.start(tell)
+            node_start_and_stop.start(tell)
         code = ExitCode.OK if joining.voter else settle(tell, running)
     except BaseException:
         with suppress(HashellError):  # the rollback follows and reports its own failures

@@ -11,7 +11,7 @@ from pathlib import Path
 from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
 from hashell.client.host_command_runner import Host, last_line
-from hashell.deploy.machines.systemd_and_firewall_setup import NODE_SECONDS, RELEASE_UNITS, UNIT
+from hashell.deploy.host_setup.systemd_and_firewall_setup import NODE_SECONDS, RELEASE_UNITS, UNIT
 from hashell.deploy.progress_events import ProgressCallback, mark_changed, note, warn
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError

@@ -13,11 +13,11 @@ from hashell.client.undo.history_file import FORGET
 from hashell.deploy.config_file_backups import BUNDLE_PATH, archive_cib_directory
 from hashell.deploy.corosync import conf_updates
 from hashell.deploy.corosync.conf_validation import hosts_in_conf, validate_conf
+from hashell.deploy.corosync.initial_token_timeout import plan_short_token_warning
 from hashell.deploy.corosync.removed_node_detection import detect_removal
-from hashell.deploy.corosync.token_choice import plan_short_token_warning
+from hashell.deploy.host_setup.systemd_and_firewall_setup import RELEASE_UNITS, UNIT, run_hashell_on
 from hashell.deploy.local_cluster_interface import LocalCluster
-from hashell.deploy.machines.systemd_and_firewall_setup import RELEASE_UNITS, UNIT, run_hashell_on
-from hashell.deploy.node_list_lock import lock_node_list
+from hashell.deploy.lock_for_nodelist_changes import lock_node_list
 from hashell.deploy.peer_cib_download import PeerCib, fetch_peer_cib
 from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.sbd import host_operations as sbdmachine

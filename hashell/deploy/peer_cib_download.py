@@ -8,7 +8,7 @@ from contextlib import suppress
 from lxml import etree
 
 from hashell.client.host_command_runner import Host
-from hashell.deploy.machines.systemd_and_firewall_setup import run_hashell_on
+from hashell.deploy.host_setup.systemd_and_firewall_setup import run_hashell_on
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import parse

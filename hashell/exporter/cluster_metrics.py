@@ -19,7 +19,7 @@ from hashell.status.node_and_resource_metrics import Metrics, collect_metrics
 if TYPE_CHECKING:
     from lxml import etree
 
-    from hashell.status.crm_mon.report_input import Facts
+    from hashell.status.crm_mon.cluster_state_for_report import Facts
     from hashell.status.membership.ring_status import RingView, Votes
 
 PREFIX = "ha_cluster_"

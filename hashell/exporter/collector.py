@@ -14,9 +14,9 @@ from hashell.client.cluster_factory import open_cluster
 from hashell.client.cluster_selection import LiveSource, Source
 from hashell.exporter import drbd, sbd_metrics
 from hashell.exporter.cluster_metrics import PREFIX, corosync_families, pacemaker_families
-from hashell.exporter.storage_tool_runner import find_program
+from hashell.exporter.sbd_and_drbdsetup_runner import find_program
 from hashell.model.diagnostics import HashellError
-from hashell.status.crm_mon.report_input import gather
+from hashell.status.crm_mon.cluster_state_for_report import gather
 from hashell.status.listing.display_options import Display
 from hashell.status.membership.status_collector import read_ring
 

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from prometheus_client.core import GaugeMetricFamily
 
 from hashell.exporter.cluster_metrics import PREFIX
-from hashell.exporter.storage_tool_runner import read_output
+from hashell.exporter.sbd_and_drbdsetup_runner import read_output
 from hashell.stack.watchdog.sbd import read_variables
 from hashell.stack.watchdog.sbd_config_file import split_devices
 

@@ -10,7 +10,7 @@ import copy
 from lxml import etree
 
 from hashell.grammar.agent_metadata import AgentDirectory, NoAgents, resolve_provider
-from hashell.grammar.cib_object_access import Cib, object_id
+from hashell.grammar.editable_cib import Cib, object_id
 from hashell.grammar.parse.fast_path import is_round_trip_safe
 from hashell.grammar.parse.parser import CrmParser
 from hashell.grammar.render.attribute_sets_and_rules import RenderedStatement, Style

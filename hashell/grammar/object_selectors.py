@@ -9,9 +9,9 @@ import fnmatch
 
 from lxml import etree
 
-from hashell.grammar.cib_object_access import object_id
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.diagnostics import NoSuchObject, ObjectFault
+from hashell.grammar.editable_cib import object_id
 from hashell.grammar.syntax_tree import KEYWORDS, REFERENCES, keyword_of
 from hashell.model.cib.three_way_merge import are_elements_equal
 from hashell.model.diagnostics import HashellError

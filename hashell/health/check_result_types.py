@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 
-from hashell.model.commands_in_error_hints import commands_in
+from hashell.model.command_rewriting_in_hints import commands_in
 
 
 class State(StrEnum):

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from hashell.client.cluster_selection import LiveSource
 from hashell.client.connection import Connection
-from hashell.client.voter_detection import nodes_to_ask
+from hashell.client.quorum_only_node_detection import nodes_to_ask
 from hashell.deploy.corosync.removed_node_detection import detect_local_removal
 from hashell.health import (
     cib_checks,
@@ -21,7 +21,7 @@ from hashell.health.check_result_types import Check, Report, State
 from hashell.health.cluster_snapshot import Context, Scope
 from hashell.health.host_prerequisites import is_about_cib_directory
 from hashell.model.diagnostics import HashellError
-from hashell.status.membership.error_translation import translate_errors
+from hashell.status.membership.daemon_errors_as_diagnostics import translate_errors
 
 #: By the id under which a check is reported if it cannot be completed.
 _CHECKS: Mapping[str, Callable[[Context], Iterable[Check]]] = {

@@ -12,8 +12,8 @@ from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.model.unresponsive_daemons import EXECUTOR
 from hashell.status.allowed_nodes_per_resource import find_missing_replicas
 from hashell.status.dashboard.cib_storage_problems import RECHECK
-from hashell.status.dashboard.dc_wait_messages import PENDING
 from hashell.status.dashboard.informational_notices import notices_of
+from hashell.status.dashboard.notices_about_dc_delays import PENDING
 from hashell.status.dashboard.problem_dataclass import Problem
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.membership.fencing_lease_status import uses_dlm

@@ -11,7 +11,7 @@ from hashell.client.host_command_runner import Host, last_line, map_hosts
 from hashell.client.secrets.inventory import OK, Inventory, find_holders
 from hashell.client.secrets.node_discovery import Nodes
 from hashell.deploy.corosync.conf_drift import detect_conf_drift
-from hashell.deploy.migration import version_skew
+from hashell.deploy.rolling_upgrade import version_skew
 from hashell.health.check_result_types import Check, State, conclude
 from hashell.health.cluster_snapshot import Context
 from hashell.model.cib.secret_references import required_secrets

@@ -11,8 +11,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 from hashell.client.cluster_factory import open_cluster
 from hashell.client.cluster_selection import LiveSource, Source
-from hashell.client.fencing.coverage import device_users
 from hashell.client.fencing.devices import FenceDevice, NodeFencing, fencing_of_nodes
+from hashell.client.fencing.unfenceable_nodes import device_users
 from hashell.client.host_command_runner import Host, last_line
 from hashell.health.check_result_types import Check, State, conclude
 from hashell.health.cluster_snapshot import Context

@@ -9,7 +9,7 @@ from shlex import quote
 from typing import TYPE_CHECKING, NamedTuple
 
 from hashell.grammar.checks.addresses import may_have_unknown_interfaces
-from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.editable_cib import Cib
 from hashell.health.check_result_types import Check, State
 from hashell.health.drbd import build_handler_test
 from hashell.model.query import CibQuery

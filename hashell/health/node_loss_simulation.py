@@ -6,8 +6,8 @@ import time
 from collections.abc import Iterator
 from copy import deepcopy
 
-from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit.node_attributes_and_removal import set_node_attribute
+from hashell.grammar.editable_cib import Cib
 from hashell.health.check_result_types import Check, State, conclude
 from hashell.health.cluster_snapshot import Context
 from hashell.model.values.ids import base_name

@@ -20,7 +20,7 @@ from hashell.model.query import CibQuery
 from hashell.model.values.durations import milliseconds
 from hashell.status.dashboard.status_from_cib import read_board, read_node_state
 from hashell.status.dashboard.status_model import Board
-from hashell.status.membership.error_translation import translate_errors
+from hashell.status.membership.daemon_errors_as_diagnostics import translate_errors
 from hashell.status.membership.membership_queries import cancel_wait_for_all, quorum, read_membership, voters_of
 from hashell.status.membership.peer_diagnosis import inspect_absent_nodes
 from hashell.status.simulation.transition_preview import plan_of

@@ -84,7 +84,7 @@ class Diagnostic(Message):
         return self.says.format_map(_Fields(self))
 
     def remedy(self) -> str:
-        """Return a one-sentence remedy with any commands in backticks (see `commands_in_error_hints`), or ''."""
+        """Return a one-sentence remedy with any commands in backticks (see `command_rewriting_in_hints`), or ''."""
         return self.helps.format_map(_Fields(self))
 
     def __str__(self) -> str:

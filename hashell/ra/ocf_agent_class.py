@@ -21,9 +21,9 @@ from hashell.ra.exec_errors import explain_exec_error, is_script
 from hashell.settings import NodeSettings
 
 if TYPE_CHECKING:
-    from hashell.ra.address.virtual_ip_action_dispatch import AddressDispatcher
     from hashell.ra.orphaned_processes import AgentRecord
     from hashell.ra.subprocess_runner import RunningProcess
+    from hashell.ra.virtual_ip.virtual_ip_action_dispatch import AddressDispatcher
 
 METADATA_TIMEOUT = 30.0
 _METADATA_LIMIT = 4 * 1024 * 1024

@@ -24,9 +24,9 @@ from hashell.server.responses import HttpError, encode_json
 from hashell.stack.wire.pacemaker.unix_accounts import unix_groups
 from hashell.status.dashboard.acl_filter import has_history
 from hashell.status.dashboard.cluster_snapshot import Snapshot
-from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.hung_controller import with_hung_controller
 from hashell.status.dashboard.status_from_cib import with_daemon_state
+from hashell.status.dashboard.status_from_daemons import DaemonState
 from hashell.status.live.event_log import ObservedEvents
 from hashell.status.live.snapshot_reader import Reader
 

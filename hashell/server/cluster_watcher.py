@@ -14,7 +14,7 @@ from hashell.server.monotonic_clock import read_clock
 from hashell.server.resource_role_polling import DAEMON_ERRORS
 from hashell.server.responses import HttpError
 from hashell.stack.wire.corosync.ipc_clients import VotequorumClient
-from hashell.status.dashboard.daemon_state import DaemonState, query_daemon_state
+from hashell.status.dashboard.status_from_daemons import DaemonState, query_daemon_state
 from hashell.status.membership.membership_queries import connected
 
 #: The status is stale if the CIB manager or the membership daemon has not answered for this many seconds.

@@ -15,7 +15,7 @@ from hashell.client.diagnostics import failed
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.server.access_tokens import Token, TokenStore, default_token_file
-from hashell.server.argument_parsers import build_parser, build_token_parsers
+from hashell.server.command_line_parsers import build_parser, build_token_parsers
 from hashell.stack.safe_python_launcher import install_command
 
 _LIBRARIES = ("aiohttp", "prometheus_client")

@@ -21,8 +21,8 @@ from hashell.server.access_tokens import WRITE
 from hashell.server.acl_filtered_status import View, refuse_without_acls
 from hashell.server.authentication import Authenticator, Caller, is_same_secret, require_login
 from hashell.server.cluster_watcher import Watcher
-from hashell.server.load_balancer_checks import RoleGate
 from hashell.server.responses import HttpError, convert_error
+from hashell.server.role_checks_for_balancers import RoleGate
 
 T = TypeVar("T")
 

@@ -14,8 +14,8 @@ import time
 from hashell.model.cib.document import CallOption, move_to_new_document
 from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
-from hashell.server.load_balancer_checks import Observation, RoleGate
 from hashell.server.monotonic_clock import read_clock
+from hashell.server.role_checks_for_balancers import Observation, RoleGate
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib.client import CibClient, CibError
 from hashell.stack.wire.corosync.ipc_clients import CmapClient, CorosyncError, VotequorumClient

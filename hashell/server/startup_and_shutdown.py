@@ -16,9 +16,9 @@ from hashell.server.app import create_app, create_checks_app
 from hashell.server.authentication import Authenticator
 from hashell.server.cluster_watcher import Watcher
 from hashell.server.listener import listen
-from hashell.server.load_balancer_checks import RoleGate
 from hashell.server.request_context import Services
 from hashell.server.resource_role_polling import monitor_roles
+from hashell.server.role_checks_for_balancers import RoleGate
 
 
 async def serve(options: argparse.Namespace, source: LiveSource, store: TokenStore) -> None:

@@ -23,11 +23,11 @@ from hashell.model.text.spelling_suggestions import closest_match
 from hashell.shell.command_options import FORM, find_form
 from hashell.shell.command_results import Work, report_change, report_errors, run_and_wait
 from hashell.shell.command_suggestions import find_at_other_levels
-from hashell.shell.command_types import Command, Level, iter_unique_levels, load_handler
+from hashell.shell.command_table_classes import Command, Level, iter_unique_levels, load_handler
 from hashell.shell.diagnostics import AmbiguousCommand, BadOption, UnknownCommand, WrongArguments
 from hashell.shell.output import format_table
 from hashell.shell.session import Session
-from hashell.shell.standalone_subcommands import format_program_help
+from hashell.shell.subcommands_with_own_parsers import format_program_help
 
 HELP = ("help", "?", "-h", "--help", "ls")
 _UP = ("up", "end", "back")

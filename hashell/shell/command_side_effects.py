@@ -14,7 +14,7 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.shell_command_side_effects import CommandTraits
 from hashell.shell.command_dispatch import HELP, find_child, is_navigation
 from hashell.shell.command_options import CONFIRM, find_form
-from hashell.shell.command_types import Command, Level
+from hashell.shell.command_table_classes import Command, Level
 from hashell.shell.session import Session
 
 # With this option, a command that needs confirmation affects the whole cluster.

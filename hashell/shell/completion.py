@@ -17,10 +17,10 @@ from hashell.shell.command_options import (
     is_option,
     parse_arguments,
 )
-from hashell.shell.command_types import Argument, Command, Level
+from hashell.shell.command_table_classes import Argument, Command, Level
 from hashell.shell.completion_values import SessionValues
 from hashell.shell.global_options import GLOBAL_OPTIONS
-from hashell.shell.standalone_subcommands import PROGRAMS
+from hashell.shell.subcommands_with_own_parsers import PROGRAMS
 
 _COMMON = (
     ("help", "show help for a command"),

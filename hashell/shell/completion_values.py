@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from hashell.authoring.completion_candidates import Candidate, candidates_from_config, templates
 from hashell.authoring.example_configs import EXAMPLES
 from hashell.client.on_disk_cib_reader import read_member_cib
-from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import HashellError
 
 if TYPE_CHECKING:

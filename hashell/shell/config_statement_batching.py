@@ -56,8 +56,8 @@ def _apply_valid_prefix(session: Session, lines: deque[LogicalLine], *, may_undo
     """
     from hashell.authoring.cib_working_copy import UNDO_DEPTH
     from hashell.grammar.checks.order_cycles import list_order_cycles
-    from hashell.grammar.cib_object_access import Cib
     from hashell.grammar.edit.statements_to_cib import create_in_order
+    from hashell.grammar.editable_cib import Cib
 
     space = session.working_copy
     count = len(lines) - (UNDO_DEPTH if may_undo else 0)

@@ -11,8 +11,8 @@ from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import SECRET_NAMES, redact_named_values
 from hashell.model.values.regular_expressions import PatternError
+from hashell.shell.command_definitions.report_command_help import REPORT_OPTIONS, REPORT_USAGE
 from hashell.shell.command_options import Arguments
-from hashell.shell.commandtable.report_command_help import REPORT_OPTIONS, REPORT_USAGE
 from hashell.shell.diagnostics import WrongArguments
 from hashell.status.time_formats import parse_time
 

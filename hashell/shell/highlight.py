@@ -9,7 +9,7 @@ from hashell.authoring.highlighting import ClusterLookup, LineHighlighter, Span,
 from hashell.grammar.tokenizer import Word
 from hashell.model.text.spelling_suggestions import closest_match
 from hashell.shell.command_dispatch import strip_program_name
-from hashell.shell.command_types import Command, Level
+from hashell.shell.command_table_classes import Command, Level
 from hashell.shell.pcs_equivalents import find_equivalent
 
 _COMMON = ("up", "end", "back", "quit", "bye", "exit", "cd", "ls", "help", "?")  # fmt: skip

@@ -13,8 +13,8 @@ from hashell.client.connection import Connection
 from hashell.client.diagnostics import HostChanged, Note, Warned
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import Diagnostic, HashellError, printable
-from hashell.shell.command_types import Level
-from hashell.shell.commandtable.root import root_level
+from hashell.shell.command_definitions.root import root_level
+from hashell.shell.command_table_classes import Level
 from hashell.shell.diagnostics import NotConfirmed
 from hashell.shell.output import Output
 from hashell.shell.preferences import Preferences
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from hashell.api.requested_states import Goal
     from hashell.authoring.cib_working_copy import Workspace, WorkspaceOptions
     from hashell.status.history.history_files import Records
-    from hashell.status.simulation.simulated_cib_status import TrialStatus
+    from hashell.status.simulation.editable_status_copy import TrialStatus
 
 
 @dataclass

@@ -15,7 +15,7 @@ from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_fence_device
 from hashell.model.text.input_limits import MAX_XML_BYTES, read_stream
 from hashell.model.values.scalars import boolean
-from hashell.shell.extra_simulate_options import add_analysis_options, print_analysis, wants_analysis
+from hashell.shell.analysis_options_for_simulate import add_analysis_options, print_analysis, wants_analysis
 from hashell.stack.size_limited_reads import read_file
 
 if TYPE_CHECKING:
@@ -189,7 +189,7 @@ def _find_crm_file(name: str) -> Path | None:
 def _load_crm_file(path: Path) -> _Element:
     """Return the CIB for a .crm file, with all nodes online and all resources started."""
     from hashell.client.cluster_selection import FileSource
-    from hashell.client.crm_config_file_backend import CrmFile
+    from hashell.client.crm_syntax_file_backend import CrmFile
     from hashell.status.simulation.hypothetical_cluster import as_if_started
 
     cib, names = as_if_started(CrmFile(FileSource(path)).read())

@@ -8,7 +8,7 @@ from hashell.client.cluster_selection import LiveSource
 from hashell.client.fencing_and_ticket_timeouts import TimingReport, check_timing
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
-from hashell.model.timeout_safety_checks import TimingSettings, read_settings
+from hashell.model.split_brain_timeout_checks import TimingSettings, read_settings
 from hashell.shell.session import Session
 
 

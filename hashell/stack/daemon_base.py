@@ -23,7 +23,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.daemon_process_setup import log_level
 from hashell.stack.internal_errors import guard_core
-from hashell.stack.io_request_types import (
+from hashell.stack.state_machine_outputs import (
     AckClient,
     CancelTimer,
     Effect,
@@ -37,7 +37,7 @@ from hashell.stack.io_request_types import (
 from hashell.stack.wire.access.permission_rules import Verdict
 from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.ipc.client import IpcError
-from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
+from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request
 from hashell.stack.wire.pacemaker.unix_accounts import create_user_quotas
 
 if TYPE_CHECKING:

@@ -181,7 +181,7 @@ def release_addresses(settings: NodeSettings) -> None:
     Raises HashellError if the node is running, if one of those addresses is still assigned here, or if the removal
     fails.
     """
-    from hashell.stack.lease.filter_cleanup import release
+    from hashell.stack.fencing_lease.packet_filter_removal import release
 
     startup_checks.check_not_running(settings)
     try:
@@ -195,7 +195,7 @@ def release_addresses(settings: NodeSettings) -> None:
 
 def forget_address(settings: NodeSettings, address: str) -> None:
     """Remove an address from the lease filter and print a confirmation. Raises HashellError."""
-    from hashell.stack.lease.address_removal import ForgetRefused, forget, query_live_cib
+    from hashell.stack.fencing_lease.virtual_ip_removal import ForgetRefused, forget, query_live_cib
 
     try:
         forget(address, query_live_cib(settings), settings.address_dir)

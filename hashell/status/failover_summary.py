@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass
 from hashell.model.cib.node_kinds import list_bundle_nodes
-from hashell.model.lease_policy import Coverage, Obstacle, ObstacleReason, coverage_of
-from hashell.model.lease_policy.agent_classification import Trait, trait_of
-from hashell.model.lease_policy.failover_before_fencing import active_histories
-from hashell.model.lease_policy.runtime_obstacles import (
+from hashell.model.fencing_lease_policy import Coverage, Obstacle, ObstacleReason, coverage_of
+from hashell.model.fencing_lease_policy.failover_before_fencing import active_histories
+from hashell.model.fencing_lease_policy.failover_safety_by_agent import Trait, trait_of
+from hashell.model.fencing_lease_policy.states_requiring_fencing import (
     find_active_without_lease,
     find_member_to_unfence,
     uses_unfencing,

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model.lease_policy.unclean_nodes import is_member
+from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of
 from hashell.stack.pengine.data_model import Node, Resource

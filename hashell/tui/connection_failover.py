@@ -8,13 +8,13 @@ from collections.abc import Sequence
 
 from hashell.client.cluster_selection import LiveSource
 from hashell.client.diagnostics import UNREACHABLE_CODES, Refused
-from hashell.client.voter_detection import nodes_to_ask
+from hashell.client.quorum_only_node_detection import nodes_to_ask
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.status.live.event_log import is_settled
-from hashell.tui.cluster_display_state import ClusterView
 from hashell.tui.data_sources.monitored_clusters import MonitorTarget
 from hashell.tui.data_sources.status_update_loop import SnapshotSource
+from hashell.tui.displayed_cluster_data import ClusterView
 
 # Seconds before the next endpoint is tried in parallel.
 HEAD_START = 1.5

@@ -9,14 +9,14 @@ from typing import TYPE_CHECKING
 
 from hashell.client.cluster_factory import open_cluster
 from hashell.model.diagnostics import HashellError
+from hashell.status.crm_mon.cluster_state_for_report import gather, last_known_facts
 from hashell.status.crm_mon.options import display_of
 from hashell.status.crm_mon.report import status_report
-from hashell.status.crm_mon.report_input import gather, last_known_facts
 from hashell.status.history.last_known_state import last_known
 
 if TYPE_CHECKING:
     from hashell.client.cluster_selection import Source
-    from hashell.status.crm_mon.report_input import Facts
+    from hashell.status.crm_mon.cluster_state_for_report import Facts
 
 
 def print_once(source: Source, options: argparse.Namespace, request: str) -> int:

@@ -16,7 +16,7 @@ from hashell.tui.data_sources.monitored_clusters import (
     target_for_directory,
     target_for_source,
 )
-from hashell.tui.plain.screen_reader_repl import run_plain_monitor
+from hashell.tui.screen_reader.screen_reader_repl import run_plain_monitor
 
 
 def targets_from_options(options: argparse.Namespace, source: Source) -> list[MonitorTarget]:

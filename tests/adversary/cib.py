@@ -27,9 +27,9 @@ from hashell.model.values.dates import local_now
 from hashell.stack.crmd import cluster_properties
 from hashell.stack.crmd.transition import graph
 from hashell.stack.schedulerd import daemon as schedulerd
-from hashell.stack.stonithd.configuration import read_configuration
+from hashell.stack.stonithd.fencing_config_from_cib import read_configuration
+from hashell.status.crm_mon.cluster_state_for_report import facts_of
 from hashell.status.crm_mon.report import status_report
-from hashell.status.crm_mon.report_input import facts_of
 from hashell.status.listing.display_options import Display
 from tests.adversary.limits import processor_seconds
 from tests.adversary.richcib import rich_cib

@@ -17,8 +17,8 @@ from typing import Any, Protocol
 from lxml import etree
 
 from hashell.model.text.xml_format import compact, parse
-from hashell.stack.io_request_types import Effect, SendPeer
-from hashell.stack.membership.io_request_types import DeliverCpg
+from hashell.stack.membership.state_machine_outputs import DeliverCpg
+from hashell.stack.state_machine_outputs import Effect, SendPeer
 from tests.adversary.limits import processor_seconds
 from tests.adversary.texts import EVERY
 from tests.simulation.agreement import mark

@@ -10,7 +10,7 @@ from hashell.stack.membership.cfg import messages as cfg
 from hashell.stack.membership.cfg.reload_and_shutdown_requests import ACTIVATE
 from hashell.stack.membership.cmap.messages import Keys
 from hashell.stack.membership.cpg import messages as cpg
-from hashell.stack.membership.io_request_types import SendPacket
+from hashell.stack.membership.state_machine_outputs import SendPacket
 from hashell.stack.membership.sync.messages import Barrier, ServiceBuild
 from hashell.stack.membership.totem import packets as p
 from hashell.stack.membership.totem.message_packing import (

@@ -12,7 +12,7 @@ from hashell.model.cib.document import empty_cib
 from hashell.model.cib_requests.request_processing import CibRequest, RequestContext, perform, perform_query
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib import messages
-from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
+from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request
 from tests.agenttools.test_tools import Tools, tools
 
 __all__ = ["tools"]

@@ -15,7 +15,7 @@ from hashell.ra.bundled_agents import TOOLS
 from hashell.ra.environment import tools_socket
 from hashell.settings import NodeSettings
 from hashell.stack.lrmd.agenttools_socket_activation import serve_tools
-from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
+from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request
 
 
 class Tools:

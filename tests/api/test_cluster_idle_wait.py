@@ -13,7 +13,7 @@ from lxml import etree
 from hashell.api.cluster_idle_wait import Baseline, wait_for_transition
 from hashell.api.requested_states import Goal, State
 from hashell.client.fencing.history import FencingEvent
-from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode

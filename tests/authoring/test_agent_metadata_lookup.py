@@ -16,7 +16,7 @@ from hashell.client.cluster_backend_interface import Cluster
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import CommandFailed
 from hashell.client.host_command_runner import Host
-from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.editable_cib import Cib
 from hashell.model.agent_metadata import parse_metadata
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings

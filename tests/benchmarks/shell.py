@@ -113,7 +113,7 @@ def completion(folder: Path, runs: int) -> None:
     cold = statistics.median(ours(folder, ("_complete", "hashell resource move r5"), "r1000.xml") for _ in range(runs))
     script = (
         "import sys, time; from hashell.authoring.tab_completion_cache import CompletionCache\n"
-        "from hashell.shell.commandtable.root import root_level; from hashell.shell.completion import complete\n"
+        "from hashell.shell.command_definitions.root import root_level; from hashell.shell.completion import complete\n"
         "from hashell.shell.prompt_and_completion_data import PromptReader\n"
         "from hashell.shell.session import Options, Session\n"
         "s = Session(Options()); r = PromptReader(s); k = CompletionCache(lambda: r, lambda: None)\n"

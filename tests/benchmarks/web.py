@@ -71,7 +71,7 @@ def _equip_ours(host: Host) -> None:
     shutil.copytree(peerlab.library_layer(), host.root, symlinks=True, dirs_exist_ok=True)
     # As pip does when it installs.
     host.run("python3", "-m", "compileall", "-q", peerlab.HOST_LIB, timeout=300)
-    unit = (peerlab.REPO / "hashell/deploy/machines/hashelld.service").read_text()
+    unit = (peerlab.REPO / "hashell/deploy/host_setup/hashelld.service").read_text()
     host.write("/etc/systemd/system/hashelld.service", unit)
     host.run("systemctl", "daemon-reload", check=True)
 

@@ -8,7 +8,7 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption, Rc, copy_tree
 from hashell.settings import NodeSettings
-from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
+from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request
 from tests.status.clusters import cluster
 
 

@@ -11,7 +11,7 @@ from lxml import etree
 
 from hashell.client.cluster_factory import open_cluster
 from hashell.client.cluster_selection import FileSource
-from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import HashellError
 
 CIB = (

@@ -23,9 +23,9 @@ from hashell.shell.command_dispatch import run_line, run_reporting_errors
 from hashell.shell.session import Session
 from hashell.stack.cib.storage import CibDirectory
 from hashell.stack.wire.cib.storage_error_report import StorageReport
-from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.status_from_cib import build_board
+from hashell.status.dashboard.status_from_daemons import DaemonState
 from tests.patience import DEADLINE
 from tests.stack.cib.test_daemon import DUMMY, Stack, connected, stack  # noqa: F401
 

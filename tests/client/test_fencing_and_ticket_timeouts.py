@@ -6,7 +6,7 @@ import pytest
 
 from hashell.client.fencing_and_ticket_timeouts import check_timing, parse_acquire_after
 from hashell.model.node_loss_timeouts import CONSENSUS_KEY, TOKEN_KEY
-from hashell.model.timeout_safety_checks import SbdDevice, TimingSettings
+from hashell.model.split_brain_timeout_checks import SbdDevice, TimingSettings
 from hashell.stack.watchdog import sbd
 from hashell.stack.wire.corosync.cmap import CmapType
 from tests.stack.wire.fakering import FakeRing

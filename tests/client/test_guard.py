@@ -14,7 +14,7 @@ from hashell.client.cluster_selection import LiveSource
 from hashell.client.diagnostics import failed
 from hashell.client.guard import Guard
 from hashell.client.undo.reversible_config_diff import change_between
-from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.editable_cib import Cib
 from hashell.settings import NodeSettings
 from hashell.stack.embedded.cluster import EmbeddedCluster
 from tests.status.clusters import cluster

@@ -126,7 +126,7 @@ async def test_a_voter_names_a_node_that_knows_more(
         for id, name in ((1, "node1"), (9, "node9"))
     )
     (tmp_path / "corosync.conf").write_text(f"totem {{\nversion: 2\n}}\nnodelist {{\n{nodes}}}\n")
-    monkeypatch.setattr("hashell.client.voter_detection.local_hostname", lambda: "node9")
+    monkeypatch.setattr("hashell.client.quorum_only_node_detection.local_hostname", lambda: "node9")
     settings = NodeSettings(ipc_prefix="nobody-", corosync_conf=tmp_path / "corosync.conf")
     with pytest.raises(HashellError) as refused:
         await (await open_cluster(LiveSource(settings))).cib()

@@ -7,7 +7,7 @@ from lxml import etree
 
 from hashell.client.cluster_factory import open_cluster
 from hashell.client.cluster_selection import LiveSource
-from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
+from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request
 from tests.client.manager import Manager
 
 

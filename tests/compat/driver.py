@@ -15,7 +15,11 @@ import sys
 
 import hashell
 from hashell.cli import main
-from hashell.shell.commandtable.root import root_level
+
+try:
+    from hashell.shell.command_definitions.root import root_level
+except ModuleNotFoundError:  # up to release 1.1
+    from hashell.shell.commandtable.root import root_level
 
 #: Where release 1.0.0 lists spellings that its help omits: a module of `hashell.shell.commands`, and its tables.
 TABLES = {

@@ -15,8 +15,8 @@ from typing import Any
 import pytest
 
 from hashell.model.text.xml_format import pretty
+from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_options import FORM
-from hashell.shell.commandtable.root import root_level
 from tests.hashellcommand import CIB, Result
 from tests.status.clusters import cluster
 

@@ -31,7 +31,7 @@ from hashell.stack.pengine.working_set import WorkingSet
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.status_from_cib import build_board
 from hashell.status.dashboard.status_model import Board
-from hashell.tui.rows.status_table_rows import Folds, board_columns, board_rows
+from hashell.tui.table_rows.status_table_rows import Folds, board_columns, board_rows
 from tests.conformance.scheduler_runner import cases_dir, load
 
 #: The date of every look, in epoch seconds: long after all histories.

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 import pytest
 from lxml import etree
 
-from hashell.model.lease_policy import SchedulerInputPreparer, find_covered
+from hashell.model.fencing_lease_policy import SchedulerInputPreparer, find_covered
 from hashell.model.values.dates import local_now
 from hashell.stack.pengine import Schedule, schedule
 from hashell.stack.pengine.unpack.schema_upgrade import upgrade

@@ -11,13 +11,13 @@ import pytest
 
 from hashell.client.diagnostics import failed
 from hashell.client.host_command_runner import Host, is_local_address
-from hashell.deploy import cluster_init, cluster_join, node_control
+from hashell.deploy import cluster_init, cluster_join, node_start_and_stop
 from hashell.deploy.cluster_init import conf_text, ensure_authkey
 from hashell.deploy.cluster_join import JoinTarget
 from hashell.deploy.corosync.conf_validation import validate_conf
+from hashell.deploy.host_setup.ip_address_checks import check_address_free
 from hashell.deploy.init_and_join_options import Options
 from hashell.deploy.local_cluster_interface import LocalCluster
-from hashell.deploy.machines.ip_address_checks import check_address_free
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.shell.commands.cluster.setup_options import parse_options
@@ -26,7 +26,7 @@ from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText, pa
 from hashell.stack.corosyncconf.template import generate_corosync_conf
 from hashell.status.membership.output_formats import status_json
 from hashell.status.membership.ring_status import RingView, Votes
-from tests.deploy.machines.test_systemd_and_firewall_setup import Machine
+from tests.deploy.host_setup.test_systemd_and_firewall_setup import Machine
 from tests.hashellcommand import parse_words
 
 TWO = {"node1": "192.0.2.11", "node2": "192.0.2.12"}
@@ -36,7 +36,7 @@ def test_the_reason_of_a_start_is_not_that_of_an_earlier_one(tmp_path: Path, mon
     """The journal is asked for what came since the start."""
     conf = tmp_path / "corosync.conf"
     conf.touch()
-    monkeypatch.setattr(node_control, "NodeSettings", lambda: NodeSettings(corosync_conf=conf))
+    monkeypatch.setattr(node_start_and_stop, "NodeSettings", lambda: NodeSettings(corosync_conf=conf))
     asked: list[list[str]] = []
 
     def run(words: list[str], **_: object) -> subprocess.CompletedProcess[str]:
@@ -45,9 +45,9 @@ def test_the_reason_of_a_start_is_not_that_of_an_earlier_one(tmp_path: Path, mon
         return subprocess.CompletedProcess(words, int(words[0] == "systemctl"), said, "")
 
     monkeypatch.setattr(subprocess, "run", run)
-    monkeypatch.setattr(node_control, "has_unit", lambda: True)
+    monkeypatch.setattr(node_start_and_stop, "has_unit", lambda: True)
     with pytest.raises(HashellError, match="no reason was given"):
-        node_control.start(lambda _: None)
+        node_start_and_stop.start(lambda _: None)
     assert [words[0] for words in asked[:2]] == ["systemctl", "journalctl"]
 
 
@@ -261,5 +261,5 @@ def test_another_node_has_as_long_to_start_as_its_unit_allows(monkeypatch: pytes
     monkeypatch.setattr(Host, "run", run)
     monkeypatch.setattr(cluster_init, "ensure_authkey", lambda _settings: b"key")
     cluster_init._set_up_peer(Host("beta", NodeSettings()), CorosyncText(""), Options(), lambda _event: None)
-    unit = Path(cluster_init.__file__).with_name("machines").joinpath("hashelld.service").read_text()
+    unit = Path(cluster_init.__file__).with_name("host_setup").joinpath("hashelld.service").read_text()
     assert timeouts[cluster_init.START] > int(unit.partition("TimeoutStartSec=")[2].split()[0])

@@ -19,9 +19,9 @@ from hashell.client.host_command_runner import Host
 from hashell.deploy import (
     cluster_join,
     config_file_backups,
-    node_control,
-    node_list_lock,
+    lock_for_nodelist_changes,
     node_removal,
+    node_start_and_stop,
     peer_cib_download,
 )
 from hashell.deploy.cluster_join import JoinTarget
@@ -30,7 +30,7 @@ from hashell.deploy.corosync import certificates, conf_updates, quorum_device
 from hashell.deploy.init_and_join_options import Options
 from hashell.deploy.interrupt_handling import all_or_nothing, uninterrupted
 from hashell.deploy.local_cluster_interface import LocalCluster
-from hashell.deploy.node_list_lock import lock_node_list
+from hashell.deploy.lock_for_nodelist_changes import lock_node_list
 from hashell.deploy.sbd import fence_sbd_resources, rollout
 from hashell.deploy.setup_plan import Plan, Step, execute_plan
 from hashell.model.diagnostics import Diagnostic, HashellError
@@ -175,19 +175,19 @@ def test_the_start_that_systemd_has_begun_is_broken_off(monkeypatch: pytest.Monk
 
     refused = 0
     monkeypatch.setattr(subprocess, "run", run)
-    monkeypatch.setattr(node_control, "has_unit", lambda: True)
-    monkeypatch.setattr(node_control, "running_pid", lambda _: 0)
-    monkeypatch.setattr(node_control, "is_running", lambda _: False)
-    node_control.stop(Told())
+    monkeypatch.setattr(node_start_and_stop, "has_unit", lambda: True)
+    monkeypatch.setattr(node_start_and_stop, "running_pid", lambda _: 0)
+    monkeypatch.setattr(node_start_and_stop, "is_running", lambda _: False)
+    node_start_and_stop.stop(Told())
     assert asked[0][0] == "systemctl" and asked[0][-2:] == ["stop", "hashelld.service"]
     refused = 1
     with pytest.raises(HashellError, match="cannot cancel the pending cluster start: Access denied"):
-        node_control.stop(Told())
+        node_start_and_stop.stop(Told())
 
 
 def test_the_lock_is_kept_while_a_change_is_taken_back(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The keys of a terminal go to all programs of its session."""
-    monkeypatch.setattr(node_list_lock, "_LOCK", str(tmp_path / "lock"))
+    monkeypatch.setattr(lock_for_nodelist_changes, "_LOCK", str(tmp_path / "lock"))
     opened: list[subprocess.Popen[bytes]] = []
 
     class Here(Host):
@@ -216,7 +216,7 @@ def test_a_file_that_is_cut_off_on_its_way_is_not_put_in_place(tmp_path: Path, m
 def test_a_quorum_device_is_on_all_nodes_or_on_none(
     tmp_path: Path, bundle: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(node_list_lock, "_LOCK", str(tmp_path / "lock"))
+    monkeypatch.setattr(lock_for_nodelist_changes, "_LOCK", str(tmp_path / "lock"))
     certified = Step("", lambda _: cast(None, bundle.write_bytes(b"new")))
     monkeypatch.setattr(quorum_device, "server_setup_step", lambda *_: certified)
     hosts = [Disk(tmp_path, "node1"), Disk(tmp_path, "node2", press="cat > ")]
@@ -275,7 +275,7 @@ def test_a_removal_goes_on_where_it_was_broken_off(tmp_path: Path, monkeypatch: 
 
 
 def test_who_joined_while_a_removal_waited_hears_of_it_too(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(node_list_lock, "_LOCK", str(tmp_path / "lock"))
+    monkeypatch.setattr(lock_for_nodelist_changes, "_LOCK", str(tmp_path / "lock"))
     hosts = [Disk(tmp_path, "node1"), Disk(tmp_path, "node2")]
     hosts[0].settings.corosync_conf.write_text(generate_corosync_conf("office", {**TWO, "node3": "192.0.2.13"}))
     told: list[list[str]] = []

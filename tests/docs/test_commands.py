@@ -11,9 +11,9 @@ import shlex
 import pytest
 
 from hashell.grammar.parse.parser import CrmParser
-from hashell.shell.command_types import Command, Level
-from hashell.shell.commandtable.root import root_level
-from hashell.shell.standalone_subcommands import PROGRAMS
+from hashell.shell.command_definitions.root import root_level
+from hashell.shell.command_table_classes import Command, Level
+from hashell.shell.subcommands_with_own_parsers import PROGRAMS
 from tests.docs.walkthroughs import Walkthrough
 from tests.readme.reader import PAGES as TYPED
 from tools.site.contents import REPO, manual_pages

@@ -42,6 +42,6 @@ def test_every_path_that_a_page_names_exists(page: str) -> None:
 
 
 def test_a_path_is_told_from_a_placeholder() -> None:
-    text = "see `hashell/gone.py`, (`tests/lab/`) and hashell/shell/commandtable/LEVEL.py or docs/README.md."
+    text = "see `hashell/gone.py`, (`tests/lab/`) and hashell/shell/command_definitions/LEVEL.py or docs/README.md."
     assert named(text) == {"hashell/gone.py", "tests/lab/", "docs/README.md"}
     assert not subject('"""A sentence that goes\non."""\n') and not subject("import os\n")

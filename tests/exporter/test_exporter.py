@@ -14,8 +14,8 @@ from prometheus_client.parser import text_string_to_metric_families
 from hashell.client.cluster_selection import FileSource
 from hashell.exporter.collector import ClusterCollector
 from hashell.exporter.main import main, serve
-from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit.nvpairs import set_option
+from hashell.grammar.editable_cib import Cib
 from hashell.model.text.xml_format import pretty
 from tests.status.clusters import cluster
 

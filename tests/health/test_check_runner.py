@@ -21,7 +21,7 @@ from hashell.lightclass import replace
 from hashell.stack.wire.cib.storage_error_report import StorageReport
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.status_from_cib import build_board
-from hashell.tui.data_sources.health_watch import HealthWatch
+from hashell.tui.data_sources.health_check_runner import HealthWatch
 from tests.hashellcommand import Hashell
 from tests.health.conftest import Settle
 

@@ -13,13 +13,13 @@ from lxml import etree
 
 from hashell.client.fencing.devices import FenceDevice, NodeFencing
 from hashell.client.host_command_runner import Host
-from hashell.deploy.migration.version_skew import Release
+from hashell.deploy.rolling_upgrade.version_skew import Release
 from hashell.health import cross_node_consistency, fence_devices, fencing, host_checks, network
 from hashell.health.check_result_types import Check, State
 from hashell.health.cluster_snapshot import Context
 from hashell.health.host_prerequisites import Requirement, Requirements, list_storage_requirements
 from hashell.health.mounts import list_mount_requirements
-from hashell.health.node_or_resource_checks import inspect_subject
+from hashell.health.quick_host_checks import inspect_subject
 from hashell.model.query import CibQuery
 from hashell.ra import pacemaker_tool_wrappers
 from hashell.settings import NodeSettings

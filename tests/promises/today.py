@@ -27,7 +27,7 @@ from hashell.exporter.main import build_parser as exporter
 from hashell.model.cib.feature_set import effective_feature_set
 from hashell.model.schema import schema_names
 from hashell.model.text.xml_format import pretty
-from hashell.shell.commandtable.root import root_level
+from hashell.shell.command_definitions.root import root_level
 from hashell.shell.global_options import option_names
 from hashell.shell.simulate import build_parser as simulate
 from hashell.stack.hashelld import build_parser as hashelld

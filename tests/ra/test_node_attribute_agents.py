@@ -14,7 +14,7 @@ from hashell.ra import bundled_agents
 from hashell.ra.agent_data_types import AgentId, AgentJob
 from hashell.ra.installed_agents import AgentRegistry
 from hashell.settings import NodeSettings
-from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
+from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request
 
 
 class Node:

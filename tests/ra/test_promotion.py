@@ -5,7 +5,7 @@ from __future__ import annotations
 from hashell.ra.agent_data_types import AgentId, AgentJob
 from hashell.ra.installed_agents import AgentRegistry
 from hashell.settings import NodeSettings
-from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
+from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request
 
 
 async def test_stateful_sets_its_score(settings: NodeSettings) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 
-from hashell.server.argument_parsers import build_parser, build_token_parsers
+from hashell.server.command_line_parsers import build_parser, build_token_parsers
 from hashell.server.openapi import build_document
 from hashell.server.routes import ROUTES
 

@@ -4,7 +4,7 @@ from lxml import etree
 
 from hashell.server import request_limits
 from hashell.server.acl_filtered_status import Backlog, ClusterState, ViewBuilder
-from hashell.status.dashboard.daemon_state import DaemonState
+from hashell.status.dashboard.status_from_daemons import DaemonState
 from tests.status.clusters import cluster
 
 

@@ -14,9 +14,9 @@ from hashell.server.app import create_app, create_checks_app
 from hashell.server.authentication import Authenticator
 from hashell.server.cluster_watcher import Watcher
 from hashell.server.listener import listen
-from hashell.server.load_balancer_checks import RoleGate
 from hashell.server.request_context import COOKIE, Services
 from hashell.server.responses import HttpError
+from hashell.server.role_checks_for_balancers import RoleGate
 from hashell.server.routes import ROUTES
 from hashell.settings import NodeSettings
 

@@ -8,8 +8,8 @@ import pytest
 
 from hashell.cli import PROGRAMS, main
 from hashell.settings import NodeSettings
+from hashell.shell.command_definitions.root import root_level
 from hashell.shell.commands.toplevel import status
-from hashell.shell.commandtable.root import root_level
 from tests.hashellcommand import Hashell
 
 

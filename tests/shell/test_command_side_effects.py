@@ -7,9 +7,9 @@ import shlex
 import pytest
 
 from hashell.model.shell_command_side_effects import CommandTraits
+from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_side_effects import classify_command
-from hashell.shell.command_types import iter_unique_levels
-from hashell.shell.commandtable.root import root_level
+from hashell.shell.command_table_classes import iter_unique_levels
 
 
 def meant(command: str) -> CommandTraits:

@@ -11,8 +11,8 @@ from typing import cast
 import pytest
 from lxml import etree
 
-from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit import meta_attributes, node_attributes_and_removal, nvpairs
+from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import HashellError
 from hashell.shell.commands.confirmations.maintenance_mode_exit import confirm_edit
 from hashell.shell.session import Session

@@ -10,8 +10,8 @@ import shlex
 
 import pytest
 
-from hashell.shell.command_types import Level
-from hashell.shell.commandtable.root import root_level
+from hashell.shell.command_definitions.root import root_level
+from hashell.shell.command_table_classes import Level
 from tests.lab.harness.guide import GUIDE, REPO, Step, steps
 
 _PROGRAMS = ("monitor", "exporter", "simulate", "demo")

@@ -9,7 +9,7 @@ import pytest
 from lxml import etree
 
 from hashell.status.membership.fencing_lease_status import LeaseView
-from hashell.status.simulation.cib_status_writer import Recorder, as_if_up
+from hashell.status.simulation.simulated_result_recorder import Recorder, as_if_up
 from tests.hashellcommand import Hashell
 
 

@@ -12,8 +12,8 @@ from lxml import etree
 from hashell.authoring.highlighting import first_error_span, paint
 from hashell.authoring.tab_completion_cache import CompletionCache, Snapshot
 from hashell.grammar.cib_object_rendering import Configuration
-from hashell.shell.command_types import Level
-from hashell.shell.commandtable.root import root_level
+from hashell.shell.command_definitions.root import root_level
+from hashell.shell.command_table_classes import Level
 from hashell.shell.highlight import highlight_spans
 from hashell.shell.prompt_and_completion_data import PromptReader
 from hashell.shell.session import Session

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from hashell.cli import main
-from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.editable_cib import Cib
 from hashell.model.text.input_limits import MAX_ERRORS, MAX_LINES, MAX_STATEMENT_LENGTH, InputTooLarge, read_stream
 from hashell.shell import batch_mode
 from hashell.shell.session import Session

@@ -398,8 +398,8 @@ def test_changes_of_others_are_kept_when_they_do_not_overlap() -> None:
 
 
 def test_an_order_is_no_conflict_with_other_changes() -> None:
-    from hashell.grammar.cib_object_access import Cib
     from hashell.grammar.edit import meta_attributes
+    from hashell.grammar.editable_cib import Cib
 
     own, calls = meta_attributes.set_target_role, []
 

@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 
 from hashell.client.host_command_runner import Host
-from hashell.deploy.migration.resume_state import RollingJob
+from hashell.deploy.rolling_upgrade.resume_state import RollingJob
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.shell.commands.cluster import pacemaker_migration, upgrade
+from hashell.shell.commands.cluster import migration_between_stacks, upgrade
 from tests.hashellcommand import parse_words
 
 HOSTS = [Host(name, NodeSettings()) for name in ("node1", "node2")]
@@ -28,7 +28,7 @@ BEGUN = RollingJob("hashell", ["node1", "node2"], standby=False, services=["web"
 )
 def test_wrong_words_of_migrate(words: list[str], said: str) -> None:
     with pytest.raises(HashellError, match=said):
-        pacemaker_migration._parse(parse_words("cluster migrate", words))
+        migration_between_stacks._parse(parse_words("cluster migrate", words))
 
 
 @pytest.mark.parametrize(
@@ -46,8 +46,8 @@ def test_wrong_words_of_upgrade(words: list[str], said: str) -> None:
 
 
 def ordered(words: list[str], begun: RollingJob | None = None) -> RollingJob:
-    return pacemaker_migration._build_request(
-        pacemaker_migration._parse(parse_words("cluster migrate", words)), begun, HOSTS
+    return migration_between_stacks._build_request(
+        migration_between_stacks._parse(parse_words("cluster migrate", words)), begun, HOSTS
     )
 
 

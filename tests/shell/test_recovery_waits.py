@@ -8,7 +8,7 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 
 from hashell.api.cluster_idle_wait import wait_for_transition
-from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import replace
 from hashell.model.exit_codes import ExitCode
 from hashell.shell.commands.cluster import lifecycle

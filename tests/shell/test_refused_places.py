@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from hashell.cli import main
-from hashell.deploy import node_control
+from hashell.deploy import node_start_and_stop
 from hashell.model.exit_codes import ExitCode
 from hashell.stack.wire.corosync.ipc_clients import CmapClient
 from hashell.stack.wire.ipc.client import IpcError
@@ -37,6 +37,6 @@ def test_a_node_that_runs_is_started_without_a_fault(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setenv("HASHELL_EMBEDDED_DIR", "/nonexistent")
-    monkeypatch.setattr(node_control, "running_pid", lambda _settings: 5)
+    monkeypatch.setattr(node_start_and_stop, "running_pid", lambda _settings: 5)
     assert main(["cluster", "start"]) == 0
     assert "already" in capsys.readouterr().out

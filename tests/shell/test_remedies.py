@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from hashell.client.fencing.history import FencingEvent
-from hashell.shell.commandtable.root import root_level
+from hashell.shell.command_definitions.root import root_level
 from hashell.shell.help_topics import find_topic
 from hashell.shell.session import Session
 from hashell.status.dashboard.cluster_snapshot import snapshot_of
@@ -18,7 +18,7 @@ from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.status_model import Board
 from hashell.status.membership.fencing_lease_status import LeaseView
 from tests.hashellcommand import Hashell
-from tests.model.lease_policy.test_coverage import cib, history
+from tests.model.fencing_lease_policy.test_coverage import cib, history
 from tests.status.clusters import cluster
 
 NOW = 1_700_000_100.0

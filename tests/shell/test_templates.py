@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.grammar.cib_object_access import Cib
-from hashell.shell.local_agent_calls import build_local_job
+from hashell.grammar.editable_cib import Cib
+from hashell.shell.direct_resource_agent_calls import build_local_job
 from hashell.stack.pengine.operations.parameters import parameters
 from hashell.status.simulation.transition_preview import schedule_cib
 from tests.hashellcommand import Hashell, Result

@@ -8,7 +8,7 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 from lxml import etree
 
-from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode

@@ -128,7 +128,7 @@ def test_a_stopped_embedded_cluster_is_what_is_started(
 ) -> None:
     (tmp_path / "embedded" / "cluster.json").write_text(Plan(nodes=2, port=5600, prefix="hnone.").to_json())
     monkeypatch.setattr(EmbeddedCluster, "start", _start)
-    monkeypatch.setattr("hashell.deploy.node_control.start", lambda _tell: pytest.fail("the machine"))
+    monkeypatch.setattr("hashell.deploy.node_start_and_stop.start", lambda _tell: pytest.fail("the machine"))
     monkeypatch.setattr("hashell.shell.commands.cluster.lifecycle._is_node", lambda: False)
     started = stopped("cluster", "start")
     assert started.code == 0 and "2 embedded nodes are running: node1 node2" in started.out
@@ -140,7 +140,7 @@ def test_on_a_node_of_a_real_cluster_the_machine_is_started(
     (tmp_path / "embedded" / "cluster.json").write_text(Plan(nodes=2, port=5600, prefix="hnone.").to_json())
     monkeypatch.setattr(EmbeddedCluster, "start", lambda _cluster: pytest.fail("embedded nodes"))
     monkeypatch.setattr("hashell.shell.commands.cluster.lifecycle._is_node", lambda: True)
-    monkeypatch.setattr("hashell.deploy.node_control.start", lambda _tell: None)
+    monkeypatch.setattr("hashell.deploy.node_start_and_stop.start", lambda _tell: None)
     assert stopped("cluster", "start").code == 0
 
 
@@ -152,7 +152,7 @@ def test_a_machine_in_no_cluster_is_told_how_to_begin(
     for module in (
         "hashell.client.cluster_selection",
         "hashell.client.host_command_runner",
-        "hashell.deploy.node_control",
+        "hashell.deploy.node_start_and_stop",
     ):
         monkeypatch.setattr(f"{module}.NodeSettings", lambda: own)
     for words in ("status", "cluster start", "cluster run true"):

@@ -15,9 +15,9 @@ from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.cib.document import CallOption
 from hashell.model.operation import Operation, OperationResult
 from hashell.ra.agent_data_types import AgentId
-from hashell.stack.crmd import io_request_types as fx
+from hashell.stack.crmd import state_machine_outputs as fx
 from hashell.stack.crmd.controller import Controller
-from hashell.stack.io_request_types import (
+from hashell.stack.state_machine_outputs import (
     AskCib,
     CancelTimer,
     Effect,

@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.model.lease_policy.unclean_nodes import is_member
+from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.operation import Operation, TransitionKey
-from hashell.stack.crmd.io_request_types import ExecuteOperation, InvokeScheduler
 from hashell.stack.crmd.membership.peers import JoinPhase
+from hashell.stack.crmd.state_machine_outputs import ExecuteOperation, InvokeScheduler
 from hashell.stack.crmd.wait_reasons import check_waits
-from hashell.stack.io_request_types import AskCib, Effect, SendPeer
+from hashell.stack.state_machine_outputs import AskCib, Effect, SendPeer
 from hashell.stack.wire.access.permission_rules import SHUTDOWN
 from hashell.stack.wire.attrd.messages import FEATURE_SET_ATTRIBUTE
 from hashell.stack.wire.pacemaker.envelope import payload

@@ -7,8 +7,8 @@ from dataclasses import replace
 from functools import partial
 
 from hashell.stack.corosyncconf.timing import MIN_PING_TIMEOUT_MS
-from hashell.stack.membership.io_request_types import SendPacket
 from hashell.stack.membership.state_machine import RingConfig
+from hashell.stack.membership.state_machine_outputs import SendPacket
 from hashell.stack.membership.totem.config import NET_MTU_OVERHEAD, TotemConfig
 from hashell.stack.membership.totem.packets import MCAST
 from hashell.stack.membership.transport.knet.frames import DATA

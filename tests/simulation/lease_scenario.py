@@ -14,13 +14,13 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 from hashell.model.node_loss_timeouts import compute_kernel_deadline, compute_report_delay
-from hashell.stack.io_request_types import Effect
-from hashell.stack.lease.state_machine import Lease
-from hashell.stack.membership.io_request_types import QuorumChanged
+from hashell.stack.fencing_lease.state_machine import Lease
 from hashell.stack.membership.lease_announcements.state_machine import KEYS, RingLease
 from hashell.stack.membership.state_machine import RingConfig, RingNode
+from hashell.stack.membership.state_machine_outputs import QuorumChanged
 from hashell.stack.membership.totem.config import TotemConfig
 from hashell.stack.membership.votequorum.quorum_calculation import VoteConfig
+from hashell.stack.state_machine_outputs import Effect
 from tests.simulation.network import RingNetwork
 
 TOKEN = 150

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.operation import OperationResult
-from hashell.ra.address.fencing_lease_guard import ORDERED_AT
 from hashell.ra.agent_data_types import AgentJob
+from hashell.ra.virtual_ip.fencing_lease_registration import ORDERED_AT
 from tests.simulation.disk import Disk
 from tests.simulation.replica import Replica
 from tests.simulation.sites import REPLICATED

@@ -12,7 +12,7 @@ from hashell.model.cib.version import CibVersion
 from hashell.model.cib_requests.request_processing import CibRequest as Request
 from hashell.model.cib_requests.request_processing import RequestContext, operation_kind, perform, perform_query
 from hashell.stack.crmd.state_machine_tables import State
-from hashell.stack.io_request_types import AskCib
+from hashell.stack.state_machine_outputs import AskCib
 from tests.simulation.host import ControllerHost, Machine
 from tests.simulation.remotes import RemoteMachines
 from tests.simulation.scheduler import compute

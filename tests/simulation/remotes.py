@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.operation import Operation, OperationResult
-from hashell.stack.crmd import io_request_types as fx
-from hashell.stack.io_request_types import Effect
+from hashell.stack.crmd import state_machine_outputs as fx
+from hashell.stack.state_machine_outputs import Effect
 
 if TYPE_CHECKING:
     from tests.simulation.host import ControllerHost, World

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.stack.wire.peers.rejoin_tracker import RejoinTracker
+from hashell.stack.wire.peers.peer_restart_detection import RejoinTracker
 from tests.simulation.cluster_scenario import ClusterScenario
 from tests.simulation.node import Node
 from tests.simulation.watchdogs import WatchdogScenario

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 import pytest
 
-from hashell.stack.lease.state_machine import Lease, Ring
+from hashell.stack.fencing_lease.state_machine import Lease, Ring
 from tests.simulation.lease_scenario import LeaseNetwork, Machine, run
 
 SEEDS = int(os.environ.get("HASHELL_SEEDS", "100")) // 25

@@ -6,18 +6,18 @@ from dataclasses import replace
 
 import pytest
 
-from hashell.stack.io_request_types import Effect
-from hashell.stack.membership.io_request_types import (
+from hashell.stack.membership.lease_announcements.state_machine import KEYS
+from hashell.stack.membership.state_machine import RingConfig
+from hashell.stack.membership.state_machine_outputs import (
     CpgConfchg,
     KeyChanged,
     NodelistChanged,
     QuorumChanged,
     VotesNodelist,
 )
-from hashell.stack.membership.lease_announcements.state_machine import KEYS
-from hashell.stack.membership.state_machine import RingConfig
 from hashell.stack.membership.totem.config import TotemConfig
 from hashell.stack.membership.votequorum.quorum_calculation import VoteConfig
+from hashell.stack.state_machine_outputs import Effect
 from tests.simulation.lease_scenario import LeaseNetwork
 from tests.simulation.network import RingNetwork, converged
 

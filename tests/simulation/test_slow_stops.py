@@ -7,7 +7,7 @@ from lxml import etree
 
 from hashell.model.cib.document import copy_tree
 from hashell.stack.crmd.executor.local_resource_operations import LocalExecutor
-from hashell.stack.crmd.scheduler.invocation import Scheduling
+from hashell.stack.crmd.scheduler_client.invocation import Scheduling
 from hashell.status.dashboard.informational_notices import notices_of
 from hashell.status.dashboard.status_from_cib import build_board
 from hashell.status.why.node_explanation import explain_node

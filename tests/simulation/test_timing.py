@@ -8,8 +8,8 @@ from dataclasses import replace
 import pytest
 
 from hashell.model.node_loss_timeouts import SHORTCUT_LIMIT, RingTiming
-from hashell.stack.membership.io_request_types import QuorumChanged
 from hashell.stack.membership.state_machine import RingConfig
+from hashell.stack.membership.state_machine_outputs import QuorumChanged
 from hashell.stack.membership.totem.config import TotemConfig
 from hashell.stack.membership.votequorum.quorum_calculation import VoteConfig
 from tests.simulation.lease_scenario import LeaseNetwork

@@ -178,7 +178,7 @@ def test_whoever_chooses_a_word_makes_up_no_line(log: Log) -> None:
 def test_the_shipped_rotation_loses_no_line(log: Log, tmp_path: Path) -> None:
     owner = log.path.owner() if log.path.exists() else log.path.parent.owner()
     group = log.path.parent.group()
-    text = (REPO / "hashell/deploy/machines/hashell.logrotate").read_text()
+    text = (REPO / "hashell/deploy/host_setup/hashell.logrotate").read_text()
     text = text.replace("/var/log/hashell", str(log.path.parent)).replace("hacluster haclient", f"{owner} {group}")
     if not ROOT:
         text = text.replace("su ", "# su ")

@@ -34,5 +34,5 @@ def test_the_file_that_the_daemon_reads(name: str, unit: str, in_unit: str, pres
 @pytest.mark.parametrize("unit", ["hashelld", "hashell-remoted"])
 @pytest.mark.parametrize("name", ["sbd", "pacemaker"])
 def test_the_units_read_both_directories(unit: str, name: str) -> None:
-    text = (files("hashell.deploy.machines") / f"{unit}.service").read_text()
+    text = (files("hashell.deploy.host_setup") / f"{unit}.service").read_text()
     assert "".join(f"EnvironmentFile=-{directory / name}\n" for directory in DIRECTORIES) in text

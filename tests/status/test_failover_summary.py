@@ -7,14 +7,14 @@ from dataclasses import replace
 import pytest
 from lxml import etree
 
-from hashell.status.crm_mon.report_input import facts_of
-from hashell.status.dashboard.daemon_state import DaemonState
+from hashell.status.crm_mon.cluster_state_for_report import facts_of
 from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.dashboard.status_from_daemons import DaemonState
 from hashell.status.failover_summary import changed_takeovers, takeovers
 from hashell.status.listing.display_options import Display
 from hashell.status.membership.fencing_lease_status import LeaseView
 from hashell.status.why import explain
-from tests.model.lease_policy.test_coverage import DB, DISK, HERE, SITE, cib, history
+from tests.model.fencing_lease_policy.test_coverage import DB, DISK, HERE, SITE, cib, history
 
 ALL = f"{SITE}{DISK}\n{DB}\ngroup data disk db\nprimitive ipmi1 stonith:fence_ipmilan"
 LEASE = LeaseView("held", seconds=0.26)

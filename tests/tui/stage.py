@@ -27,7 +27,7 @@ from hashell.status.membership.ring_status import LinkView, RingView, Votes
 from hashell.tui.app import Monitor
 from hashell.tui.cluster_changes.action_outcomes import ProgressCallback
 from hashell.tui.data_sources.monitored_clusters import MonitorTarget
-from hashell.tui.typeahead import TypeAhead
+from hashell.tui.keystroke_buffering import TypeAhead
 from tests.patience import DEADLINE
 from tests.status.clusters import cluster
 

@@ -17,9 +17,9 @@ from textual.worker import WorkerFailed
 from hashell.client.cluster_selection import FileSource
 from hashell.model.text.xml_format import pretty
 from hashell.status.why.troubleshooting_reports import DetailReport
-from hashell.tui.actions import read_only_actions
 from hashell.tui.app import Monitor
 from hashell.tui.data_sources.monitored_clusters import parse_target
+from hashell.tui.key_handlers import read_only_actions
 from hashell.tui.screens.object_details import StoryView
 from hashell.tui.startup import build
 from hashell.tui.widgets.grid import Grid
@@ -249,7 +249,7 @@ async def test_slow_computations_do_not_block_the_screen(monkeypatch: pytest.Mon
     def slowly(*_: object) -> None:
         asyncio.run_coroutine_threadsafe(gate.wait(), loop).result()
 
-    monkeypatch.setattr("hashell.tui.actions.read_only_actions.lose_node", slowly)
+    monkeypatch.setattr("hashell.tui.key_handlers.read_only_actions.lose_node", slowly)
     async with stage.open() as (app, pilot):
         app.grid().go_to("(nodes)", "node1")
         await press(pilot, "w", "down")

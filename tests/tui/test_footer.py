@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 import pytest
 
-from hashell.tui.editor.key_bindings import COMMANDS as OF_THE_STUDIO
+from hashell.tui.config_editor.key_bindings import COMMANDS as OF_THE_STUDIO
 from hashell.tui.key_bindings import COMMANDS, Command, commands_for_tab
 from hashell.tui.panes.header import footer_text
 

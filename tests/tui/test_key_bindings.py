@@ -17,8 +17,8 @@ from hashell.status.history.history_files import stored_records
 from hashell.status.history.scheduler_input_replay import Replay
 from hashell.tui.app import Monitor
 from hashell.tui.cluster_changes.action_outcomes import ProgressCallback
-from hashell.tui.editor.graph_and_fencing_screens import FencingScreen
-from hashell.tui.editor.screen import Studio
+from hashell.tui.config_editor.graph_and_fencing_screens import FencingScreen
+from hashell.tui.config_editor.screen import Studio
 from hashell.tui.history.history_screen import PastView
 from hashell.tui.key_bindings import COMMANDS, TABS, help_lines, replace_commands_with_keys, with_key
 from hashell.tui.screens.cluster_list import ClusterList

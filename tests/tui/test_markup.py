@@ -17,7 +17,7 @@ from hashell.tui.cluster_changes.action_outcomes import ProgressCallback
 from hashell.tui.screens.dialogs import Choose
 from hashell.tui.screens.object_details import StoryView
 from tests.status.clusters import cluster
-from tests.tui.editor.desk import shown
+from tests.tui.config_editor.desk import shown
 from tests.tui.stage import Stage, press, until
 
 SAID = "Couldn't mount device [/dev/sdb1] as [/srv]"

@@ -8,7 +8,7 @@ from textual.widgets import Label
 
 from hashell.tui.app import Monitor
 from tests.status.clusters import cluster
-from tests.tui.editor.desk import cib_file, monitor
+from tests.tui.config_editor.desk import cib_file, monitor
 from tests.tui.stage import press, rows, text_of, until
 
 

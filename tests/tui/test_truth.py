@@ -189,7 +189,7 @@ def test_what_is_starting_stands_where_problems_would() -> None:
 
 
 async def test_who_is_not_heard_is_not_said_to_have_no_problems(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("hashell.tui.cluster_display_state.problems_of", lambda board: [])
+    monkeypatch.setattr("hashell.tui.displayed_cluster_data.problems_of", lambda board: [])
     stage = Stage()
     async with stage.open() as (app, pilot):
         assert text_of(app, "#problems-line") == "no problems"

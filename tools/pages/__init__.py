@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 
 from hashell.server.openapi import build_document
-from hashell.shell.commandtable.root import root_level
+from hashell.shell.command_definitions.root import root_level
 from hashell.shell.completion_scripts import completion_script
 from tools.pages import (
     access,

@@ -11,7 +11,7 @@ from hashell.agenttools.crm_resource.queries import QUERIES
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.node_lookup import require_node
 from hashell.client.cluster_factory import open_cluster
-from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.ids import base_name

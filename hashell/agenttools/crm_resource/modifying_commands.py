@@ -11,8 +11,8 @@ from hashell.agenttools.crm_resource.queries import locate
 from hashell.agenttools.errors import ToolError
 from hashell.client.cluster_backend_interface import Cluster
 from hashell.client.cluster_selection import find_source
-from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit import meta_attributes, move_and_ban, nvpairs
+from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.ids import base_name

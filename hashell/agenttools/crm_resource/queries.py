@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from lxml import etree
 
 from hashell.agenttools.errors import ToolError
-from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.editable_cib import Cib
 from hashell.model.agent_result_codes import ExecStatus, describe_exec_status
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import pretty

@@ -7,12 +7,12 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from hashell.authoring.constraint_forms.constraint_edits import KEYWORDS
 from hashell.authoring.forms.field import Choice, Field
 from hashell.authoring.forms.option_fields import resource_options
-from hashell.grammar.cib_object_access import object_id
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.constraint_text import constraint_descriptions
 from hashell.grammar.constraint_text.constraint_fields import BY_RULE, INFINITY, NODES_WHERE
 from hashell.grammar.constraint_text.rule_expressions import BUILT_IN, DATE, DATE_TESTS, TESTS, TYPES, describe_operator
 from hashell.grammar.constraint_text.sentence_fragments import Values, key
+from hashell.grammar.editable_cib import object_id
 from hashell.grammar.syntax_tree import keyword_of
 from hashell.lightclass import dataclass
 from hashell.model.values.scores import add_scores, score, score_text

@@ -9,13 +9,13 @@ from hashell.authoring.constraint_forms import constraint_edits
 from hashell.authoring.constraint_forms.constraint_fields import slot_field
 from hashell.authoring.forms.element_form import free_id
 from hashell.authoring.forms.field import Choice, Field
-from hashell.grammar.cib_object_access import object_id
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.constraint_text.constraint_descriptions import build_sentence_fragments, sentence
 from hashell.grammar.constraint_text.constraint_fields import read_constraint_fields
 from hashell.grammar.constraint_text.crm_syntax import render_constraint
 from hashell.grammar.constraint_text.sentence_fragments import Piece, join_pieces
 from hashell.grammar.diagnostics import ObjectFault
+from hashell.grammar.editable_cib import object_id
 from hashell.grammar.render.attribute_sets_and_rules import comments_of
 from hashell.grammar.syntax_tree import CONSTRAINTS, CONTAINERS
 from hashell.lightclass import dataclass, field, replace

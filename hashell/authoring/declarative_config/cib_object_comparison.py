@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from lxml import etree
 
-from hashell.grammar.cib_object_access import Cib, object_id
+from hashell.grammar.editable_cib import Cib, object_id
 from hashell.grammar.syntax_tree import CHILD_REF, Statement, attributes
 
 Element = etree._Element

@@ -6,15 +6,15 @@ import hashlib
 from collections.abc import Sequence
 
 from hashell.authoring.declarative_config.cib_object_comparison import Key, identify, index_objects
+from hashell.authoring.declarative_config.cib_values_set_at_runtime import carry_over, list_volatile_pairs
 from hashell.authoring.declarative_config.reconciliation import remove_object
-from hashell.authoring.declarative_config.runtime_settings import carry_over, list_volatile_pairs
 from hashell.authoring.declarative_config.secret_masking import build_masked_copy, restore_secrets
 from hashell.authoring.deletion_checks import refuse_deleting_active_nodes
-from hashell.grammar.cib_object_access import Cib, object_id
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.edit.deletion_and_renaming import keep_order
 from hashell.grammar.edit.legacy_syntax_conversion import preserve_stored
 from hashell.grammar.edit.statements_to_cib import Mode, apply_statements
+from hashell.grammar.editable_cib import Cib, object_id
 from hashell.grammar.syntax_tree import CONTAINERS, PROPERTY_LIKE, Statement
 from hashell.model.cib.three_way_merge import are_elements_equal
 

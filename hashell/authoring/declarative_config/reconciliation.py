@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from lxml import etree
 
 from hashell.authoring.declarative_config.cib_object_comparison import Key, compute_signature, identify, index_objects
-from hashell.authoring.declarative_config.runtime_settings import (
+from hashell.authoring.declarative_config.cib_values_set_at_runtime import (
     DAEMON_PROPERTIES,
     OPERATOR_META,
     carry_over,
@@ -17,7 +17,6 @@ from hashell.authoring.declarative_config.runtime_settings import (
     is_runtime_option,
     list_runtime_constraints,
 )
-from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.diagnostics import CheckWarning
 from hashell.grammar.edit.deletion_and_renaming import keep_order
@@ -25,6 +24,7 @@ from hashell.grammar.edit.group_change_warnings import LostRestriction
 from hashell.grammar.edit.legacy_syntax_conversion import convert_legacy
 from hashell.grammar.edit.statement_normalization import statement_error
 from hashell.grammar.edit.statements_to_cib import Mode, apply_statements
+from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import (
     CONTAINERS,
     DEFAULT_SET_IDS,

@@ -8,8 +8,8 @@ from copy import deepcopy
 from lxml import etree
 
 from hashell.authoring.declarative_config.cib_object_comparison import compute_signature
-from hashell.grammar.cib_object_access import object_error, object_id
 from hashell.grammar.cib_object_rendering import Configuration
+from hashell.grammar.editable_cib import object_error, object_id
 from hashell.grammar.syntax_tree import RESOURCES, attributes, detach
 from hashell.model.secrets import HIDDEN, PLACEHOLDER, is_secret, redact_configuration
 

@@ -10,8 +10,8 @@ from lxml import etree
 from hashell.authoring.forms.element_form import ElementForm, Slot, description_slot, free_id, id_slot
 from hashell.authoring.forms.field import Choice, Field
 from hashell.authoring.forms.field_xml_bindings import References
-from hashell.grammar.cib_object_access import object_id
 from hashell.grammar.cib_object_rendering import Configuration
+from hashell.grammar.editable_cib import object_id
 from hashell.grammar.parse.parser import CrmParser
 from hashell.grammar.render.statements import permission_text
 from hashell.grammar.syntax_tree import keyword_of

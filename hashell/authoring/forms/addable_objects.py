@@ -9,8 +9,8 @@ from contextlib import suppress
 
 from hashell.authoring.forms.form_factory import WIZARD
 from hashell.authoring.wizards import Wizard, load_wizard, wizard_names
-from hashell.grammar.cib_object_access import object_id
 from hashell.grammar.cib_object_rendering import Configuration
+from hashell.grammar.editable_cib import object_id
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.model.query.agent_class_and_type import is_fence_agent, read_agent

@@ -9,8 +9,8 @@ from lxml import etree
 from hashell.authoring.forms.element_form import ElementForm, Slot, description_slot, free_id, id_slot
 from hashell.authoring.forms.field import Choice, Field
 from hashell.authoring.forms.field_xml_bindings import Attribute, OtherPairs, Pair
-from hashell.grammar.cib_object_access import object_id
 from hashell.grammar.cib_object_rendering import Configuration
+from hashell.grammar.editable_cib import object_id
 from hashell.lightclass import dataclass
 from hashell.model.cib.alerts import TIMEOUT_MS, TIMESTAMP
 from hashell.model.values.durations import readable_interval

@@ -10,8 +10,8 @@ from hashell.authoring.forms.element_form import ElementForm, Slot, description_
 from hashell.authoring.forms.field import Choice, Field
 from hashell.authoring.forms.field_xml_bindings import Attribute, Pair, References
 from hashell.authoring.forms.option_fields import FLAGS, option_field, pairs_slot
-from hashell.grammar.cib_object_access import object_id
 from hashell.grammar.cib_object_rendering import Configuration
+from hashell.grammar.editable_cib import object_id
 from hashell.grammar.syntax_tree import DEFAULT_SET_IDS, SECTIONS, keyword_of
 from hashell.lightclass import dataclass
 from hashell.model.options.cluster import PROPERTIES, SET_BY_CLUSTER, newer_name

@@ -14,8 +14,8 @@ from lxml import etree
 from hashell.authoring.forms.field import Field
 from hashell.authoring.forms.field_xml_bindings import Attribute, FieldBinding
 from hashell.authoring.forms.form import require_valid_values
-from hashell.grammar.cib_object_access import object_error, object_id
 from hashell.grammar.cib_object_rendering import Configuration
+from hashell.grammar.editable_cib import object_error, object_id
 from hashell.grammar.render.attribute_sets_and_rules import Style
 from hashell.grammar.syntax_tree import SECTIONS
 from hashell.grammar.xml_id_generation import IdStore, assign

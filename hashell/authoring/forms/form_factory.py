@@ -10,8 +10,8 @@ from hashell.authoring.forms.group_clone_bundle_forms import container_form, new
 from hashell.authoring.forms.resources import new_resource_form, resource_form
 from hashell.authoring.forms.wizard_forms import wizard_form
 from hashell.grammar.agent_metadata import AgentDirectory
-from hashell.grammar.cib_object_access import object_error
 from hashell.grammar.cib_object_rendering import Configuration
+from hashell.grammar.editable_cib import object_error
 from hashell.grammar.syntax_tree import CONTAINERS, PROPERTY_LIKE, keyword_of
 
 # Prefix of the `new_form` argument that selects a wizard.

@@ -10,8 +10,8 @@ from hashell.authoring.forms.element_form import ElementForm, Slot, description_
 from hashell.authoring.forms.field import Choice, Field
 from hashell.authoring.forms.field_xml_bindings import Attribute, ChildAttributes, Members, Pair
 from hashell.authoring.forms.option_fields import option_slots, resource_options
-from hashell.grammar.cib_object_access import object_id
 from hashell.grammar.cib_object_rendering import Configuration
+from hashell.grammar.editable_cib import object_id
 from hashell.grammar.syntax_tree import keyword_of
 from hashell.lightclass import dataclass
 from hashell.model.options.resources import CLONE_OPTIONS

@@ -14,8 +14,8 @@ from hashell.authoring.forms.option_fields import FLAGS, option_field, option_sl
 from hashell.grammar.agent_metadata import AgentDirectory, AgentInfo, Parameter, resolve_agent_name
 from hashell.grammar.checks.addresses import find_virtual_ips, get_listen_parameter
 from hashell.grammar.checks.attribute_and_parameter_values import kind_of
-from hashell.grammar.cib_object_access import object_error, object_id
 from hashell.grammar.cib_object_rendering import Configuration
+from hashell.grammar.editable_cib import object_error, object_id
 from hashell.grammar.syntax_tree import keyword_of
 from hashell.lightclass import replace
 from hashell.model.options.fencing import FENCE_OPTIONS

@@ -8,8 +8,8 @@ from hashell.authoring.forms.element_form import free_id
 from hashell.authoring.forms.field import Choice, Field
 from hashell.authoring.forms.form import require_valid_values
 from hashell.authoring.wizards import Wizard, WizardParameter, load_wizard
-from hashell.grammar.cib_object_access import object_id
 from hashell.grammar.cib_object_rendering import Configuration
+from hashell.grammar.editable_cib import object_id
 
 _KINDS = {"number": "score", "list": "string"}
 

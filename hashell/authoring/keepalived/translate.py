@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from hashell.authoring.keepalived.crm_generator import ScriptWriter
+from hashell.authoring.keepalived.crm_statements_from_vrrp import ScriptWriter
 from hashell.authoring.keepalived.cross_host_vrrp_matching import pair_instances, report_conflicts
 from hashell.authoring.keepalived.reader import Item
 from hashell.authoring.keepalived.untranslated_settings import report_leftovers

@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping
 
 from lxml import etree
 
-from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import dataclass
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.cib.node_kinds import NodeKind

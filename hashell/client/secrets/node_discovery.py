@@ -10,7 +10,7 @@ from lxml import etree
 
 from hashell.client.cluster_selection import embedded_nodes
 from hashell.client.host_command_runner import Host, local_hostname, read_local_conf
-from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import dataclass
 from hashell.model.cib.node_kinds import NodeKind, RemoteNode, remote_nodes
 from hashell.model.diagnostics import HashellError

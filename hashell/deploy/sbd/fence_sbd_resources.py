@@ -9,9 +9,9 @@ from lxml import etree
 from hashell.deploy.local_cluster_interface import LocalCluster, cluster_property
 from hashell.deploy.progress_events import ProgressCallback, warn
 from hashell.deploy.sbd.settings import RACE_SECONDS, Timeouts, stonith_timeout
-from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.edit import deletion_and_renaming, nvpairs
+from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import detach
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_primitives, has_fencing_method

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.host_command_runner import Host, last_line
-from hashell.deploy.machines.systemd_and_firewall_setup import UNIT
+from hashell.deploy.host_setup.systemd_and_firewall_setup import UNIT
 from hashell.deploy.progress_events import ProgressCallback, note
 from hashell.deploy.sbd.settings import Header, Timeouts, read_dump, unit_seconds
 from hashell.lightclass import dataclass

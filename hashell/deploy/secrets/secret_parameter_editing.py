@@ -9,8 +9,8 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.client.diagnostics import failed
-from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit import nvpairs
+from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import dataclass
 from hashell.model.cib.secret_references import Secret, effective_pairs, find_owner, required_secrets
 from hashell.model.query import CibQuery

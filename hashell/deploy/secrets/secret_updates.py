@@ -20,10 +20,10 @@ from hashell.client.secrets.inventory import Inventory
 from hashell.client.secrets.node_discovery import Nodes
 from hashell.client.secrets.secret_file_updates import Update
 from hashell.deploy.interrupt_handling import all_or_nothing, uninterrupted
-from hashell.deploy.node_list_lock import lock_node_list
+from hashell.deploy.lock_for_nodelist_changes import lock_node_list
 from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.secrets.secret_parameter_editing import Parameter
-from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.editable_cib import Cib
 from hashell.model.cib import secret_references
 from hashell.model.cib.secret_references import Secret
 from hashell.model.diagnostics import HashellError

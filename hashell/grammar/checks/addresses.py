@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.grammar.checks.start_order import has_constraint_path, ids_with_ancestors, starts_before
-from hashell.grammar.cib_object_access import Cib, object_id
 from hashell.grammar.constraint_text.resource_dependencies import Link, links_in
 from hashell.grammar.diagnostics import CheckWarning, NoNetwork
+from hashell.grammar.editable_cib import Cib, object_id
 from hashell.model.cib.node_kinds import remote_nodes
 
 if TYPE_CHECKING:

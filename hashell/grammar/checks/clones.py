@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from lxml import etree
 
 from hashell.grammar.checks.start_order import ids_with_ancestors
-from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.diagnostics import OneNodeOnly
+from hashell.grammar.editable_cib import Cib
 from hashell.model.query import CibQuery
 from hashell.model.values.scalars import boolean
 

@@ -6,10 +6,10 @@ from collections.abc import Iterator, Mapping
 
 from lxml import etree
 
-from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.constraint_text.constraint_descriptions import sentence
 from hashell.grammar.diagnostics import CheckWarning
 from hashell.grammar.edit.meta_attributes import enclosing_clone
+from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import RESOURCES
 
 Element = etree._Element

@@ -11,8 +11,8 @@ from collections.abc import Iterator
 
 from lxml import etree
 
-from hashell.grammar.cib_object_access import Cib, object_id
 from hashell.grammar.diagnostics import CheckWarning
+from hashell.grammar.editable_cib import Cib, object_id
 
 Element = etree._Element
 _REFERRING = ("instance_attributes", "meta_attributes", "utilization", "nvpair", "rule")

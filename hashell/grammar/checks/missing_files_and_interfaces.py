@@ -8,9 +8,9 @@ from pathlib import PurePath
 from lxml import etree
 
 from hashell.grammar.checks.addresses import may_have_unknown_interfaces
-from hashell.grammar.cib_object_access import object_id
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.diagnostics import AbsentFile, NoNetwork
+from hashell.grammar.editable_cib import object_id
 
 # Agent type -> parameter with a path that must exist for the agent to start.
 _NEEDED = {"apache": "configfile", "haproxy": "conffile", "nginx": "configfile", "webserver": "docroot"}

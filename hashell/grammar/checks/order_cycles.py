@@ -14,8 +14,8 @@ from typing import NamedTuple
 
 from lxml import etree
 
-from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.diagnostics import OrderCycle
+from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.values.scalars import boolean
 

@@ -11,9 +11,9 @@ from collections.abc import Iterator
 
 from lxml import etree
 
-from hashell.grammar.cib_object_access import object_id
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.diagnostics import CheckError
+from hashell.grammar.editable_cib import object_id
 from hashell.grammar.syntax_tree import attributes
 from hashell.model.cib.feature_set import is_feature_set_at_least
 from hashell.model.diagnostics import Diagnostic

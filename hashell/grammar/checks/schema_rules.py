@@ -9,9 +9,9 @@ from collections.abc import Iterator
 
 from lxml import etree
 
-from hashell.grammar.cib_object_access import object_id
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.diagnostics import CheckError
+from hashell.grammar.editable_cib import object_id
 from hashell.grammar.syntax_tree import keyword_of
 from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.model.schema import UnknownReference, find_cib_problems

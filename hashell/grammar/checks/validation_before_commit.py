@@ -43,9 +43,9 @@ from hashell.grammar.checks.order_cycles import find_order_cycles
 from hashell.grammar.checks.pacemaker_xml_escaping_bug import check_old_pacemaker_values
 from hashell.grammar.checks.remote_nodes import check_remote_conflicts
 from hashell.grammar.checks.storage_start_order import check_storage_order
-from hashell.grammar.cib_object_access import object_id
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.diagnostics import AbsentAgent, CheckError, CheckWarning, UnknownNode, UnusableValue
+from hashell.grammar.editable_cib import object_id
 from hashell.grammar.syntax_tree import keyword_of
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES

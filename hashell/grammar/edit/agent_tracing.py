@@ -6,10 +6,10 @@ from copy import deepcopy
 
 from lxml import etree
 
-from hashell.grammar.cib_object_access import Cib, object_error
 from hashell.grammar.edit.meta_attributes import enclosing_clone
 from hashell.grammar.edit.nvpairs import delete_pair, set_pair
 from hashell.grammar.edit.resource_operations import own_operations
+from hashell.grammar.editable_cib import Cib, object_error
 from hashell.grammar.syntax_tree import detach
 from hashell.model.values.durations import is_same_duration
 

@@ -6,9 +6,9 @@ import re
 
 from lxml import etree
 
-from hashell.grammar.cib_object_access import Cib, object_error, object_id
 from hashell.grammar.edit.constraint_references import merge_references, remove_references, replace_references
 from hashell.grammar.edit.group_change_warnings import warn_of_lost_settings
+from hashell.grammar.editable_cib import Cib, object_error, object_id
 from hashell.grammar.syntax_tree import CONSTRAINTS, CONTAINERS, detach, keyword_of
 
 Element = etree._Element

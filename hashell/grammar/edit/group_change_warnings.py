@@ -12,9 +12,9 @@ from itertools import combinations
 
 from lxml import etree
 
-from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.diagnostics import CheckWarning
 from hashell.grammar.edit.constraint_references import list_references
+from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import CONSTRAINTS, CONTAINERS
 from hashell.model.values.scalars import boolean
 from hashell.model.values.scores import score

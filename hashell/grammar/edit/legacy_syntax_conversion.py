@@ -7,9 +7,9 @@ from copy import deepcopy
 
 from lxml import etree
 
-from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.diagnostics import LegacyConverted, LegacyDropped
 from hashell.grammar.edit.statement_normalization import LEGACY_ROLES, statement_error
+from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import DEFAULT_SET_IDS, Statement, detach
 from hashell.lightclass import replace
 from hashell.model.diagnostics import Place

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.grammar.cib_object_access import Cib, object_error
 from hashell.grammar.edit.nvpairs import add_pair, delete_pair, set_pair, set_parameter
+from hashell.grammar.editable_cib import Cib, object_error
 from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.values.scalars import boolean
 

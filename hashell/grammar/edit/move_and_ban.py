@@ -8,8 +8,8 @@ from datetime import UTC, datetime
 
 from lxml import etree
 
-from hashell.grammar.cib_object_access import Cib, object_error
 from hashell.grammar.edit.meta_attributes import enclosing_clone
+from hashell.grammar.editable_cib import Cib, object_error
 from hashell.grammar.syntax_tree import RESOURCES, detach
 from hashell.model.values.dates import add_units, from_epoch
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit.nvpairs import delete_pair, set_pair
+from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import detach
 
 Element = etree._Element

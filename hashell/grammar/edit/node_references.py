@@ -7,8 +7,8 @@ from collections.abc import Iterator, Mapping
 
 from lxml import etree
 
-from hashell.grammar.cib_object_access import Cib, object_id
 from hashell.grammar.edit.deletion_and_renaming import delete
+from hashell.grammar.editable_cib import Cib, object_id
 from hashell.grammar.syntax_tree import detach, keyword_of
 
 Element = etree._Element

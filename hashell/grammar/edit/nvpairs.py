@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.grammar.cib_object_access import Cib, object_error
+from hashell.grammar.editable_cib import Cib, object_error
 from hashell.grammar.syntax_tree import DEFAULT_SET_IDS
 from hashell.model.secrets import HIDDEN, is_redacted_value
 from hashell.model.values.ids import sanitize_id

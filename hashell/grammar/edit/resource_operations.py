@@ -5,7 +5,7 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.grammar.agent_metadata import AgentDirectory
-from hashell.grammar.cib_object_access import Cib, object_error
+from hashell.grammar.editable_cib import Cib, object_error
 from hashell.grammar.xml_id_generation import IdStore
 from hashell.model.values.durations import is_same_duration
 

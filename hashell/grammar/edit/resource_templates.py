@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.grammar.cib_object_access import Cib, object_error
+from hashell.grammar.editable_cib import Cib, object_error
 from hashell.grammar.syntax_tree import attributes
 
 Element = etree._Element

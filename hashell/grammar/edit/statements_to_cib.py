@@ -12,7 +12,6 @@ from functools import cached_property
 
 from lxml import etree
 
-from hashell.grammar.cib_object_access import object_id
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.diagnostics import BrokenReference, CheckWarning, DuplicateObject, UnusableMember
 from hashell.grammar.edit.constraint_references import list_references, merge_references, replace_references
@@ -25,6 +24,7 @@ from hashell.grammar.edit.statement_normalization import (
     normalize_parameter_names,
     statement_error,
 )
+from hashell.grammar.editable_cib import object_id
 from hashell.grammar.syntax_tree import (
     CHILD_REF,
     CONSTRAINTS,

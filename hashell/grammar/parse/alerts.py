@@ -7,7 +7,7 @@ from typing import Any
 import pyparsing as pp
 
 from hashell.grammar.parse.rules import keyword_set, rule
-from hashell.grammar.parse.terminal_symbols import (
+from hashell.grammar.parse.token_parsers import (
     SEP,
     Parser,
     anything,

@@ -156,7 +156,7 @@ class CrmParser:
             return plain
         import pyparsing as pp
 
-        from hashell.grammar.parse.terminal_symbols import SEP
+        from hashell.grammar.parse.token_parsers import SEP
 
         texts = [w.text.replace(SEP, "") or '""' for w in rest]
         joined = SEP.join(texts)

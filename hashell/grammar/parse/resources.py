@@ -8,7 +8,7 @@ import pyparsing as pp
 
 from hashell.grammar.parse.fast_path import OP_ATTRIBUTES, agent_attributes
 from hashell.grammar.parse.rules import keyword_set, rule, set_body
-from hashell.grammar.parse.terminal_symbols import (
+from hashell.grammar.parse.token_parsers import (
     SEP,
     Mark,
     Parser,

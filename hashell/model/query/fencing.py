@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass
 from hashell.model.options.self_fencing import read_watchdog_option_ms
-from hashell.model.values.fence_hosts import parse_host_list
+from hashell.model.values.fence_device_parameters import parse_host_list
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

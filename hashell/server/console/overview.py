@@ -14,7 +14,7 @@ from lxml import etree
 
 from hashell.lightclass import replace
 from hashell.model.cluster_log_events import Event
-from hashell.model.commands_in_error_hints import commands_in
+from hashell.model.command_rewriting_in_hints import commands_in
 from hashell.model.values.ids import base_name
 from hashell.status.dashboard.acl_filter import has_history
 from hashell.status.dashboard.cluster_snapshot import Snapshot

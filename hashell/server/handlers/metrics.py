@@ -17,7 +17,7 @@ from hashell.model.secrets import HIDDEN, is_secret, redact_url_password
 from hashell.server.acl_filtered_status import View
 from hashell.server.request_context import SERVICES, current_view, run_blocking
 from hashell.server.responses import HttpError
-from hashell.status.crm_mon.report_input import facts_of
+from hashell.status.crm_mon.cluster_state_for_report import facts_of
 from hashell.status.dashboard.acl_filter import has_history
 from hashell.status.listing.display_options import Display
 

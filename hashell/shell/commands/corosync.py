@@ -46,7 +46,7 @@ def _settings(session: Session) -> NodeSettings:
 
 def query_membership(session: Session, work: Coroutine[Any, Any, T]) -> T:
     """Run a query of the membership daemon and return its result, converting failures to HashellError."""
-    from hashell.status.membership.error_translation import translate_errors
+    from hashell.status.membership.daemon_errors_as_diagnostics import translate_errors
 
     with translate_errors():
         return session.run(work)
@@ -115,7 +115,7 @@ def _print_qnetd(session: Session, _settings: NodeSettings) -> None:
 def tune(session: Session, words: list[str]) -> None:
     form = session.options.form
     from hashell.status.membership import output_formats
-    from hashell.status.membership.token_tuning import propose
+    from hashell.status.membership.token_timeout_recommendation import propose
 
     proposal = propose(_view(session, _settings(session)))
     session.out(

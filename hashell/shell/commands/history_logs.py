@@ -24,11 +24,11 @@ from hashell.ra.redaction import redact_assignments
 from hashell.shell.quorum_only_nodes import servers_by_id, voters_by_id
 from hashell.shell.session import Session
 from hashell.status.history import legacy_log_parser
-from hashell.status.history.cib_name_lookup import Names
-from hashell.status.history.fetcher import FetchResult, Progress
 from hashell.status.history.history_files import Records, read_input, stored_records
 from hashell.status.history.live_cluster_history import LiveRecords, live_records
+from hashell.status.history.log_collection_from_nodes import FetchResult, Progress
 from hashell.status.history.log_parser import LogLine
+from hashell.status.history.node_and_resource_names import Names
 from hashell.status.time_formats import parse_time
 
 _REMEDY = "run it as root (sudo; the other nodes: report -u root), or join the groups haclient and systemd-journal"

@@ -43,7 +43,7 @@ def _in_maintenance(session: Session, element: etree._Element) -> bool:
 
 def action(session: Session, words: list[str]) -> ExitCode:
     """Run an agent action on this host with the resource's configured parameters, bypassing the cluster."""
-    from hashell.shell.local_agent_calls import build_local_job
+    from hashell.shell.direct_resource_agent_calls import build_local_job
 
     name, what = words[0], words[1]
     if words[2:] == ["ssh"]:

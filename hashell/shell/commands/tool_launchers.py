@@ -5,7 +5,7 @@ from __future__ import annotations
 from hashell.model.exit_codes import ExitCode
 from hashell.shell.command_options import Arguments
 from hashell.shell.session import Session
-from hashell.shell.standalone_subcommands import run_program
+from hashell.shell.subcommands_with_own_parsers import run_program
 
 
 def _run(session: Session, name: str, words: list[str]) -> ExitCode:

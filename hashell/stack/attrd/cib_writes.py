@@ -16,7 +16,7 @@ from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.ids import sanitize_id, sanitize_nvpair_id
 from hashell.stack.attrd.attributes import Attribute, AttributeTable, Value
 from hashell.stack.attrd.restart_recovery import leftovers_path, values_path
-from hashell.stack.io_request_types import AskCib, Effect, SendAlert
+from hashell.stack.state_machine_outputs import AskCib, Effect, SendAlert
 from hashell.stack.wire.cib.messages import command, transaction
 
 

@@ -13,7 +13,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.attrd import restart_recovery
 from hashell.stack.attrd.state_machine import AttrdCore
 from hashell.stack.daemon_base import Daemon, cpu_time
-from hashell.stack.io_request_types import AskCib, SendAlert
+from hashell.stack.state_machine_outputs import AskCib, SendAlert
 from hashell.stack.wire.access.permission_rules import Verdict
 from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.attrd.messages import PROTOCOL
@@ -21,7 +21,7 @@ from hashell.stack.wire.cib.client import CibClient, CibError, CibReply
 from hashell.stack.wire.cib.permissions import AclChecker
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.lrmd.alerts import Alerter
-from hashell.stack.wire.pacemaker.server import Client, Request
+from hashell.stack.wire.pacemaker.ipc_server import Client, Request
 from hashell.stack.wire.peers.membership_cache import Peer
 
 _RECONNECT_SECONDS = 1.0

@@ -43,7 +43,7 @@ from hashell.stack.attrd.cib_writes import CibWrites
 from hashell.stack.attrd.sync_point_waiters import Waitlist
 from hashell.stack.election.state_machine import TIMER as ELECTION_TIMER
 from hashell.stack.election.state_machine import Age, Election, ElectionOutcome, ElectionState, Outcome
-from hashell.stack.io_request_types import AckClient, CancelTimer, Effect, LogLine, ReplyClient, SendPeer, SetTimer
+from hashell.stack.state_machine_outputs import AckClient, CancelTimer, Effect, LogLine, ReplyClient, SendPeer, SetTimer
 from hashell.stack.wire.attrd.messages import FEATURE_SET_ATTRIBUTE, query_reply
 
 _RETRY_SECONDS = 2.0

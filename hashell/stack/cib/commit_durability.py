@@ -15,7 +15,7 @@ from lxml import etree
 from hashell.model.cib.document import Rc
 from hashell.stack.cib import admin_epoch_increments, patchset_checks, replication_acks
 from hashell.stack.cib.write_quorum import Partition, Tally, Verdict
-from hashell.stack.io_request_types import Effect, SendPeer, SetTimer
+from hashell.stack.state_machine_outputs import Effect, SendPeer, SetTimer
 from hashell.stack.wire.cib import messages
 
 TICK_TIMER, SETTLE_TIMER = "commit-tick", "commit-settle"

@@ -19,17 +19,17 @@ from hashell.model.text.xml_format import compact
 from hashell.settings import NodeSettings
 from hashell.stack.cib import xpath_limits
 from hashell.stack.cib.disk_writer import DiskWriter, report
-from hashell.stack.cib.io_request_types import KeepDiscarded, NotifyClients, WriteDisk
 from hashell.stack.cib.state_machine import CibCore
+from hashell.stack.cib.state_machine_outputs import KeepDiscarded, NotifyClients, WriteDisk
 from hashell.stack.cib.storage import CibDirectory, CibStorage
 from hashell.stack.daemon_base import Daemon
 from hashell.stack.daemon_process_setup import log_level
-from hashell.stack.io_request_types import ReplyClient
+from hashell.stack.state_machine_outputs import ReplyClient
 from hashell.stack.watchdog import self_fencing_status
 from hashell.stack.wire.access.permission_rules import Verdict
 from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.cib import messages
-from hashell.stack.wire.pacemaker.server import Client, Request
+from hashell.stack.wire.pacemaker.ipc_server import Client, Request
 from hashell.stack.wire.pacemaker.unix_accounts import cluster_ids, unix_groups
 from hashell.stack.wire.peers.membership_cache import Peer
 

@@ -17,9 +17,9 @@ from lxml import etree
 
 from hashell.model.cib.document import copy_tree, shallow_copy
 from hashell.model.cib.version import CibVersion
+from hashell.model.cib_requests.in_place_status_updates import execute_request
 from hashell.model.cib_requests.request_processing import CibRequest, RequestContext
-from hashell.model.cib_requests.status_fast_path import execute_request
-from hashell.stack.io_request_types import Effect, SendPeer
+from hashell.stack.state_machine_outputs import Effect, SendPeer
 from hashell.stack.wire.cib import messages
 
 # Maximum changes and announcements buffered for a hung sender. Beyond that, its copy is used without replay.

@@ -14,7 +14,7 @@ from lxml import etree
 from hashell.model.cib import patchset
 from hashell.model.cib.document import shallow_copy
 from hashell.model.cib.version import CibVersion
-from hashell.stack.io_request_types import Effect, LogLine, SendPeer
+from hashell.stack.state_machine_outputs import Effect, LogLine, SendPeer
 from hashell.stack.wire.cib import messages
 
 # Margin for the epochs that a peer may add before our CIB arrives.

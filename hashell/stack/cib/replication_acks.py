@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 from lxml import etree
 
 from hashell.model.cib.version import CibVersion, counter
-from hashell.stack.io_request_types import Effect, SendPeer
+from hashell.stack.state_machine_outputs import Effect, SendPeer
 from hashell.stack.wire.cib import messages
 
 _PREFIX = "receipt-"

@@ -39,6 +39,7 @@ from hashell.model.cib.document import CallOption, Rc, copy_tree, rc_text
 from hashell.model.cib.feature_set import newest_schema
 from hashell.model.cib.limits import find_message_violation
 from hashell.model.cib.version import CibVersion, counter
+from hashell.model.cib_requests.in_place_status_updates import execute_request
 from hashell.model.cib_requests.request_processing import (
     CibOutcome,
     CibRequest,
@@ -48,7 +49,6 @@ from hashell.model.cib_requests.request_processing import (
     perform,
     perform_query,
 )
-from hashell.model.cib_requests.status_fast_path import execute_request
 from hashell.model.diagnostics import quote_for_log
 from hashell.model.exit_codes import ExitCode
 from hashell.model.options.self_fencing import read_watchdog_option_ms
@@ -65,11 +65,11 @@ from hashell.stack.cib import (
 )
 from hashell.stack.cib.commit_durability import SETTLE_TIMER, TICK_TIMER, Commits, HeldChange
 from hashell.stack.cib.full_cib_transfers import Transfers
-from hashell.stack.cib.io_request_types import KeepDiscarded, NotifyClients, WriteDisk
 from hashell.stack.cib.notification_subscribers import LocalClient, group_subscribers
 from hashell.stack.cib.outdated_peer_resync import LegacyResyncs
 from hashell.stack.cib.peer_cib_versions import PeerVersions
-from hashell.stack.io_request_types import (
+from hashell.stack.cib.state_machine_outputs import KeepDiscarded, NotifyClients, WriteDisk
+from hashell.stack.state_machine_outputs import (
     AckClient,
     CancelTimer,
     Effect,
@@ -80,7 +80,7 @@ from hashell.stack.io_request_types import (
     SetTimer,
 )
 from hashell.stack.wire.cib import messages, storage_error_report
-from hashell.stack.wire.cib.history_filter import SKIP_HISTORY, HistoryFilter
+from hashell.stack.wire.cib.operation_history_filter import SKIP_HISTORY, HistoryFilter
 from hashell.stack.wire.crmd.client_names import CONTROLLER_NAMES
 
 DIGEST_TIMER, EXIT_TIMER = "digest", "exit"

@@ -6,7 +6,7 @@ actions, using:
 
 - `membership/`, `election.py`, `dc_role.py`, `node_state.py`: the nodes, the DC and their entries in the CIB
 - `join/`: integrating nodes and merging their CIBs
-- `scheduler/`, `transition/`, `fencing/`: computing and executing transitions
+- `scheduler_client/`, `transition/`, `fencing/`: computing and executing transitions
 - `executor/`, `remote/`: resource operations on this node and on the remote nodes it connects
 - `failover/`: precomputed failover plans, and recovery after a fencing lease expired
 - `compat/`: behaviour that only Pacemaker and older releases need
@@ -32,8 +32,8 @@ from hashell.stack.crmd.compat.rejoin_after_fencing import REJOIN_TIMER
 from hashell.stack.crmd.compat.shutdown_delay_after_crash import INHERITANCE_TIMER
 from hashell.stack.crmd.dc_role import QUORUM_TIMER
 from hashell.stack.crmd.election import Member
+from hashell.stack.crmd.executor.lease_expiry_start_guard import REFUSAL_TIMER
 from hashell.stack.crmd.executor.pending_monitors import PENDING_MONITORS_TIMER
-from hashell.stack.crmd.executor.start_dependency_check import REFUSAL_TIMER
 from hashell.stack.crmd.failover.lease_expiry_handling import HELD, MUTED
 from hashell.stack.crmd.failover.lease_expiry_handling import TIMER as LEASE_RECOVERY_TIMER
 from hashell.stack.crmd.failover.lease_request import TIMER as LEASE_REQUEST_TIMER
@@ -41,16 +41,16 @@ from hashell.stack.crmd.failover.on_demand_planner import BELATED_TIMER
 from hashell.stack.crmd.failover.planner import QUIET_TIMER
 from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.crmd.fencing.requests import RECORD_TIMER
-from hashell.stack.crmd.io_request_types import AttrdRefresh
 from hashell.stack.crmd.join.client import ANNOUNCE_TIMER
-from hashell.stack.crmd.join.dc import HISTORY_REPLACED, JOIN_RETRY_TIMER
+from hashell.stack.crmd.join.dc_side import HISTORY_REPLACED, JOIN_RETRY_TIMER
 from hashell.stack.crmd.membership.peers import JoinPhase
 from hashell.stack.crmd.messages import HOLD_TIMER
 from hashell.stack.crmd.remote.connection import TIMER as REMOTE_TIMER
 from hashell.stack.crmd.remote.connection import Connection
-from hashell.stack.crmd.scheduler.invocation import RETRY_TIMER
+from hashell.stack.crmd.scheduler_client.invocation import RETRY_TIMER
 from hashell.stack.crmd.shared_controller_state import CIB_TIMER, CibCallback
 from hashell.stack.crmd.state_machine import SHUTDOWN_REQUEST_TIMER, StateMachine
+from hashell.stack.crmd.state_machine_outputs import AttrdRefresh
 from hashell.stack.crmd.state_machine_tables import State
 from hashell.stack.crmd.transition.abort_detection import (
     analyze_diff,
@@ -61,11 +61,11 @@ from hashell.stack.crmd.transition.abort_detection import (
     wipes_attributes,
 )
 from hashell.stack.crmd.transition.engine import ACTION_TIMER, RECHECK_TIMER
-from hashell.stack.crmd.transition.remote_connection_batching import TIMER as REMOTE_BATCH_TIMER
 from hashell.stack.crmd.transition.slow_remote_connections import TIMER as SLOW_REMOTES_TIMER
 from hashell.stack.crmd.transition.throttle import Mode, NodeLoad
+from hashell.stack.crmd.transition.wait_for_remote_connections import TIMER as REMOTE_BATCH_TIMER
 from hashell.stack.election.state_machine import TIMER as ELECTION_TIMER
-from hashell.stack.io_request_types import Effect, Exit
+from hashell.stack.state_machine_outputs import Effect, Exit
 from hashell.stack.wire.crmd.client_names import CONTROLLER_NAMES
 from hashell.stack.wire.pacemaker.envelope import is_envelope
 

@@ -22,12 +22,12 @@ from hashell.model.cib.acl import SUPERUSERS
 from hashell.model.exit_codes import ExitCode
 from hashell.model.release import HASHELL_MARKER
 from hashell.settings import NodeSettings
-from hashell.stack.crmd import io_request_types as fx
-from hashell.stack.crmd.connections.attributes import AttributesConnection
+from hashell.stack.crmd import state_machine_outputs as fx
+from hashell.stack.crmd.connections.attribute_manager import AttributesConnection
 from hashell.stack.crmd.connections.cib import CibConnection
 from hashell.stack.crmd.connections.executor import ExecutorConnection, add_start_timestamp
 from hashell.stack.crmd.connections.fencer import FencerConnection
-from hashell.stack.crmd.connections.lease import LeaseConnection
+from hashell.stack.crmd.connections.fencing_lease_reader import LeaseConnection
 from hashell.stack.crmd.connections.remotes import RemoteCallbacks, RemoteConnections
 from hashell.stack.crmd.connections.request_queue import CLIENT_NAME
 from hashell.stack.crmd.connections.scheduler import SchedulerConnection
@@ -36,7 +36,7 @@ from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.crmd.process_stall_detector import PauseDetector
 from hashell.stack.crmd.transition.throttle import load_mode
 from hashell.stack.daemon_base import Daemon, cpu_time
-from hashell.stack.io_request_types import AskCib, Effect, FetchMetadata, SendAlert
+from hashell.stack.state_machine_outputs import AskCib, Effect, FetchMetadata, SendAlert
 from hashell.stack.watchdog import self_fencing_status
 from hashell.stack.wire.access import permission_rules as access
 from hashell.stack.wire.access.permission_rules import Verdict
@@ -45,7 +45,7 @@ from hashell.stack.wire.cib.permissions import AclChecker
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.lrmd.alerts import Alerter
 from hashell.stack.wire.lrmd.client import LrmdError
-from hashell.stack.wire.pacemaker.server import Client, Request
+from hashell.stack.wire.pacemaker.ipc_server import Client, Request
 from hashell.stack.wire.peers.membership_cache import Peer
 
 log = logging.getLogger("crmd")

@@ -10,12 +10,12 @@ from hashell.model.cib.document import CallOption
 from hashell.model.cluster_log_events import EventId
 from hashell.model.options.self_fencing import read_watchdog_option_ms
 from hashell.stack.crmd.fencing.requests import Fencing
-from hashell.stack.crmd.join.dc import DcJoin
+from hashell.stack.crmd.join.dc_side import DcJoin
 from hashell.stack.crmd.membership.peers import OURS, JoinPhase
-from hashell.stack.crmd.scheduler.invocation import Scheduling
+from hashell.stack.crmd.scheduler_client.invocation import Scheduling
 from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.transition.engine import TransitionEngine
-from hashell.stack.io_request_types import CancelTimer
+from hashell.stack.state_machine_outputs import CancelTimer
 
 QUORUM_TIMER = "quorum-gained"
 _WATCHDOG = "have-watchdog"

@@ -17,14 +17,14 @@ from hashell.model.cib.document import CallOption
 from hashell.model.cib.feature_set import TIMES, downgrade_node_states, effective_feature_set, is_feature_set_at_least
 from hashell.model.cib.version import FEATURE_SET, feature_set_compatible
 from hashell.model.cluster_log_events import Event
-from hashell.model.lease_policy import SchedulerInputPreparer
+from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.stack.crmd.cluster_properties import Options
 from hashell.stack.crmd.membership.missing_node_attributes import UnwrittenAttributes
 from hashell.stack.crmd.membership.peers import MAKE, MARK, MARKED, OURS, PeerTable
 from hashell.stack.crmd.membership.quorum_grace_period import QuorumGrace
 from hashell.stack.crmd.membership.remote_nodes import RemoteNode, RemoteNodes
 from hashell.stack.crmd.state_machine_tables import State
-from hashell.stack.io_request_types import AskCib, CancelTimer, Effect, LogLine, SendEvent, SendPeer, SetTimer
+from hashell.stack.state_machine_outputs import AskCib, CancelTimer, Effect, LogLine, SendEvent, SendPeer, SetTimer
 from hashell.stack.wire.pacemaker import envelope
 from hashell.stack.wire.pacemaker.envelope import Envelope, make_reference
 

@@ -9,11 +9,11 @@ from hashell.model.operation.history import was_active
 from hashell.model.text.xml_format import xpath_literal
 from hashell.stack.crmd.cluster_properties import Options
 from hashell.stack.crmd.failover.lease_request import LeaseRequest
-from hashell.stack.crmd.io_request_types import OpenIpc
 from hashell.stack.crmd.shared_controller_state import Context
+from hashell.stack.crmd.state_machine_outputs import OpenIpc
 from hashell.stack.crmd.state_machine_tables import State
 from hashell.stack.election.state_machine import Election
-from hashell.stack.io_request_types import SetTimer
+from hashell.stack.state_machine_outputs import SetTimer
 
 _NO_SUCH_SECTION = -6
 

@@ -27,12 +27,12 @@ from hashell.stack.crmd.failover.planner import FailoverPlanner
 from hashell.stack.crmd.fencing.requests import Fencing
 from hashell.stack.crmd.fencing.watchdog import MissingWatchdogReporter
 from hashell.stack.crmd.join.client import Joiner
-from hashell.stack.crmd.join.dc import DcJoin
+from hashell.stack.crmd.join.dc_side import DcJoin
 from hashell.stack.crmd.membership.peers import JoinPhase
 from hashell.stack.crmd.messages import Router
 from hashell.stack.crmd.node_state import NodeStates
 from hashell.stack.crmd.remote.remote_node_manager import RemoteNodeManager
-from hashell.stack.crmd.scheduler.invocation import Decision, Scheduling
+from hashell.stack.crmd.scheduler_client.invocation import Decision, Scheduling
 from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.startup import Startup
 from hashell.stack.crmd.state_machine_tables import STARTUP_ACTIONS, State, step
@@ -41,7 +41,7 @@ from hashell.stack.crmd.transition.operation_results import Results
 from hashell.stack.crmd.transition.throttle import LoadReporter
 from hashell.stack.crmd.wait_reasons import list_waits
 from hashell.stack.election.state_machine import Age, Election, ElectionState
-from hashell.stack.io_request_types import CancelTimer, Effect, Exit, SetTimer
+from hashell.stack.state_machine_outputs import CancelTimer, Effect, Exit, SetTimer
 
 # Seconds to wait for a join offer when all configured nodes are present. An election aborts the join round of a DC that
 # is merely slow, so the wait doubles after each timeout.

@@ -10,10 +10,10 @@ from collections.abc import Iterable, Iterator
 
 from hashell.lightclass import replace
 from hashell.model.dc_wait_reasons import Expiry, Wait, WaitReason
-from hashell.model.lease_policy.dependency_chains import find_reachable
+from hashell.model.fencing_lease_policy.resource_dependency_chains import find_reachable
 from hashell.model.values.ids import base_name
 from hashell.stack.crmd.membership.peers import JoinPhase, PeerTable
-from hashell.stack.crmd.scheduler.invocation import Scheduling
+from hashell.stack.crmd.scheduler_client.invocation import Scheduling
 from hashell.stack.crmd.shared_controller_state import Context, Period
 from hashell.stack.crmd.state_machine_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine

@@ -16,14 +16,14 @@ from hashell.ra.orphaned_processes import AgentRecord
 from hashell.ra.secrets import secrets_folder
 from hashell.settings import NodeSettings
 from hashell.stack.daemon_base import Daemon
-from hashell.stack.io_request_types import FetchMetadata, KillRun, RunAgent
 from hashell.stack.lrmd.agenttools_socket_activation import serve_tools
-from hashell.stack.lrmd.io_request_types import RunAlert
 from hashell.stack.lrmd.running_agents import AgentRuns
 from hashell.stack.lrmd.state_machine import Executor
+from hashell.stack.lrmd.state_machine_outputs import RunAlert
+from hashell.stack.state_machine_outputs import FetchMetadata, KillRun, RunAgent
 from hashell.stack.wire.access.permission_rules import Verdict
 from hashell.stack.wire.access.request_authorization import Gate
-from hashell.stack.wire.pacemaker.server import Client, Request
+from hashell.stack.wire.pacemaker.ipc_server import Client, Request
 
 log = logging.getLogger(__name__)
 

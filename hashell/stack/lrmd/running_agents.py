@@ -20,9 +20,9 @@ from hashell.ra.redaction import redact_assignments, redact_values
 from hashell.ra.subprocess_runner import RunningProcess
 from hashell.settings import NodeSettings
 from hashell.stack.internal_errors import report_task_failure
-from hashell.stack.io_request_types import KillRun, RunAgent
 from hashell.stack.lrmd.agent_log import AgentLog
-from hashell.stack.lrmd.io_request_types import RunAlert
+from hashell.stack.lrmd.state_machine_outputs import RunAlert
+from hashell.stack.state_machine_outputs import KillRun, RunAgent
 
 log = logging.getLogger(__name__)
 

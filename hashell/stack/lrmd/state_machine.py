@@ -19,10 +19,10 @@ from hashell.model.operation import Operation, OperationResult
 from hashell.model.text.xml_format import replace_invalid_xml
 from hashell.model.values.scalars import integer
 from hashell.ra.agent_data_types import AgentId
-from hashell.stack.io_request_types import Effect, FetchMetadata, LogLine, ReplyClient, SendEvent
-from hashell.stack.lrmd.io_request_types import RunAlert
 from hashell.stack.lrmd.operation import Phase, QueuedOperation, Resource
 from hashell.stack.lrmd.operation_queues import Queues
+from hashell.stack.lrmd.state_machine_outputs import RunAlert
+from hashell.stack.state_machine_outputs import Effect, FetchMetadata, LogLine, ReplyClient, SendEvent
 from hashell.stack.wire.lrmd import messages
 from hashell.stack.wire.lrmd.messages import DROP_RECURRING, NOTIFY_ORIG_ONLY
 

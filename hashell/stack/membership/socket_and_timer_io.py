@@ -13,26 +13,26 @@ from typing import Protocol
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
-from hashell.stack import io_request_types as common
+from hashell.stack import state_machine_outputs as common
 from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.corosyncconf.non_reloadable_options import is_restart_only
 from hashell.stack.daemon_process_setup import log_level
+from hashell.stack.fencing_lease.clocks import not_after_now, steady_time
 from hashell.stack.internal_errors import internal_error, is_refused
-from hashell.stack.io_request_types import Effect
-from hashell.stack.lease.clocks import not_after_now, steady_time
-from hashell.stack.membership import io_request_types as ring
+from hashell.stack.membership import state_machine_outputs as ring
 from hashell.stack.membership.cfg.reload_and_shutdown_requests import ACTIVATE
-from hashell.stack.membership.clock_and_cpu_readings import ClockReader
+from hashell.stack.membership.clocks_for_stall_diagnosis import ClockReader
 from hashell.stack.membership.effective_config import EffectiveConfig
 from hashell.stack.membership.hostname_resolver import NameNotResolved, NameResolver
+from hashell.stack.membership.process_stall_detection import Stalls
 from hashell.stack.membership.rejected_packets import Rejections
-from hashell.stack.membership.stall_detection import Stalls
 from hashell.stack.membership.state_files import RingStorage
 from hashell.stack.membership.state_machine import RingNode
 from hashell.stack.membership.timers import LazyTimers
 from hashell.stack.membership.totem.packets import PacketError
 from hashell.stack.membership.transport.knet.transport import KnetTransport
 from hashell.stack.membership.transport.udpu import UdpuTransport
+from hashell.stack.state_machine_outputs import Effect
 from hashell.stack.wire.corosync.cmap import CmapType, CmapValue, number, text
 
 MAX_LOGGED_REJECTIONS = 1000

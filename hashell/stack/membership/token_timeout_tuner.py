@@ -12,10 +12,10 @@ import time
 
 from hashell.model.node_loss_timeouts import CONSENSUS_KEY, TOKEN_KEY
 from hashell.stack.background_tasks import BackgroundTasks
-from hashell.stack.io_request_types import Effect
 from hashell.stack.membership.auto_token_timeout.estimator import LEAST, TokenEstimator
 from hashell.stack.membership.auto_token_timeout.timeout_negotiation import CommonToken
 from hashell.stack.membership.socket_and_timer_io import RingHost
+from hashell.stack.state_machine_outputs import Effect
 from hashell.stack.wire.corosync.cmap import CmapType
 
 AUTO_TOKEN_KEY = "totem.hashell_token"

@@ -23,13 +23,13 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.query.agent_class_and_type import is_fence_agent
 from hashell.ra.agent_class_interface import AgentClass
 from hashell.settings import NodeSettings
-from hashell.stack.io_request_types import Effect, ReplyClient, SendEvent
 from hashell.stack.lrmd.executor_base import ExecutorBase
 from hashell.stack.remoted import schemas
 from hashell.stack.remoted.ipc_proxy_servers import Endpoints
 from hashell.stack.remoted.ipc_proxy_sessions import Relay
 from hashell.stack.remoted.logging_setup import configure_logging
 from hashell.stack.remoted.watchdog import is_watchdog_sufficient
+from hashell.stack.state_machine_outputs import Effect, ReplyClient, SendEvent
 from hashell.stack.supervisor.systemd_notify import ServiceManager
 from hashell.stack.wire.remote.connection import PORT, RemoteStream, make_server_factory
 from hashell.stack.wire.remote.credentials import read_credentials

@@ -11,7 +11,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.remoted.ipc_proxy_sessions import Relay
 from hashell.stack.wire.access.permission_rules import Verdict
 from hashell.stack.wire.access.request_authorization import Gate
-from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
+from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request
 from hashell.stack.wire.pacemaker.unix_accounts import create_user_quotas
 
 # Maps each local service to the service requested on the cluster node.

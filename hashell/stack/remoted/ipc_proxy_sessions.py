@@ -16,7 +16,7 @@ from typing import Protocol
 from lxml import etree
 
 from hashell.stack.wire.pacemaker.frame import COMPRESSED, PROXIED
-from hashell.stack.wire.pacemaker.server import Request
+from hashell.stack.wire.pacemaker.ipc_server import Request
 from hashell.stack.wire.remote.messages import content_of, from_remote
 
 # Maximum number of queued requests per session.

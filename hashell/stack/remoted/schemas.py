@@ -15,7 +15,7 @@ from lxml import etree
 from hashell.atomicfile import write_atomically
 from hashell.stack.remoted.ipc_proxy_sessions import Relay
 from hashell.stack.wire.pacemaker.frame import CLIENT_RESPONSE
-from hashell.stack.wire.pacemaker.server import Request
+from hashell.stack.wire.pacemaker.ipc_server import Request
 
 # Where Pacemaker's tools find their own schemas and the cluster's.
 INSTALLED, RECEIVED = Path("/usr/share/pacemaker"), Path("/var/lib/pacemaker/schemas")

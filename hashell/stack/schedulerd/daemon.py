@@ -29,7 +29,7 @@ from hashell.stack.pengine.unpack.schema_upgrade import upgrade
 from hashell.stack.schedulerd.saved_inputs import DEFAULTS, InputStore
 from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.pacemaker import envelope
-from hashell.stack.wire.pacemaker.server import Client, Request
+from hashell.stack.wire.pacemaker.ipc_server import Client, Request
 
 log = logging.getLogger("schedulerd")
 

@@ -31,11 +31,11 @@ from hashell.ra.orphaned_processes import AgentRecord
 from hashell.ra.secrets import SecretMissing, resolve, secrets_folder
 from hashell.settings import NodeSettings
 from hashell.stack.daemon_base import Daemon
-from hashell.stack.io_request_types import FetchMetadata, KillRun, ReplyClient, RunAgent
+from hashell.stack.state_machine_outputs import FetchMetadata, KillRun, ReplyClient, RunAgent
 from hashell.stack.stonithd import self_fencing
 from hashell.stack.stonithd.clock_and_randomness import InputContext
-from hashell.stack.stonithd.configuration import concerns_fencing, read_configuration
 from hashell.stack.stonithd.device import FENCING_ACTIONS
+from hashell.stack.stonithd.fencing_config_from_cib import concerns_fencing, read_configuration
 from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.stonithd.secret_sync import keep_secrets_synced
 from hashell.stack.stonithd.self_fencing import MustLeave, SaveWatchdogTimeouts
@@ -45,7 +45,7 @@ from hashell.stack.wire.access.permission_rules import Verdict, classify_request
 from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.cib.permissions import AclChecker
 from hashell.stack.wire.corosync.membership_timeouts import TimingTracker
-from hashell.stack.wire.pacemaker.server import Client, Request
+from hashell.stack.wire.pacemaker.ipc_server import Client, Request
 from hashell.stack.wire.peers.membership_cache import Peer
 from hashell.stack.wire.stonithd import messages
 

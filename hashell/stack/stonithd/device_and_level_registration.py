@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from lxml import etree
 
 from hashell.model.agent_result_codes import ExecStatus
-from hashell.stack.io_request_types import Effect
+from hashell.stack.state_machine_outputs import Effect
 from hashell.stack.stonithd.device_registry import DeviceSpec, DeviceTable
 from hashell.stack.stonithd.topology import Topology, read_level
 from hashell.stack.wire.stonithd.messages import find_data

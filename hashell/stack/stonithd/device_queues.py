@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.cluster_log_events import EventId
 from hashell.ra.agent_data_types import AgentId, AgentJob, FenceResult
-from hashell.stack.io_request_types import CancelTimer, Effect, KillRun, LogLine, RunAgent, SetTimer
+from hashell.stack.state_machine_outputs import CancelTimer, Effect, KillRun, LogLine, RunAgent, SetTimer
 from hashell.stack.stonithd.device import Device
 
 RETRY_SECONDS = 1.0

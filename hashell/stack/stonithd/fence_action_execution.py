@@ -16,7 +16,7 @@ from lxml import etree
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent_data_types import FenceResult
-from hashell.stack.io_request_types import Effect, LogLine
+from hashell.stack.state_machine_outputs import Effect, LogLine
 from hashell.stack.stonithd.clock_and_randomness import InputContext
 from hashell.stack.stonithd.device import Device
 from hashell.stack.stonithd.device_registry import DeviceTable, Found

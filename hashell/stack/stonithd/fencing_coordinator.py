@@ -14,7 +14,7 @@ Rules (docs/reference/daemons.md 5.3):
   left out for a device that lacks it or whose reboot is configured as `off`, and for one that unfences: that gives a
   node its disks back, which is for the controller to ask when the node has joined.
 - `on` is complete when every device that unfences the node has done so: some can on the node itself only.
-- A node that no peer can fence may fence itself (`watchdog_wait.py`).
+- A node that no peer can fence may fence itself (`watchdog_fencing_coordinator.py`).
 - The requested delay holds for the first device of the first level only. Every device adds its own delay, unless the
   requested one is -1. Each agent has its own timeout, which excludes delays; the owner's timers include them.
 """
@@ -25,9 +25,15 @@ from lxml import etree
 
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.text.xml_format import replace_invalid_xml
-from hashell.stack.io_request_types import CancelTimer, Effect, LogLine, SendPeer, SetTimer
-from hashell.stack.stonithd import watchdog_wait
-from hashell.stack.stonithd.coordinator_state import TIMEOUT_SHARE, OwnedOperation, PeerAnswer, command_for, end
+from hashell.stack.state_machine_outputs import CancelTimer, Effect, LogLine, SendPeer, SetTimer
+from hashell.stack.stonithd import watchdog_fencing_coordinator
+from hashell.stack.stonithd.coordinated_fencing_operation import (
+    TIMEOUT_SHARE,
+    OwnedOperation,
+    PeerAnswer,
+    command_for,
+    end,
+)
 from hashell.stack.stonithd.membership_view import MembershipView
 from hashell.stack.stonithd.peer_fence_devices import Offer, read_offers
 from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED
@@ -84,7 +90,7 @@ def handle_query_timeout(drive: OwnedOperation) -> list[Effect]:
 def handle_action_result(drive: OwnedOperation, host: str, outcome: Outcome) -> list[Effect]:
     """Handle the result of a fencing action run by a peer, and continue with the next device, peer or level."""
     if drive.resetting and _is_target(drive, host):
-        return watchdog_wait.handle_target_reply(drive, host, outcome) + _advance(drive)
+        return watchdog_fencing_coordinator.handle_target_reply(drive, host, outcome) + _advance(drive)
     if host != drive.peer:
         return []
     effects: list[Effect] = [CancelTimer(f"op:peer:{drive.op.id}")]
@@ -120,7 +126,7 @@ def resume_self_fencing(drive: OwnedOperation, *, has_watchdog: bool) -> list[Ef
     """
     if not drive.resetting or drive.op.outcome is not None:
         return []
-    return watchdog_wait.repeat_request(drive, has_watchdog=has_watchdog) + _advance(drive)
+    return watchdog_fencing_coordinator.repeat_request(drive, has_watchdog=has_watchdog) + _advance(drive)
 
 
 def peer_lost(drive: OwnedOperation, host: str) -> list[Effect]:
@@ -249,7 +255,7 @@ def _advance(drive: OwnedOperation) -> list[Effect]:
             drive.position += 1  # the node is already off, so skip an `on` that no peer can run
         elif not _change_level(drive):
             if drive.fences_itself and drive.phase != "on":
-                return watchdog_wait.begin(drive)
+                return watchdog_fencing_coordinator.begin(drive)
             return end(drive, _failure(drive))
     return []
 
@@ -310,7 +316,7 @@ def _delegate(drive: OwnedOperation, chosen: PeerAnswer, device: str) -> list[Ef
     op = drive.op
     drive.peer, drive.device = chosen.host, device
     if drive.reset_seconds and _is_target(drive, chosen.host) and _has_watchdog_only(chosen):
-        return watchdog_wait.begin(drive)
+        return watchdog_fencing_coordinator.begin(drive)
     offers = [chosen.offers[drive.device]] if drive.device else list(chosen.offers.values())
     timeout = _agent_timeout(drive, offers[0], drive.phase) if device else drive.base_timeout
     delay = _requested_delay(drive, offers)

@@ -14,10 +14,10 @@ from lxml import etree
 
 from hashell.model.cluster_log_events import Event, EventId
 from hashell.model.values.scalars import integer_of
-from hashell.stack.io_request_types import CancelTimer, Effect, LogLine, ReplyClient, SendPeer
+from hashell.stack.state_machine_outputs import CancelTimer, Effect, LogLine, ReplyClient, SendPeer
 from hashell.stack.stonithd import fencing_coordinator
 from hashell.stack.stonithd.client_requests import Call, Callers, timeout_events
-from hashell.stack.stonithd.coordinator_state import TIMEOUT_SHARE, TIMERS, OwnedOperation, end
+from hashell.stack.stonithd.coordinated_fencing_operation import TIMEOUT_SHARE, TIMERS, OwnedOperation, end
 from hashell.stack.stonithd.device_queues import RunQueue
 from hashell.stack.stonithd.device_registry import DeviceTable
 from hashell.stack.stonithd.fence_action_execution import DEFAULT_TIMEOUT, Execution

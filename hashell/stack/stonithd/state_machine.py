@@ -27,14 +27,14 @@ from hashell.model.diagnostics import quote_for_log
 from hashell.model.node_loss_timeouts import RingTiming
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent_data_types import AgentId, FenceResult
-from hashell.stack.io_request_types import AckClient, Effect, LogLine, ReplyClient, SendPeer
-from hashell.stack.stonithd import fencing_coordinator, history_sync, watchdog_wait
+from hashell.stack.state_machine_outputs import AckClient, Effect, LogLine, ReplyClient, SendPeer
+from hashell.stack.stonithd import fencing_coordinator, history_sync, watchdog_fencing_coordinator
 from hashell.stack.stonithd.client_requests import Call, Caller
 from hashell.stack.stonithd.clock_and_randomness import InputContext
-from hashell.stack.stonithd.configuration import FencingConfiguration
 from hashell.stack.stonithd.device import FENCING_ACTIONS
 from hashell.stack.stonithd.device_and_level_registration import RegistrationResult, change_devices, change_levels
 from hashell.stack.stonithd.device_registry import DeviceSpec
+from hashell.stack.stonithd.fencing_config_from_cib import FencingConfiguration
 from hashell.stack.stonithd.fencing_operation_lifecycle import Operations
 from hashell.stack.stonithd.reboot_detection import ALREADY_REBOOTED, Process
 from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED
@@ -253,7 +253,7 @@ class Fencer(Operations):
             if drive.op.outcome is None and self._is_excluded(drive.op.target):
                 # The target may have fed its watchdog until now.
                 drive.reset_seconds = max(drive.reset_seconds, self._selves.seconds(drive.op.target))
-                effects += self._announce_timeout(drive, watchdog_wait.start_wait(drive))
+                effects += self._announce_timeout(drive, watchdog_fencing_coordinator.start_wait(drive))
         return effects
 
     def _is_excluded(self, node: str) -> bool:
@@ -291,7 +291,7 @@ class Fencer(Operations):
         for name in joined:
             for drive in self._find_owned_operations(name):
                 effects += self._announce_timeout(
-                    drive, watchdog_wait.handle_target_return(drive, resumed=name in resumed)
+                    drive, watchdog_fencing_coordinator.handle_target_return(drive, resumed=name in resumed)
                 )
         for name in left:
             for drive in list(self._drives.values()):
@@ -334,7 +334,7 @@ class Fencer(Operations):
             self._needless.heard([sender], ())
         effects = self._selves.record_greeting(sender, element)
         for drive in self._find_owned_operations(sender):
-            effects += watchdog_wait.handle_target_greeting(drive, self._marks.of(sender))
+            effects += watchdog_fencing_coordinator.handle_target_greeting(drive, self._marks.of(sender))
         return effects
 
     def _peer_query(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
@@ -490,7 +490,9 @@ class Fencer(Operations):
         timed_out = Outcome(ExecStatus.TIMEOUT, 1, f"Fencing did not complete within {what} timeout")
         if what == "reset":
             member = self._is_alive(drive.op.target)
-            return self._announce_timeout(drive, watchdog_wait.finish_wait(drive, member=member, quorate=self._quorate))
+            return self._announce_timeout(
+                drive, watchdog_fencing_coordinator.finish_wait(drive, member=member, quorate=self._quorate)
+            )
         if what == "again":
             has_watchdog, _ = self._selves.check_watchdog(drive.op.target, member=True)
             return self._announce_timeout(

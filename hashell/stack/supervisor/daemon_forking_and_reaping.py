@@ -29,7 +29,7 @@ from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.daemon_process_setup import allow_many_files, log_level, run_daemon
 from hashell.stack.internal_errors import CrashingInputs
-from hashell.stack.io_request_types import CancelTimer, Effect, Exit, LogLine, SetTimer
+from hashell.stack.state_machine_outputs import CancelTimer, Effect, Exit, LogLine, SetTimer
 from hashell.stack.supervisor import state_machine
 from hashell.stack.supervisor.daemon_liveness_checks import LivenessChecks
 from hashell.stack.supervisor.hang_detection import PERIOD

@@ -28,7 +28,7 @@ from hashell.stack.supervisor.hung_daemon_reporting import UnresponsiveAttribute
 from hashell.stack.supervisor.state_machine import COMPLETE, MEMBERSHIP, STOPPING
 from hashell.stack.watchdog import sbd, self_fencing_status
 from hashell.stack.watchdog.feeding_without_sbd import WatchdogManager
-from hashell.stack.watchdog.quorum_during_shutdown import ShutdownVote
+from hashell.stack.watchdog.quorum_for_stopping_peers import ShutdownVote
 from hashell.stack.watchdog.quorum_loss import QuorumLoss
 from hashell.stack.wire.access.permission_rules import Verdict
 from hashell.stack.wire.access.request_authorization import Gate
@@ -37,7 +37,7 @@ from hashell.stack.wire.corosync.cmap import CmapType
 from hashell.stack.wire.corosync.ipc_clients import CmapClient, CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker import envelope
-from hashell.stack.wire.pacemaker.server import Client, Request
+from hashell.stack.wire.pacemaker.ipc_server import Client, Request
 
 _READY_POLL_SECONDS = 0.1
 _SBD_SECONDS = 8.0  # less than this daemon's stop timeout

@@ -10,9 +10,9 @@ from lxml import etree
 
 from hashell.lightclass import replace
 from hashell.model.text.xml_format import pretty
+from hashell.status.crm_mon.cluster_state_for_report import Facts
 from hashell.status.crm_mon.fencing import write_fencing
 from hashell.status.crm_mon.json_output import report_json
-from hashell.status.crm_mon.report_input import Facts
 from hashell.status.crm_mon.report_sections import write_bans, write_operations, write_tickets
 from hashell.status.crm_mon.summary import write_summary
 from hashell.status.crm_mon.xml_report import report_xml

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from lxml import etree
 
     from hashell.stack.pengine.data_model import Node, Resource
-    from hashell.status.crm_mon.report_input import Facts
+    from hashell.status.crm_mon.cluster_state_for_report import Facts
     from hashell.status.listing.nested_list_writer import Outline
 
 

@@ -21,7 +21,7 @@ from hashell.status.listing.node_list import feature_set
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.unpack.history.entry import Entry
-    from hashell.status.crm_mon.report_input import Facts
+    from hashell.status.crm_mon.cluster_state_for_report import Facts
 
 #: The version of the result format that these elements belong to.
 API_VERSION = "2.38"

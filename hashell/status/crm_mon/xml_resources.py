@@ -15,7 +15,7 @@ from hashell.status.listing.resource_list import configured_role_text, is_wanted
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.data_model import Resource
-    from hashell.status.crm_mon.report_input import Facts
+    from hashell.status.crm_mon.cluster_state_for_report import Facts
 
 
 def bool_text(flag: bool) -> str:

@@ -10,8 +10,8 @@ from lxml import etree
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import dataclass, field
-from hashell.status.dashboard.daemon_state import daemon_state_from_ring
 from hashell.status.dashboard.status_from_cib import board_of, read_full_status
+from hashell.status.dashboard.status_from_daemons import daemon_state_from_ring
 from hashell.status.dashboard.status_model import Board
 from hashell.status.listing.node_attributes import expected_value, shown_attributes
 

@@ -32,7 +32,7 @@ def find_config_warnings(cib: etree._Element) -> Warnings:
     from hashell.grammar.checks.addresses import check_required_addresses, check_server_reachability  # slow to import
     from hashell.grammar.checks.constraints import check_contradictions
     from hashell.grammar.checks.order_cycles import find_order_cycles
-    from hashell.grammar.cib_object_access import Cib
+    from hashell.grammar.editable_cib import Cib
 
     root = etree.Element("cib")
     root.extend(deepcopy(each) for each in cib.iterfind("configuration"))  # Cib adds missing sections

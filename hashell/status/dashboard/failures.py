@@ -20,7 +20,7 @@ from hashell.stack.pengine.unpack.initial_node_scores import threshold_reached
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.stack.pengine.working_set import WorkingSet
 from hashell.status.dashboard.status_model import FailureView
-from hashell.status.service_log_location import find_service_log
+from hashell.status.resource_log_location import find_service_log
 
 # Operations within this many seconds of a failure count as its recovery.
 _RECOVERY_SECONDS = 60

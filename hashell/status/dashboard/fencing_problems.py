@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from hashell.client.fencing.coverage import FENCING_GAP_EFFECT, FencingGap, group_by_gap
+from hashell.client.fencing.unfenceable_nodes import FENCING_GAP_EFFECT, FencingGap, group_by_gap
 from hashell.lightclass import replace
 from hashell.model.query.agent_class_and_type import is_fence_agent
 from hashell.model.values.ids import base_name

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from hashell.lightclass import replace
-from hashell.model.commands_in_error_hints import commands_in
-from hashell.status.dashboard.dc_wait_messages import report_missing_controllers, wait_notices
+from hashell.model.command_rewriting_in_hints import commands_in
+from hashell.status.dashboard.notices_about_dc_delays import report_missing_controllers, wait_notices
 from hashell.status.dashboard.problem_dataclass import Problem, abbreviate_names
 from hashell.status.dashboard.problem_detection import MAINTENANCE, STANDBY, report_no_fence_device
 from hashell.status.dashboard.status_model import Board

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.lightclass import replace
-from hashell.model.lease_policy import SchedulerInputPreparer
+from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.values.dates import from_epoch
 from hashell.model.values.ids import base_name
 from hashell.stack.pengine import schedule

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from hashell.lightclass import dataclass
-from hashell.model.commands_in_error_hints import translate_commands
+from hashell.model.command_rewriting_in_hints import translate_commands
 from hashell.status.time_formats import format_clock
 
 

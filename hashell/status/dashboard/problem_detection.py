@@ -10,7 +10,6 @@ from hashell.model.query.agent_class_and_type import is_fence_agent
 from hashell.model.unresponsive_daemons import CONTROLLER, EXECUTOR
 from hashell.model.values.ids import base_name
 from hashell.status.dashboard.cib_storage_problems import list_storage_problems
-from hashell.status.dashboard.dc_wait_messages import report_missing_controllers, wait_problems
 from hashell.status.dashboard.failed_operation_messages import (
     CLEANUP,
     advise_on_failure,
@@ -26,6 +25,7 @@ from hashell.status.dashboard.fencing_problems import (
     report_unfenceable_nodes,
 )
 from hashell.status.dashboard.missing_nodes import explain_absences
+from hashell.status.dashboard.notices_about_dc_delays import report_missing_controllers, wait_problems
 from hashell.status.dashboard.problem_dataclass import Problem, abbreviate_names
 from hashell.status.dashboard.status_model import Board, NodeView, ResourceView
 from hashell.status.dashboard.upgrade_problems import describe_rolling_step, find_mixed_cluster_problems

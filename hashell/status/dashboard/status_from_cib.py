@@ -9,20 +9,20 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.client.fencing.coverage import device_users, find_fencing_gaps
 from hashell.client.fencing.devices import fencers_of
+from hashell.client.fencing.unfenceable_nodes import device_users, find_fencing_gaps
 from hashell.lightclass import replace
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.cib.feature_set import pinned_feature_set
 from hashell.model.cib.version import CibVersion
-from hashell.model.lease_policy import SchedulerInputPreparer
+from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.operation.in_flight_operations import add_pending_entries, find_stops_delaying_join
 from hashell.model.options.self_fencing import ATTRIBUTE, MISSING
 from hashell.model.query import CibQuery
 from hashell.model.query.agent_class_and_type import read_agent
 from hashell.model.query.fencing import has_watchdog_fencing
 from hashell.model.release import HASHELL_MARKER
-from hashell.model.rolling_upgrade_markers import find_rolling_markers
+from hashell.model.rolling_upgrade_cib_markers import find_rolling_markers
 from hashell.model.unresponsive_daemons import ATTRIBUTE as SILENT
 from hashell.model.unresponsive_daemons import parse_unresponsive as read_silent
 from hashell.model.values.dates import DateTime, from_epoch, parse_date
@@ -36,9 +36,8 @@ from hashell.stack.pengine.unpack.constraints.ticket import unpack_ticket
 from hashell.stack.pengine.unpack.schema_upgrade import upgrade
 from hashell.stack.pengine.working_set import WorkingSet
 from hashell.status.dashboard.acl_filter import is_partial, mark_hidden
-from hashell.status.dashboard.cib_without_status import mark_config_only
+from hashell.status.dashboard.config_only_status import mark_config_only
 from hashell.status.dashboard.config_warnings import with_warnings
-from hashell.status.dashboard.daemon_state import DaemonState, query_daemon_state
 from hashell.status.dashboard.disabled_resources import find_demoted_clones, find_disabled_resources
 from hashell.status.dashboard.failures import failures_of
 from hashell.status.dashboard.hung_controller import with_hung_controller
@@ -51,12 +50,13 @@ from hashell.status.dashboard.inactive_resources import (
 from hashell.status.dashboard.missing_monitors import with_unmonitored
 from hashell.status.dashboard.missing_nodes import find_refused_replicas
 from hashell.status.dashboard.pending_starts import with_pending_starts
-from hashell.status.dashboard.pinned_resources import find_confined_resources, find_unplaced_devices
 from hashell.status.dashboard.recent_fencing import add_reasons, find_relevant_fencing
+from hashell.status.dashboard.single_node_resources import find_confined_resources, find_unplaced_devices
+from hashell.status.dashboard.status_from_daemons import DaemonState, query_daemon_state
 from hashell.status.dashboard.status_model import Board, MoveConstraintView, NodeView, ResourceView
 from hashell.status.listing.resource_line import failed_probe, is_lost, pending_word, shown_role
-from hashell.status.missing_start_operations import LEAVING, restore_start_records
 from hashell.status.node_health import describe_health, is_banned_by_health
+from hashell.status.overwritten_start_records import LEAVING, restore_start_records
 from hashell.status.pending_nodes import find_missing_controller
 
 if TYPE_CHECKING:

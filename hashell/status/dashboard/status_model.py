@@ -14,12 +14,12 @@ from typing import TYPE_CHECKING
 from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import dataclass, field
 from hashell.model.agent_result_codes import OcfCode, describe_exit_code
-from hashell.model.rolling_upgrade_markers import RollingMarker
+from hashell.model.rolling_upgrade_cib_markers import RollingMarker
 from hashell.status.membership.absent_nodes import Membership
 from hashell.status.pending_nodes import MissingController
 
 if TYPE_CHECKING:
-    from hashell.client.fencing.coverage import FencingGap
+    from hashell.client.fencing.unfenceable_nodes import FencingGap
     from hashell.model.dc_wait_reasons import Wait
     from hashell.stack.wire.cib.storage_error_report import StorageReport
     from hashell.status.dashboard.problem_dataclass import Problem

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from hashell.model.rolling_upgrade_markers import RollingMarker
+from hashell.model.rolling_upgrade_cib_markers import RollingMarker
 from hashell.status.dashboard.problem_dataclass import Problem
 from hashell.status.dashboard.status_model import Board
 

@@ -8,9 +8,9 @@ from collections.abc import Iterator
 from hashell.lightclass import replace
 from hashell.model.cluster_log_events import Event, EventId
 from hashell.model.text.error_output_excerpts import summarize
-from hashell.status.history.cib_name_lookup import Names
 from hashell.status.history.failover_analysis import find_losses
 from hashell.status.history.log_parser import LogLine
+from hashell.status.history.node_and_resource_names import Names
 
 #: Seconds within which the reports of several nodes are about the same event.
 _SAME = 10.0

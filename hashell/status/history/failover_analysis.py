@@ -13,8 +13,8 @@ from enum import StrEnum
 from hashell.lightclass import dataclass, field
 from hashell.model.cluster_log_events import Event, EventId
 from hashell.model.values.scalars import integer
-from hashell.status.history.cib_name_lookup import Names
 from hashell.status.history.log_parser import LogLine
+from hashell.status.history.node_and_resource_names import Names
 
 RING = "ring"  # the actor shown for cluster-wide steps
 NAME_SEPARATOR = ", "  #: between the names of several nodes

@@ -16,8 +16,8 @@ from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.status.history.cache import create_process_dir
-from hashell.status.history.fetcher import FetchRequest, FetchResult, HistoryFetcher, Progress
 from hashell.status.history.history_files import Records, logs_in, logs_of
+from hashell.status.history.log_collection_from_nodes import FetchRequest, FetchResult, HistoryFetcher, Progress
 
 PERIOD = 12 * 3600.0  # default length of the history, in seconds
 _FRESH = 10.0  # seconds for which fetched files are reused

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 from hashell.client.cluster_selection import LiveSource, Source
 from hashell.lightclass import dataclass, replace
-from hashell.model.lease_policy.required_settings import find_forbidding_option
-from hashell.model.lease_policy.suspension import Suspensions
-from hashell.model.lease_policy.unclean_nodes import is_member
+from hashell.model.fencing_lease_policy.required_settings import find_forbidding_option
+from hashell.model.fencing_lease_policy.suspension_during_maintenance import Suspensions
+from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_fencing_method
 from hashell.model.values.scalars import integer_of

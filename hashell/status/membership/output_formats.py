@@ -8,7 +8,7 @@ from dataclasses import asdict
 from lxml import etree
 
 from hashell.status.membership.ring_status import LinkView, RingView
-from hashell.status.membership.token_tuning import Proposal
+from hashell.status.membership.token_timeout_recommendation import Proposal
 from hashell.status.membership.troubleshooting_advice import advice
 
 # Duplicate tokens are normal under load and during membership changes.

@@ -20,11 +20,11 @@ from hashell.model.text.xml_format import parse
 from hashell.stack.pengine.transition_summary import ResourceChange
 from hashell.status.live.status_stream_format import decode_ring
 from hashell.status.membership.ring_status import RingView
-from hashell.status.simulation.cib_status_writer import as_if_up
-from hashell.status.simulation.failure_cleanup import schedule_after_cleanup
 from hashell.status.simulation.fault_tolerance import FaultSimulator, rank
 from hashell.status.simulation.fault_tolerance_report import table_lines
 from hashell.status.simulation.resulting_cib import cib_after_transition
+from hashell.status.simulation.simulated_resource_cleanup import schedule_after_cleanup
+from hashell.status.simulation.simulated_result_recorder import as_if_up
 from hashell.status.simulation.start_order import sort_by_start_order
 from hashell.status.simulation.summary import NodeAction
 from hashell.status.simulation.transition_preview import (

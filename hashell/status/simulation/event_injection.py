@@ -21,7 +21,7 @@ from hashell.stack.pengine import new_working_set
 from hashell.stack.pengine.unpack import unpack_cluster
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.status.listing.nested_list_writer import Outline
-from hashell.status.simulation.cib_status_writer import Recorder
+from hashell.status.simulation.simulated_result_recorder import Recorder
 from hashell.status.time_formats import host_now
 
 if TYPE_CHECKING:

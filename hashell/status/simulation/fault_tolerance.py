@@ -15,10 +15,10 @@ from functools import cached_property
 from itertools import combinations
 from typing import TYPE_CHECKING, Any
 
-from hashell.client.fencing.coverage import device_users, find_fencing_gaps
+from hashell.client.fencing.unfenceable_nodes import device_users, find_fencing_gaps
 from hashell.lightclass import dataclass, field
 from hashell.model.agent_result_codes import ExecStatus, OcfCode
-from hashell.model.lease_policy import SchedulerInputPreparer
+from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.operation import Operation, OperationResult
 from hashell.stack.pengine import new_working_set, run
 from hashell.stack.pengine.enums import Role, Variant
@@ -29,7 +29,7 @@ from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.stack.pengine.unpack.schema_upgrade import upgrade
 from hashell.status.dashboard.fencing_problems import nodes_with_failed_devices, report_failed_devices
 from hashell.status.dashboard.status_from_cib import build_board
-from hashell.status.simulation.cib_status_writer import Recorder, as_if_down
+from hashell.status.simulation.simulated_result_recorder import Recorder, as_if_down
 from hashell.status.simulation.summary import node_actions
 
 if TYPE_CHECKING:

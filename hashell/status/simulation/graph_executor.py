@@ -12,7 +12,7 @@ from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.operation import Operation, OperationResult
 from hashell.model.values.scalars import integer
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
-from hashell.status.simulation.cib_status_writer import Recorder
+from hashell.status.simulation.simulated_result_recorder import Recorder
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

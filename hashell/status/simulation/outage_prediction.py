@@ -8,16 +8,16 @@ from copy import deepcopy
 from lxml import etree
 
 from hashell.client.diagnostics import Warned, failed
-from hashell.client.fencing.coverage import fencing_gap_warnings
+from hashell.client.fencing.unfenceable_nodes import fencing_gap_warnings
 from hashell.client.resource_history import check_nothing_left, find_histories
-from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit.node_attributes_and_removal import enable_node_attribute, node_attribute
+from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import dataclass
 from hashell.model.cib.node_kinds import NodeKind, has_remote_node_in_maintenance, remote_nodes
-from hashell.model.lease_policy.unclean_nodes import is_member
+from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.values.scalars import is_true
-from hashell.status.simulation.cib_status_writer import as_if_down
 from hashell.status.simulation.fault_tolerance import PROMOTED, Loss, Outcome, compare, place, places
+from hashell.status.simulation.simulated_result_recorder import as_if_down
 from hashell.status.simulation.transition_preview import plan_of, schedule_cib
 
 Element = etree._Element

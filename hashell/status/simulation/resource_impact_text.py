@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING
 
-from hashell.client.fencing.coverage import fencing_gap_warnings
+from hashell.client.fencing.unfenceable_nodes import fencing_gap_warnings
 from hashell.model.cib.three_way_merge import are_elements_equal
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
-from hashell.status.simulation.affected_services import find_affected_services
-from hashell.status.simulation.failure_cleanup import members, plan_after_cleanup
 from hashell.status.simulation.outage_prediction import describe_disconnect_risk
+from hashell.status.simulation.services_lost_on_stop import find_affected_services
+from hashell.status.simulation.simulated_resource_cleanup import members, plan_after_cleanup
 from hashell.status.simulation.transition_preview import Plan, plan_of, reclassify_failovers
 
 if TYPE_CHECKING:

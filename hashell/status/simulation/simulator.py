@@ -114,15 +114,15 @@ class Simulation:
         """
         cib, silent = deepcopy(self.cib), self.request.silent
         if silent is not None:
-            from hashell.model.lease_policy import SchedulerInputPreparer
+            from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 
             states = [state for state in cib.iterfind("status/node_state") if state.get("uname") in silent]
             SchedulerInputPreparer().prepare(cib, {integer_of(state, "id") for state in states})
         return cib
 
     def _inject(self, ws: WorkingSet) -> None:
-        from hashell.status.simulation.cib_status_writer import Recorder
         from hashell.status.simulation.event_injection import inject
+        from hashell.status.simulation.simulated_result_recorder import Recorder
 
         out = Outline()
         out.blank()
@@ -179,8 +179,8 @@ class Simulation:
     @collector_paused()
     def execute(self) -> bool:
         """Simulate the transition, show the revised status, and return whether the graph completed."""
-        from hashell.status.simulation.cib_status_writer import Recorder
         from hashell.status.simulation.graph_executor import Executor
+        from hashell.status.simulation.simulated_result_recorder import Recorder
 
         assert self.result is not None and self.result.graph is not None
         ws = self.result.working_set

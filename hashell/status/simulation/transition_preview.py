@@ -9,16 +9,16 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from lxml import etree
 
-from hashell.client.fencing.coverage import find_fencing_gaps_at
-from hashell.model.lease_policy import SchedulerInputPreparer
-from hashell.model.lease_policy.unclean_nodes import is_member
+from hashell.client.fencing.unfenceable_nodes import find_fencing_gaps_at
+from hashell.model.fencing_lease_policy import SchedulerInputPreparer
+from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
 from hashell.stack.pengine import Schedule, schedule
 from hashell.stack.pengine.graph.dot import build_dot
 from hashell.stack.pengine.transition_summary import ResourceChange, resource_changes
 from hashell.stack.pengine.unpack.schema_upgrade import upgrade
-from hashell.status.missing_start_operations import restore_start_records
+from hashell.status.overwritten_start_records import restore_start_records
 from hashell.status.simulation.summary import CANNOT_FENCE, NodeAction, node_actions
 from hashell.status.time_formats import host_now
 

@@ -19,10 +19,10 @@ from hashell.client.undo.reversible_config_diff import Change
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.status.history.cib_name_lookup import Names
-from hashell.status.history.fetcher import Progress
 from hashell.status.history.history_files import PeInput, Records, read_input, stored_records
 from hashell.status.history.live_cluster_history import LiveRecords, hosts_with_records
+from hashell.status.history.log_collection_from_nodes import Progress
+from hashell.status.history.node_and_resource_names import Names
 from hashell.status.history.scheduler_input_replay import replay_of
 from hashell.status.timeline.timeline_entries import TimelineEntry, from_logs
 from hashell.status.timeline.transition_entries import decisions, placeholder_entry

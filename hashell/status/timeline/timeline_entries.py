@@ -8,9 +8,9 @@ from enum import StrEnum
 
 from hashell.lightclass import dataclass
 from hashell.model.cluster_log_events import Event, EventId
-from hashell.status.history.cib_name_lookup import Names
 from hashell.status.history.cluster_events import merge_cluster_events
 from hashell.status.history.log_parser import LogLine
+from hashell.status.history.node_and_resource_names import Names
 
 # Maximum difference in seconds between two sources' timestamps for the same event.
 _CLOCK_TOLERANCE = 10.0

@@ -10,8 +10,8 @@ from lxml import etree
 from hashell.client.undo.reversible_config_diff import Change, change_between, revert_changes
 from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
-from hashell.status.history.cib_name_lookup import Names
 from hashell.status.history.history_files import PeInput, read_input
+from hashell.status.history.node_and_resource_names import Names
 from hashell.status.simulation.transition_preview import Plan, plan_of
 from hashell.status.timeline.timeline_entries import Kind, TimelineEntry
 

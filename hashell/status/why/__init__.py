@@ -14,13 +14,13 @@ from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import replace
 from hashell.model.dc_wait_reasons import Wait
 from hashell.model.operation.history import is_failure
-from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.status_from_cib import build_board
-from hashell.status.why.dc_wait_explanation import add_waits
-from hashell.status.why.excluded_nodes import mark_excluded_nodes
+from hashell.status.dashboard.status_from_daemons import DaemonState
 from hashell.status.why.explanation_model import INCIDENT, Explanation
 from hashell.status.why.failover_explanation import takeover_answers
 from hashell.status.why.failure_summary import lead_with_failures
+from hashell.status.why.nodes_unable_to_join import mark_excluded_nodes
+from hashell.status.why.reasons_for_dc_delays import add_waits
 from hashell.status.why.resource_explanation import explain_resource
 
 if TYPE_CHECKING:

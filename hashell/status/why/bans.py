@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from hashell.client.fencing.devices import targets_of
 from hashell.grammar.constraint_text.rule_expressions import condition_text
-from hashell.model.lease_policy.pending_stops import stopping_resource_of_ban
+from hashell.model.fencing_lease_policy.bans_during_clone_stop import stopping_resource_of_ban
 from hashell.model.values.scores import score_text
 from hashell.stack.pengine.decision_log import Entry, Kind
 from hashell.stack.pengine.enums import INF, Variant

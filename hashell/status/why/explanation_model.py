@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from hashell.lightclass import dataclass, field
-from hashell.model.commands_in_error_hints import translate_commands
+from hashell.model.command_rewriting_in_hints import translate_commands
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import INF
 

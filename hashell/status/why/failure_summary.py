@@ -13,7 +13,7 @@ from hashell.model.values.dates import format_local_time
 from hashell.model.values.ids import base_name
 from hashell.status.dashboard.recent_fencing import describe_failure, find_causes
 from hashell.status.dashboard.status_model import Board, FailureView, failure_text
-from hashell.status.simulation.failure_cleanup import members
+from hashell.status.simulation.simulated_resource_cleanup import members
 from hashell.status.why.explanation_model import INCIDENT, Answer, Cause, Explanation, walk
 from hashell.status.why.fencing import headline
 

@@ -6,7 +6,7 @@ import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 
-from hashell.model.commands_in_error_hints import commands_in
+from hashell.model.command_rewriting_in_hints import commands_in
 from hashell.status.why.explanation_model import Cause, Explanation, walk
 
 # The kinds of answer that may indicate a problem.

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import ChangeImpossible
 from hashell.model.diagnostics import HashellError
-from hashell.model.lease_policy import SchedulerInputPreparer
+from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.query import CibQuery
 from hashell.model.text.node_names import unknown_node_hint
 from hashell.model.values.dates import DateTime
@@ -20,7 +20,7 @@ from hashell.stack.pengine.transition_summary import resource_changes
 from hashell.stack.pengine.unpack import effective_now
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.stack.pengine.unpack.schema_upgrade import upgrade
-from hashell.status.missing_start_operations import LEAVING, restore_start_records
+from hashell.status.overwritten_start_records import LEAVING, restore_start_records
 from hashell.status.time_formats import host_now
 
 if TYPE_CHECKING:

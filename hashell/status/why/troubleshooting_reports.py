@@ -20,7 +20,7 @@ from hashell.model.values.dates import format_local_time
 from hashell.model.values.scalars import integer_of
 from hashell.status.dashboard.informational_notices import describe_pending_node
 from hashell.status.history.operation_statistics import operation_name, runs_of
-from hashell.status.simulation.failure_cleanup import members
+from hashell.status.simulation.simulated_resource_cleanup import members
 from hashell.status.time_formats import host_moment
 from hashell.status.why.fencing import describe_fencing, headline
 from hashell.status.why.remedies import list_manual_repairs, suggest_commands

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.client.fencing.coverage import find_fencing_gaps_at
+from hashell.client.fencing.unfenceable_nodes import find_fencing_gaps_at
 from hashell.model.operation.in_flight_operations import find_stops_delaying_join
 from hashell.status.dashboard.informational_notices import describe_pending_node
 from hashell.status.pending_nodes import find_missing_controller

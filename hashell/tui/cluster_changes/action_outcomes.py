@@ -13,8 +13,8 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.values.ids import base_name
 from hashell.status.dashboard.status_from_cib import build_board
 from hashell.status.dashboard.status_model import Board, failure_text
-from hashell.status.simulation.failure_cleanup import members
 from hashell.status.simulation.resulting_cib import cib_after_transition
+from hashell.status.simulation.simulated_resource_cleanup import members
 from hashell.status.why.resource_explanation import explain_resource
 
 if TYPE_CHECKING:

@@ -13,25 +13,25 @@ from hashell.api.cib_edits_for_actions import Action, cib_edit_for, rollback_edi
 from hashell.client.cluster_selection import Source
 from hashell.client.tickets import put_ticket, ticket_attributes
 from hashell.client.undo.reversible_config_diff import Change
-from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit.node_attributes_and_removal import clear_node_attribute
 from hashell.grammar.edit.nvpairs import set_parameter
+from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import dataclass
-from hashell.model.lease_policy.failover_before_fencing import running_histories
-from hashell.model.lease_policy.unclean_nodes import is_member
+from hashell.model.fencing_lease_policy.failover_before_fencing import running_histories
+from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.shell_command_side_effects import CommandTraits
 from hashell.model.values.ids import base_name
 from hashell.status.dashboard.status_from_cib import build_board
 from hashell.status.membership.fencing_lease_status import read_expired_leases
 from hashell.status.membership.ring_status import RingView
-from hashell.status.simulation.cib_status_writer import as_if_down, as_if_up
-from hashell.status.simulation.failure_cleanup import without_failures
 from hashell.status.simulation.fault_tolerance import FaultSimulator
 from hashell.status.simulation.outage_prediction import describe_partition_risk, fencing_warnings_for_stop
 from hashell.status.simulation.resource_impact_text import describe_no_effects, effects, format_name_list
+from hashell.status.simulation.simulated_resource_cleanup import without_failures
+from hashell.status.simulation.simulated_result_recorder import as_if_down, as_if_up
 from hashell.status.time_formats import host_now
 from hashell.status.why.resource_explanation import explain_resource
-from hashell.tui.cluster_changes.shell_command import dry_run_command
+from hashell.tui.cluster_changes.hashell_command_runner import dry_run_command
 from hashell.tui.cluster_changes.user_lockout_detection import CibPrediction, predict_lockout
 
 if TYPE_CHECKING:

@@ -22,16 +22,16 @@ from hashell.client.cluster_selection import (
     find_source,
     is_crm_file,
 )
-from hashell.client.dc_wait_conditions import read_waits
 from hashell.client.diagnostics import Refused
+from hashell.client.events_awaited_by_dc import read_waits
 from hashell.client.fencing.history import FencingEvent
 from hashell.client.host_command_runner import local_hostname, read_local_conf
 from hashell.lightclass import dataclass, replace
 from hashell.model.dc_wait_reasons import Wait
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.status.dashboard.cib_without_status import mark_config_only
 from hashell.status.dashboard.cluster_snapshot import Snapshot, snapshot_of
+from hashell.status.dashboard.config_only_status import mark_config_only
 from hashell.status.dashboard.config_warnings import with_warnings
 from hashell.status.dashboard.status_model import Board
 from hashell.status.failure_rate import FailureRateTracker
@@ -43,7 +43,7 @@ from hashell.status.membership.fencing_lease_status import LeaseView, lease_of
 from hashell.status.membership.ring_status import RingView
 from hashell.status.membership.status_collector import read_ring
 from hashell.tui.cluster_changes.change_execution import ChangeExecutor, ClusterChangeExecutor
-from hashell.tui.data_sources.health_watch import HealthWatch
+from hashell.tui.data_sources.health_check_runner import HealthWatch
 from hashell.tui.data_sources.ssh import PREFIX, connect_by_ssh
 from hashell.tui.data_sources.status_update_loop import SnapshotSource
 

@@ -25,7 +25,7 @@ from hashell.status.why.troubleshooting_reports import (
     build_node_details,
     build_resource_details,
 )
-from hashell.tui.rows.row_details import fencing_event_for_row
+from hashell.tui.table_rows.row_details import fencing_event_for_row
 from hashell.tui.widgets.grid import Row
 from hashell.tui.widgets.wrapped_text import render_lines
 

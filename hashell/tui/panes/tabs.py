@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from hashell.tui.cluster_display_state import ClusterView
-from hashell.tui.rows.constraint_rows import constraint_rows
-from hashell.tui.rows.tab_rows import (
+from hashell.tui.displayed_cluster_data import ClusterView
+from hashell.tui.table_rows.constraint_rows import constraint_rows
+from hashell.tui.table_rows.rows_for_each_tab import (
     attribute_rows,
     event_rows,
     fencing_rows,

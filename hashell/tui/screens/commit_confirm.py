@@ -18,8 +18,8 @@ from hashell.client.guard import Guard
 from hashell.settings import NodeSettings
 from hashell.tui.cluster_changes.preview import PlannedChange
 from hashell.tui.cluster_changes.user_lockout_detection import Lockout, predict_lockout
+from hashell.tui.keystroke_buffering import ConfirmationMixin
 from hashell.tui.screens.dialogs import DIALOG_CSS, TypeName
-from hashell.tui.typeahead import ConfirmationMixin
 from hashell.tui.widgets.key_hints import KeyLine
 
 # Seconds that the user has to confirm the change.

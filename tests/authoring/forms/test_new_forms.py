@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.authoring.draft.object_replacement import put_statements
+from hashell.authoring.config_draft.object_replacement import put_statements
 from hashell.authoring.forms.form_factory import form_of, new_form
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.model.diagnostics import HashellError

@@ -8,11 +8,11 @@ from collections.abc import Iterator
 import pytest
 from lxml import etree
 
-from hashell.authoring.draft.object_replacement import put_statements
+from hashell.authoring.config_draft.object_replacement import put_statements
 from hashell.authoring.example_configs import EXAMPLES
 from hashell.authoring.forms.form_factory import form_of
-from hashell.grammar.cib_object_access import object_id
 from hashell.grammar.cib_object_rendering import Configuration
+from hashell.grammar.editable_cib import object_id
 from hashell.grammar.syntax_tree import keyword_of
 from tests.authoring.forms.desk import DESK, PARSER, configured
 from tests.conformance.crm_vectors import load

@@ -12,7 +12,7 @@ from typing import cast
 import pytest
 
 from hashell.client.cluster_selection import LiveSource
-from hashell.client.fence_device_check import probe_device_in_cluster
+from hashell.client.fence_device_probe import probe_device_in_cluster
 from hashell.client.fencing.device_check import probe_device
 from hashell.model.diagnostics import HashellError
 from hashell.stack.embedded.cluster import EmbeddedCluster

@@ -299,7 +299,9 @@ def make_ours_with_systemd(host: Host, count: int, token: int = 1000) -> None:
     # A booted host takes one lower layer only: ours is copied onto it.
     shutil.copytree(library_layer(), host.root, symlinks=True, dirs_exist_ok=True)
     host.write("/etc/corosync/corosync.conf", peerlab("conf", str(count), "udpu", str(token)))
-    host.write("/etc/systemd/system/hashelld.service", (REPO / "hashell/deploy/machines/hashelld.service").read_text())
+    host.write(
+        "/etc/systemd/system/hashelld.service", (REPO / "hashell/deploy/host_setup/hashelld.service").read_text()
+    )
     host.run("systemctl", "daemon-reload", check=True)
 
 

@@ -13,7 +13,7 @@ from threading import Event, Thread
 
 import pytest
 
-from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.editable_cib import Cib
 from hashell.model.text.xml_format import parse
 from tests.lab.harness.fencing import is_on, mon
 from tests.lab.harness.migrated import MigratedLab

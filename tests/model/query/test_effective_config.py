@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.editable_cib import Cib
 from hashell.model.query import CibQuery
 
 _CIB = """<cib><configuration><resources><template id="t">{template}</template><group id="g">{group}

@@ -11,12 +11,12 @@ import pytest
 from lxml import etree
 
 from hashell.client.fencing.devices import fencing_of_nodes
-from hashell.deploy.remotes.fencing import check_coverage
-from hashell.grammar.cib_object_access import Cib
+from hashell.deploy.remote_nodes.fencing import check_coverage
 from hashell.grammar.edit.node_references import find_exclusive_references
-from hashell.model.lease_policy.failover_before_fencing import find_early_failover_candidates
-from hashell.model.lease_policy.failover_eligibility import coverage_of
-from hashell.model.lease_policy.start_order import ResourceOrdering
+from hashell.grammar.editable_cib import Cib
+from hashell.model.fencing_lease_policy.failover_before_fencing import find_early_failover_candidates
+from hashell.model.fencing_lease_policy.failover_eligibility import coverage_of
+from hashell.model.fencing_lease_policy.resource_start_order import ResourceOrdering
 from hashell.shell.session import Session
 from hashell.status.failover_summary import takeovers
 from hashell.status.simulation.hypothetical_cluster import as_if_started

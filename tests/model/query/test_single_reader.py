@@ -59,5 +59,5 @@ def test_agents_are_read_through_the_query_layer() -> None:
 
 def test_there_is_one_list_of_true_values() -> None:
     # These follow the parsers of the IPaddr2 agent and of sbd, not the CIB's.
-    external = ("ra/address/", "stack/watchdog/sbd_options.py")
+    external = ("ra/virtual_ip/", "stack/watchdog/sbd_options.py")
     assert find_lines(TRUE_VALUES, ("model/values/scalars.py", *external)) == [], "use is_true or boolean"

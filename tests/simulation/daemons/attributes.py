@@ -10,7 +10,7 @@ from hashell.model.cib.document import CallOption, Rc
 from hashell.model.values.scalars import integer_of
 from hashell.stack.attrd import restart_recovery
 from hashell.stack.attrd.state_machine import AttrdCore
-from hashell.stack.io_request_types import AskCib, Effect
+from hashell.stack.state_machine_outputs import AskCib, Effect
 from hashell.stack.wire.cib import messages
 from tests.simulation.daemons.peers import PeerLink
 from tests.simulation.daemons.process import Connection, Process, connect

@@ -11,11 +11,11 @@ from lxml import etree
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent_data_types import AgentId
-from hashell.stack.crmd import io_request_types as fx
+from hashell.stack.crmd import state_machine_outputs as fx
 from hashell.stack.crmd.connections.executor import add_start_timestamp
 from hashell.stack.crmd.controller import Controller
 from hashell.stack.crmd.process_stall_detector import PauseDetector
-from hashell.stack.io_request_types import AskCib, Effect, FetchMetadata
+from hashell.stack.state_machine_outputs import AskCib, Effect, FetchMetadata
 from hashell.stack.supervisor.state_machine import Phase
 from hashell.stack.wire.cib import messages as cib_messages
 from hashell.stack.wire.lrmd import messages as lrmd_messages

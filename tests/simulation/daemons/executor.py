@@ -9,8 +9,8 @@ from lxml import etree
 from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.operation import OperationResult
 from hashell.ra.agent_data_types import AgentJob
-from hashell.stack.io_request_types import FetchMetadata, KillRun, RunAgent
 from hashell.stack.lrmd.state_machine import Executor
+from hashell.stack.state_machine_outputs import FetchMetadata, KillRun, RunAgent
 from hashell.stack.wire.stonithd import messages
 from tests.simulation.daemons.process import Connection, Process, connect
 
@@ -67,7 +67,7 @@ class ExecutorProcess(Process):
 
 
 class FenceResources:
-    """Fence devices as resources: what `hashell.stack.lrmd.fencing` is."""
+    """Fence devices as resources: what `hashell.stack.lrmd.stonith_resource_operations` is."""
 
     def __init__(self, executor: ExecutorProcess) -> None:
         self._executor = executor

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.stack.io_request_types import SendPeer
-from hashell.stack.membership.io_request_types import CpgConfchg, DeliverCpg, QuorumChanged, Refused
+from hashell.stack.membership.state_machine_outputs import CpgConfchg, DeliverCpg, QuorumChanged, Refused
+from hashell.stack.state_machine_outputs import SendPeer
 from hashell.stack.wire.corosync.cpg import Reason
 from hashell.stack.wire.peers.membership_cache import GroupChange, PeerCache
 

@@ -76,7 +76,7 @@ FAULTS = (
     ),
     Fault(
         "decides-without-quorum",
-        f"{_CRMD}.scheduler.invocation",
+        f"{_CRMD}.scheduler_client.invocation",
         "Scheduling._prepare_input",
         '"true" if self.ctx.have_quorum else',
         '"true" if True else',
@@ -84,7 +84,7 @@ FAULTS = (
     ),
     Fault(
         "decides-too-early",
-        f"{_CRMD}.scheduler.invocation",
+        f"{_CRMD}.scheduler_client.invocation",
         "Scheduling._wait_for_updates",
         "self._changes_pending() or",
         "",
@@ -92,7 +92,7 @@ FAULTS = (
     ),
     Fault(
         "overtaken-answer-counts",
-        f"{_CRMD}.scheduler.invocation",
+        f"{_CRMD}.scheduler_client.invocation",
         "Scheduling.scheduled",
         "reference != self._awaited or",
         "",
@@ -147,7 +147,7 @@ FAULTS = (
     ),
     Fault(
         "history-not-replaced",
-        f"{_CRMD}.join.dc",
+        f"{_CRMD}.join.dc_side",
         "DcJoin.confirm",
         "self._storing += 1",
         "return",

@@ -5,7 +5,7 @@ from __future__ import annotations
 from tests.simulation.planted.fault import Fault
 
 _CORE, _TERMS, _RING = (
-    "stack.lease.state_machine",
+    "stack.fencing_lease.state_machine",
     "stack.membership.lease_announcements.state_machine",
     "stack.membership.state_machine",
 )
@@ -59,7 +59,7 @@ FAULTS = (
     ),
     Fault(
         "unknown-node-is-silent",
-        "model.lease_policy.scheduler_input",
+        "model.fencing_lease_policy.scheduler_input_rewriting",
         "SchedulerInputPreparer.ease",
         "or not doubtful <= {str(node) for node in silent}",
         "",
@@ -119,7 +119,7 @@ FAULTS = (
     Fault("old-terms-count", _TERMS, "RingLease._deliver", "or terms.ring != totem.ring_id", ""),
     Fault(
         "everything-counts-as-covered",
-        "model.lease_policy.scheduler_input",
+        "model.fencing_lease_policy.scheduler_input_rewriting",
         "SchedulerInputPreparer.ease",
         "in _find_resources(cib, eased)",
         'in cib.iterfind("configuration/resources/*")',
@@ -127,7 +127,7 @@ FAULTS = (
     ),
     Fault(
         "new-dc-stops-the-heir",
-        "model.lease_policy.scheduler_input",
+        "model.fencing_lease_policy.scheduler_input_rewriting",
         "SchedulerInputPreparer.taken_over",
         "if all(map(is_member, states)) and not back:",
         "if True:",

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.stack.lease.state_machine import Lease
+from hashell.stack.fencing_lease.state_machine import Lease
 from tests.simulation.planted import __main__ as hunt
 from tests.simulation.planted import trial
 from tests.simulation.planted.fault import Fault, _within
@@ -45,7 +45,9 @@ def test_a_fault_is_found_and_stays_in_its_copy() -> None:
 
 def test_a_planted_fault_can_be_mended() -> None:
     lease = Lease(1, (1, 2, 3), 0.3)
-    mend = Fault("", "stack.lease.state_machine", "Lease.missing", "if node != self.me", "if node == self.me").plant()
+    mend = Fault(
+        "", "stack.fencing_lease.state_machine", "Lease.missing", "if node != self.me", "if node == self.me"
+    ).plant()
     lease.members = (1, 2)
     assert lease.missing() == (1,)
     mend()

@@ -27,7 +27,7 @@ from hashell.stack.wire.cib.client import CibClient, CibError, CibReply
 from hashell.stack.wire.cib.messages import command
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import PacemakerClient
-from hashell.stack.wire.pacemaker.server import PacemakerServer
+from hashell.stack.wire.pacemaker.ipc_server import PacemakerServer
 from tests.model.randomcib import BASE, mutate
 from tests.patience import DEADLINE
 from tests.stack.wire.fakering import FakeRing

@@ -13,7 +13,7 @@ from hashell.model.cib.version import CibVersion
 from hashell.model.cib_requests.request_processing import CibRequest, RequestContext, perform
 from hashell.model.text.xml_format import compact, parse
 from hashell.stack.cib.state_machine import CibCore
-from hashell.stack.io_request_types import Effect, SendPeer
+from hashell.stack.state_machine_outputs import Effect, SendPeer
 from hashell.stack.wire.cib import messages
 from tests.stack.cib.network import Network
 

@@ -12,10 +12,10 @@ from lxml import etree
 from hashell.model.cib.document import CallOption
 from hashell.stack.crmd.controller import Controller
 from hashell.stack.crmd.fencing.late_results import FencingTiming
-from hashell.stack.crmd.io_request_types import AttrdUpdate
 from hashell.stack.crmd.membership.peers import OURS, THEIRS
+from hashell.stack.crmd.state_machine_outputs import AttrdUpdate
 from hashell.stack.crmd.state_machine_tables import State
-from hashell.stack.io_request_types import AskCib
+from hashell.stack.state_machine_outputs import AskCib
 from tests.simulation.perfect import PerfectWorld
 
 DUMMY = '<primitive id="{0}" class="ocf" provider="heartbeat" type="Dummy"/>'

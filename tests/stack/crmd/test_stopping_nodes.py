@@ -10,10 +10,10 @@ from lxml import etree
 
 from hashell.model.operation import Operation
 from hashell.stack.crmd.compat import shutdown_delay_after_crash
-from hashell.stack.crmd.io_request_types import AttrdUpdate
+from hashell.stack.crmd.state_machine_outputs import AttrdUpdate
 from hashell.stack.crmd.state_machine_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
-from hashell.stack.io_request_types import AskCib
+from hashell.stack.state_machine_outputs import AskCib
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 from tests.stack.crmd.test_unmet_nodes import FENCE, fenced

@@ -6,7 +6,7 @@ import pytest
 from lxml import etree
 
 from hashell.stack.election.state_machine import Election, ElectionOutcome, ElectionState, Outcome, version_key
-from hashell.stack.io_request_types import SendPeer, SetTimer
+from hashell.stack.state_machine_outputs import SendPeer, SetTimer
 
 NAMES = ["n1", "n2", "n3"]
 

@@ -10,7 +10,9 @@ from lxml import etree
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.operation import Operation, OperationResult
 from hashell.model.text.xml_format import compact, parse
-from hashell.stack.io_request_types import (
+from hashell.stack.lrmd.state_machine import Executor
+from hashell.stack.lrmd.state_machine_outputs import RunAlert
+from hashell.stack.state_machine_outputs import (
     CancelTimer,
     Effect,
     FetchMetadata,
@@ -20,8 +22,6 @@ from hashell.stack.io_request_types import (
     SendEvent,
     SetTimer,
 )
-from hashell.stack.lrmd.io_request_types import RunAlert
-from hashell.stack.lrmd.state_machine import Executor
 from hashell.stack.wire.lrmd import messages
 
 OK = OperationResult(0, ExecStatus.DONE)

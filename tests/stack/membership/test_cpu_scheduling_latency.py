@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.stack.membership.cpu_scheduling_latency import LatencyHistory
-from hashell.stack.membership.stall_detection import TICK, Clocks, Stalls
+from hashell.stack.membership.process_stall_detection import TICK, Clocks, Stalls
 
 
 def test_the_worst_counts_for_an_hour() -> None:

@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import pytest
 
-from hashell.stack.io_request_types import Effect
-from hashell.stack.membership.io_request_types import DeliverCpg
 from hashell.stack.membership.state_machine import RingConfig
+from hashell.stack.membership.state_machine_outputs import DeliverCpg
+from hashell.stack.state_machine_outputs import Effect
 from tests.simulation.network import RingNetwork, converged
 
 NODES = (1, 2, 3)

@@ -7,9 +7,8 @@ from typing import Any
 
 import pytest
 
-from hashell.stack.io_request_types import Effect
-from hashell.stack.membership.io_request_types import QuorumChanged, Refused, StoreExpectedVotes, VotesChanged
 from hashell.stack.membership.state_machine import RingConfig
+from hashell.stack.membership.state_machine_outputs import QuorumChanged, Refused, StoreExpectedVotes, VotesChanged
 from hashell.stack.membership.totem.packets import RingId
 from hashell.stack.membership.votequorum.quorum_calculation import (
     DeviceConfig,
@@ -18,6 +17,7 @@ from hashell.stack.membership.votequorum.quorum_calculation import (
     calculate_quorum,
     configuration_errors,
 )
+from hashell.stack.state_machine_outputs import Effect
 from tests.simulation.network import RingNetwork, converged
 
 

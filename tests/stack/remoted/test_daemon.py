@@ -13,12 +13,12 @@ from lxml import etree
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import compact, parse
 from hashell.settings import NodeSettings
-from hashell.stack.crmd.connections.ipc_proxy import RemoteRelay
+from hashell.stack.crmd.connections.ipc_proxy_for_remotes import RemoteRelay
 from hashell.stack.remoted.daemon import RemoteNodeDaemon
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.lrmd.client import LrmdClient
 from hashell.stack.wire.pacemaker.client import PacemakerClient
-from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
+from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request
 from hashell.stack.wire.remote.messages import to_remote
 from tests.stack.remoted.clusternode import DEADLINE, DUMMY, ClusterNode, remote_node, until
 

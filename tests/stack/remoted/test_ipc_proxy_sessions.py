@@ -7,7 +7,7 @@ from lxml import etree
 from hashell.model.text.xml_format import compact, parse
 from hashell.stack.remoted.ipc_proxy_sessions import Relay
 from hashell.stack.wire.pacemaker.frame import CLIENT_RESPONSE, COMPRESSED
-from hashell.stack.wire.pacemaker.server import Request
+from hashell.stack.wire.pacemaker.ipc_server import Request
 
 
 class Program:

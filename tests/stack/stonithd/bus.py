@@ -12,7 +12,7 @@ from hashell.model.agent_metadata import AgentMetadata, parse_metadata
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.text.xml_format import parse
 from hashell.ra.agent_data_types import FenceResult
-from hashell.stack.io_request_types import (
+from hashell.stack.state_machine_outputs import (
     AckClient,
     CancelTimer,
     Effect,

@@ -20,7 +20,7 @@ from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.ipc.frame import abstract_address
 from hashell.stack.wire.ipc.service_names_and_owners import SERVICES
 from hashell.stack.wire.pacemaker.client import PacemakerClient
-from hashell.stack.wire.pacemaker.server import PacemakerServer
+from hashell.stack.wire.pacemaker.ipc_server import PacemakerServer
 
 SPECS = (DaemonSpec("cib", "", services=("cib_rw",)), DaemonSpec("crmd", "", services=("crmd",)))
 PATIENCE = 60.0

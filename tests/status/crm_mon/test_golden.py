@@ -11,9 +11,9 @@ from pathlib import Path
 import pytest
 
 from hashell.model.text.xml_format import parse
+from hashell.status.crm_mon.cluster_state_for_report import facts_of
 from hashell.status.crm_mon.options import add_options, display_of
 from hashell.status.crm_mon.report import status_report
-from hashell.status.crm_mon.report_input import facts_of
 
 GOLDEN = Path(__file__).parent / "golden"
 OPTIONS = dict(line.split(" ", 1) for line in (GOLDEN / "options.txt").read_text().splitlines())

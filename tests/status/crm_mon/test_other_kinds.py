@@ -6,9 +6,9 @@ import pytest
 from lxml import etree
 
 from hashell.model.release import FEATURE_SET
-from hashell.status.crm_mon.report_input import facts_of
-from hashell.status.dashboard.daemon_state import DaemonState
+from hashell.status.crm_mon.cluster_state_for_report import facts_of
 from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.dashboard.status_from_daemons import DaemonState
 from hashell.status.listing.display_options import Display
 from hashell.status.membership.fencing_lease_status import LeaseView
 

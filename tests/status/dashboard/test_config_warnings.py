@@ -7,7 +7,7 @@ from lxml import etree
 
 from hashell.model.text.xml_format import parse
 from hashell.status.dashboard import config_warnings
-from hashell.status.dashboard.cib_without_status import mark_config_only
+from hashell.status.dashboard.config_only_status import mark_config_only
 from hashell.status.dashboard.config_warnings import with_warnings
 from hashell.status.dashboard.informational_notices import notices_of
 from hashell.status.dashboard.problem_detection import problems_of

@@ -13,8 +13,8 @@ from hashell.client.cluster_selection import FileSource
 from hashell.model.text.xml_format import pretty
 from hashell.shell.prompt_and_completion_data import PromptReader
 from hashell.shell.session import Options, Session
-from hashell.tui.cluster_display_state import ClusterView
 from hashell.tui.data_sources.monitored_clusters import target_for_source
+from hashell.tui.displayed_cluster_data import ClusterView
 from tests.hashellcommand import Hashell
 from tests.status.clusters import cluster
 

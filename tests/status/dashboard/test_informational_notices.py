@@ -26,9 +26,9 @@ from hashell.status.live.cluster_event_detection import add_start_times, events_
 from hashell.status.why.node_explanation import explain_node
 from hashell.status.why.resource_explanation import explain_resource
 from hashell.status.why.troubleshooting_reports import build_resource_details
-from hashell.tui.cluster_display_state import ClusterView
+from hashell.tui.displayed_cluster_data import ClusterView
 from hashell.tui.panes.header import header_text
-from hashell.tui.rows.status_table_rows import Folds, board_columns, board_rows
+from hashell.tui.table_rows.status_table_rows import Folds, board_columns, board_rows
 from tests.status.clusters import _op, cluster
 from tests.status.dashboard.test_inactive_resources import dead, with_meta, without
 from tests.tui.stage import Stage

@@ -10,9 +10,9 @@ from lxml import etree
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.model.text.xml_format import compact, parse
-from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.status_from_cib import build_board
+from hashell.status.dashboard.status_from_daemons import DaemonState
 from hashell.status.dashboard.status_model import NodeView
 
 CIB = """

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.status.history.cib_name_lookup import Names
 from hashell.status.history.cluster_events import merge_cluster_events
 from hashell.status.history.log_parser import LogLine
+from hashell.status.history.node_and_resource_names import Names
 
 NAMES = Names({"1": "node1", "2": "node2", "3": "node3"}, frozenset({"power"}))
 FORMED = "membership[4] NOTICE: A new membership (1.9) was formed. Members "

@@ -11,11 +11,11 @@ from pathlib import Path
 import pytest
 
 from hashell.model.values.dates import format_local_time
-from hashell.status.history.cib_name_lookup import Names
 from hashell.status.history.cluster_events import merge_cluster_events
 from hashell.status.history.failover_analysis import Loss, Stage, find_losses
 from hashell.status.history.failover_timeline import render_timeline
 from hashell.status.history.log_parser import Clock, LogLine, read_lines
+from hashell.status.history.node_and_resource_names import Names
 
 NAMES = Names({"1": "node1", "2": "node2", "3": "node3"}, frozenset({"power-node1"}))
 OURS = """\

@@ -9,9 +9,9 @@ from lxml import etree
 from hashell.client.fencing.history import FencingEvent
 from hashell.model.text.xml_format import parse
 from hashell.status.dashboard.cluster_snapshot import snapshot_of
-from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.status_from_cib import build_board
+from hashell.status.dashboard.status_from_daemons import DaemonState
 from hashell.status.dashboard.status_model import Board
 from hashell.status.live.cluster_event_detection import add_start_times, events_between, events_of
 from hashell.status.why.troubleshooting_reports import build_fencing_details

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.status.membership.fencing_lease_status import LeaseView
-from tests.model.lease_policy.test_coverage import cib
+from tests.model.fencing_lease_policy.test_coverage import cib
 
 VAGUE = "fencing is off, something is in maintenance, or an option is against it"
 OTHER = "a lease needs 3 nodes"

@@ -7,10 +7,10 @@ import json
 import pytest
 from lxml import etree
 
-from hashell.stack.membership.stall_detection import TICK
+from hashell.stack.membership.process_stall_detection import TICK
 from hashell.status.membership import output_formats
 from hashell.status.membership.ring_status import LinkView, RingView, view
-from hashell.status.membership.token_tuning import propose
+from hashell.status.membership.token_timeout_recommendation import propose
 from hashell.status.membership.troubleshooting_advice import advice
 
 CONFIG: dict[str, object] = {

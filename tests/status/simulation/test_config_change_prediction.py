@@ -10,13 +10,13 @@ from lxml import etree
 
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.stack.safe_python_launcher import python_command
-from hashell.status.simulation.cib_status_writer import as_if_up
 from hashell.status.simulation.config_change_prediction import Forecast, decode_forecast, forecast_of, node_loss_table
 from hashell.status.simulation.injectable_events import FailSpec
+from hashell.status.simulation.simulated_result_recorder import as_if_up
 from hashell.status.simulation.simulator import Request, Simulation
 from hashell.status.time_formats import host_now
-from hashell.tui.editor.review_screen_text import review_text
-from hashell.tui.editor.scheduler_preview import SimulationProcess
+from hashell.tui.config_editor.review_screen_text import review_text
+from hashell.tui.config_editor.scheduler_preview import SimulationProcess
 from tests.grammar.constraint_text.constraints import configured
 from tests.stack.pengine.cibs import cib, primitive, ran, state
 from tests.status.clusters import cluster, ring_with_voter

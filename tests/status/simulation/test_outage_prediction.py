@@ -6,10 +6,10 @@ from copy import deepcopy
 
 import pytest
 
-from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit.move_and_ban import ban
 from hashell.grammar.edit.node_attributes_and_removal import set_transient
 from hashell.grammar.edit.nvpairs import set_option
+from hashell.grammar.editable_cib import Cib
 from hashell.model.text.xml_format import parse
 from hashell.status.simulation.outage_prediction import (
     PredictedOutage,

@@ -7,14 +7,14 @@ from copy import deepcopy
 
 import pytest
 
-from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit import meta_attributes, move_and_ban
 from hashell.grammar.edit.nvpairs import set_parameter
+from hashell.grammar.editable_cib import Cib
 from hashell.model.operation.digest import parameters_digest
 from hashell.status.dashboard.cluster_snapshot import snapshot_of
-from hashell.status.simulation.affected_services import find_affected_services
-from hashell.status.simulation.failure_cleanup import without_failures
 from hashell.status.simulation.resource_impact_text import effects
+from hashell.status.simulation.services_lost_on_stop import find_affected_services
+from hashell.status.simulation.simulated_resource_cleanup import without_failures
 from tests.stack.pengine.cibs import cib, primitive, ran, state
 from tests.status.clusters import cluster
 from tests.status.why.situations import colocation, failcount, failed

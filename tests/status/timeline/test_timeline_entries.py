@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from hashell.model.cluster_log_events import EventId
-from hashell.status.history.cib_name_lookup import Names
 from hashell.status.history.log_parser import LogLine
+from hashell.status.history.node_and_resource_names import Names
 from hashell.status.timeline.timeline_entries import (
     Kind,
     TimelineEntry,

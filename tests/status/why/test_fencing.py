@@ -18,7 +18,7 @@ from hashell.status.history.scheduler_input_replay import Replay
 from hashell.status.why.fencing import describe_fencing
 from hashell.status.why.troubleshooting_reports import build_fencing_details, build_node_details
 from hashell.tui.panes.detail_pane import DetailRequest
-from hashell.tui.rows.tab_rows import fencing_rows
+from hashell.tui.table_rows.rows_for_each_tab import fencing_rows
 from tests.stack.pengine.cibs import cib, clone, options, primitive, ran, state
 from tests.status.why.situations import FENCE
 

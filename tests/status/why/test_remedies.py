@@ -11,8 +11,8 @@ from lxml import etree
 
 from hashell.cli import main
 from hashell.model.text.xml_format import parse
+from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_side_effects import classify_command
-from hashell.shell.commandtable.root import root_level
 from hashell.status.dashboard.cluster_snapshot import snapshot_of
 from hashell.status.why.remedies import suggest_commands
 from hashell.status.why.resource_explanation import explain_resource

@@ -14,7 +14,7 @@ import pytest
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import parse
 from hashell.model.values.dates import from_epoch
-from hashell.shell.commandtable.root import root_level
+from hashell.shell.command_definitions.root import root_level
 from hashell.status.why.explanation_model import Cause
 from hashell.status.why.resource_explanation import explain_resource
 from tests.stack.pengine.cibs import NOW, cib, options, primitive, ran, state

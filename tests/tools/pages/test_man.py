@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from hashell.shell.commandtable.root import root_level
+from hashell.shell.command_definitions.root import root_level
 from tools.pages import PAGES, REPO
 from tools.pages.man import man_pages, roff
 

@@ -12,20 +12,20 @@ from lxml import etree
 from textual.widgets import Label
 
 from hashell.api.cib_edits_for_actions import Action, cib_edit_for
-from hashell.authoring.draft.command_log import format_script
-from hashell.authoring.draft.uncommitted_config import DRAFT_COMMIT_COMMAND
+from hashell.authoring.config_draft.changes_as_shell_commands import format_script
+from hashell.authoring.config_draft.uncommitted_config import DRAFT_COMMIT_COMMAND
 from hashell.client.cluster_selection import LiveSource
 from hashell.client.commit_confirm import UnconfirmedChange
 from hashell.client.diagnostics import failed
 from hashell.client.undo.reversible_config_diff import change_between
-from hashell.grammar.cib_object_access import Cib
+from hashell.grammar.editable_cib import Cib
 from hashell.settings import NodeSettings
-from hashell.tui.actions import cluster_actions
 from hashell.tui.app import Monitor
 from hashell.tui.cluster_changes import preview
 from hashell.tui.cluster_changes.action_outcomes import ProgressCallback
 from hashell.tui.cluster_changes.prompts import KEYS, prompt_for
-from hashell.tui.plain.commands import PROMPT_COMMANDS
+from hashell.tui.key_handlers import cluster_actions
+from hashell.tui.screen_reader.commands import PROMPT_COMMANDS
 from hashell.tui.screens import commit_confirm
 from hashell.tui.screens.commit_confirm import TOO_LATE
 from hashell.tui.screens.dialogs import Choose, Confirm, TypeName

@@ -13,13 +13,13 @@ from hashell.client.cluster_selection import LiveSource
 from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import replace
 from hashell.settings import NodeSettings
-from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.status_from_cib import build_board
+from hashell.status.dashboard.status_from_daemons import DaemonState
 from hashell.status.membership.ring_status import RingView
 from hashell.tui.data_sources import monitored_clusters
 from hashell.tui.data_sources.monitored_clusters import LiveSnapshotSource
-from hashell.tui.rows.tab_rows import fencing_rows
+from hashell.tui.table_rows.rows_for_each_tab import fencing_rows
 from tests.status.clusters import cluster
 from tests.tui.stage import RING
 

@@ -7,15 +7,15 @@ from pathlib import Path
 from hashell.client.cluster_selection import LiveSource
 from hashell.tui.app import Monitor
 from hashell.tui.cluster_changes.change_execution import ClusterChangeExecutor
+from hashell.tui.config_editor.add_dialog import AddBox
+from hashell.tui.config_editor.commit_review_screen import Review
+from hashell.tui.config_editor.constraint_editor import RuleView
+from hashell.tui.config_editor.form_view import FieldInput, FormView
+from hashell.tui.config_editor.screen import Studio
 from hashell.tui.data_sources.monitored_clusters import target_for_source
-from hashell.tui.editor.add_dialog import AddBox
-from hashell.tui.editor.commit_review_screen import Review
-from hashell.tui.editor.constraint_editor import RuleView
-from hashell.tui.editor.form_view import FieldInput, FormView
-from hashell.tui.editor.screen import Studio
 from hashell.tui.screens.object_details import StoryView
 from hashell.tui.screens.pick_list import PickList
-from tests.tui.editor.desk import said, shown
+from tests.tui.config_editor.desk import said, shown
 from tests.tui.film.frames import Camera, Frame
 from tests.tui.stage import press, rows, until
 from tests.tui.test_live import running

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.tui.editor.form_view import KEYS
-from hashell.tui.editor.key_bindings import COMMANDS
+from hashell.tui.config_editor.form_view import KEYS
+from hashell.tui.config_editor.key_bindings import COMMANDS
 from hashell.tui.key_bindings import COMMANDS as OF_THE_BOARD
 from hashell.tui.panes.header import footer_text
 from tests.tui.film import FILM

@@ -11,8 +11,8 @@ from textual.widgets import Label
 from hashell.client.cluster_selection import LiveSource
 from hashell.client.commit_confirm import UnconfirmedChange
 from hashell.settings import NodeSettings
-from hashell.tui.actions import cluster_actions
 from hashell.tui.app import Monitor
+from hashell.tui.key_handlers import cluster_actions
 from hashell.tui.screens import commit_confirm
 from hashell.tui.screens.commit_confirm import TOO_LATE, FromElsewhere, StillThere
 from hashell.tui.screens.dialogs import Choose, Confirm

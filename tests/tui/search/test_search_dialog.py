@@ -8,11 +8,11 @@ import pytest
 from textual.widgets import Input
 
 from hashell.tui.app import Monitor
-from hashell.tui.editor.screen import Studio
+from hashell.tui.config_editor.screen import Studio
 from hashell.tui.screens.dialogs import Confirm
 from hashell.tui.screens.text_and_help_dialogs import Page
 from hashell.tui.search.search_dialog import FindBox
-from tests.tui.editor.desk import cib_file, monitor, shown, studio
+from tests.tui.config_editor.desk import cib_file, monitor, shown, studio
 from tests.tui.screen import lines
 from tests.tui.stage import Stage, press, until
 

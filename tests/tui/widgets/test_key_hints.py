@@ -8,7 +8,7 @@ import pytest
 
 from hashell.tui.screens.text_and_help_dialogs import Help
 from hashell.tui.widgets.key_hints import KeyLine, key_text
-from tests.tui.editor.desk import cib_file, monitor, said, studio
+from tests.tui.config_editor.desk import cib_file, monitor, said, studio
 from tests.tui.stage import Stage, press, until
 
 

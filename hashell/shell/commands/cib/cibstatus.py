@@ -23,7 +23,7 @@ from hashell.shell.commands.cib.shadow import shadow_path
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 from hashell.status.history.history_files import read_input
-from hashell.status.simulation.simulated_cib_status import TrialStatus
+from hashell.status.simulation.editable_status_copy import TrialStatus
 
 Element = etree._Element
 OPERATIONS = ("monitor", "probe", "start", "stop", "promote", "demote", "notify", "migrate_to", "migrate_from")

@@ -20,8 +20,8 @@ from hashell.client.cluster_factory import open_cluster
 from hashell.client.cluster_selection import FileSource, Source, find_shadow, find_source, list_shadows
 from hashell.client.diagnostics import NotConnected, Note, failed
 from hashell.grammar.checks.order_cycles import list_order_cycles
-from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.cib_object_rendering import Configuration
+from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.release import FEATURE_SET

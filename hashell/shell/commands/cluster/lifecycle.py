@@ -12,11 +12,11 @@ from hashell.api.cluster_idle_wait import take_baseline, wait_for_startup, wait_
 from hashell.client.cluster_selection import LiveSource, is_running
 from hashell.client.diagnostics import failed
 from hashell.client.host_command_runner import all_hosts, chosen_hosts, read_local_conf, read_local_node_name
+from hashell.client.quorum_only_node_detection import nodes_to_ask
 from hashell.client.remote_node_detection import own_remote_node
-from hashell.client.voter_detection import nodes_to_ask
-from hashell.deploy import node_control
-from hashell.deploy.machines.systemd_and_firewall_setup import set_at_boot
-from hashell.deploy.remotes import connection_resource
+from hashell.deploy import node_start_and_stop
+from hashell.deploy.host_setup.systemd_and_firewall_setup import set_at_boot
+from hashell.deploy.remote_nodes import connection_resource
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings, embedded_dir
@@ -194,11 +194,13 @@ def _control_hosts(session: Session, verb: str, names: list[str], *, agreed: boo
     refuse_on_remote_node(session, f"resource {verb} NODE")
     if names:
         hosts, voters = chosen_hosts(session.environ(), _explicit_names(names)), voters_by_id(session).values()
-        node_control.control_nodes(session.tell, verb, hosts, agreed=agreed, last=voters if verb == "start" else ())
+        node_start_and_stop.control_nodes(
+            session.tell, verb, hosts, agreed=agreed, last=voters if verb == "start" else ()
+        )
     elif verb == "start":
-        node_control.start(session.tell)
+        node_start_and_stop.start(session.tell)
     else:
-        node_control.stop(session.tell)
+        node_start_and_stop.stop(session.tell)
     return ExitCode.OK
 
 

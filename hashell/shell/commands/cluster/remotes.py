@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from hashell.client.diagnostics import failed
 from hashell.client.host_command_runner import Host, all_hosts, parse_ssh_host
-from hashell.client.voter_detection import resource_hosts
-from hashell.deploy.remotes import add_remote, remove_remote
-from hashell.deploy.remotes.add_remote import RemoteOptions
+from hashell.client.quorum_only_node_detection import resource_hosts
+from hashell.deploy.remote_nodes import add_remote, remove_remote
+from hashell.deploy.remote_nodes.add_remote import RemoteOptions
 from hashell.deploy.setup_plan import execute_plan
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode

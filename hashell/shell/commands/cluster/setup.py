@@ -9,10 +9,10 @@ from hashell.client.diagnostics import Warned, failed
 from hashell.client.host_command_runner import Host, all_hosts, chosen_hosts, local_hostname, this_host
 from hashell.deploy import cluster_init, cluster_join, node_removal, setup_stages
 from hashell.deploy.corosync import conf_updates, quorum_device
+from hashell.deploy.host_setup import packages
 from hashell.deploy.init_and_join_options import Options
-from hashell.deploy.machines import packages
-from hashell.deploy.migration import version_skew
-from hashell.deploy.node_control import is_cluster_running
+from hashell.deploy.node_start_and_stop import is_cluster_running
+from hashell.deploy.rolling_upgrade import version_skew
 from hashell.deploy.sbd import setup as sbdsetup
 from hashell.deploy.setup_plan import execute_plan
 from hashell.grammar.checks.fence_race import RACE

@@ -17,10 +17,10 @@ from lxml import etree
 from hashell.api.deletions import refuse_empty_input
 from hashell.authoring.input_files import read_source
 from hashell.client.diagnostics import failed
-from hashell.grammar.cib_object_access import Cib, object_id
 from hashell.grammar.edit import deletion_and_renaming
 from hashell.grammar.edit.legacy_syntax_conversion import convert_legacy
 from hashell.grammar.edit.statements_to_cib import Mode, apply_statements
+from hashell.grammar.editable_cib import Cib, object_id
 from hashell.grammar.object_selectors import select
 from hashell.grammar.syntax_tree import Statement
 from hashell.model.diagnostics import HashellError

@@ -13,10 +13,10 @@ from lxml import etree
 from hashell.api.deletions import refuse_empty_input
 from hashell.authoring.input_files import read_source, read_source_bytes
 from hashell.client.diagnostics import Note, Warned, failed
-from hashell.grammar.cib_object_access import Cib, object_id
 from hashell.grammar.edit import deletion_and_renaming
 from hashell.grammar.edit.legacy_syntax_conversion import convert_legacy
 from hashell.grammar.edit.statements_to_cib import Mode, apply_statements
+from hashell.grammar.editable_cib import Cib, object_id
 from hashell.grammar.syntax_tree import CHILD_REF, PROPERTY_LIKE, Statement, detach, keyword_of
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.text.input_limits import MAX_XML_BYTES
@@ -73,7 +73,7 @@ def _report_loaded(session: Session, file: str) -> None:
 
 def _add_remaining_errors(session: Session, error: HashellError, text: str, file: str, method: str) -> HashellError:
     """Check a configuration file that failed to load, and return one error that lists all its problems."""
-    from hashell.grammar.checks.config_file import check_text
+    from hashell.grammar.checks.cluster_config_file_validation import check_text
 
     space = session.workspace
     into = Cib(deepcopy(space.config.root))

@@ -11,7 +11,7 @@ from hashell.model.operation import OperationResult
 from hashell.model.query import CibQuery
 from hashell.ra.installed_agents import AgentRegistry
 from hashell.settings import NodeSettings
-from hashell.shell.local_agent_calls import build_local_job
+from hashell.shell.direct_resource_agent_calls import build_local_job
 from hashell.shell.session import Session
 
 Element = etree._Element

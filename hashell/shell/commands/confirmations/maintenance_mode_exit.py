@@ -11,10 +11,10 @@ from copy import deepcopy
 
 from lxml import etree
 
-from hashell.grammar.cib_object_access import Cib
 from hashell.grammar.edit.node_attributes_and_removal import set_transient
+from hashell.grammar.editable_cib import Cib
 from hashell.model.cib.node_kinds import has_remote_node_in_maintenance
-from hashell.model.lease_policy.unclean_nodes import is_member
+from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.values.scalars import is_true
 from hashell.shell.session import Session
 

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 from hashell.client.cluster_selection import LiveSource, find_source
 from hashell.client.diagnostics import Warned
 from hashell.client.host_command_runner import Host
-from hashell.client.voter_detection import nodes_to_ask
-from hashell.grammar.cib_object_access import Cib
+from hashell.client.quorum_only_node_detection import nodes_to_ask
+from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.shell.commit_preview import warn_of_duplicate_starts

@@ -11,13 +11,13 @@ from hashell.api.requested_states import Goal, State
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.resource_history import check_nothing_left
 from hashell.client.transient_attributes import clear_transient, clear_transient_if_false
-from hashell.grammar.cib_object_access import Cib, unknown_node_error
 from hashell.grammar.edit import node_attributes_and_removal
 from hashell.grammar.edit.node_references import (
     delete_node_references,
     find_exclusive_references,
     find_shared_references,
 )
+from hashell.grammar.editable_cib import Cib, unknown_node_error
 from hashell.model.cib.node_kinds import NodeKind, RemoteNode
 from hashell.model.diagnostics import HashellError
 from hashell.model.query.fencing import has_fencing_method

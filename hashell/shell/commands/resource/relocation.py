@@ -14,8 +14,8 @@ from hashell.api.moves import move_and_wait, prepare_move
 from hashell.api.requested_states import Goal, State
 from hashell.client.diagnostics import failed
 from hashell.deploy.interrupt_handling import all_or_nothing, uninterrupted
-from hashell.grammar.cib_object_access import Cib, unknown_node_error
 from hashell.grammar.edit import meta_attributes, move_and_ban, nvpairs
+from hashell.grammar.editable_cib import Cib, unknown_node_error
 from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.node_names import unknown_node_hint
@@ -23,7 +23,7 @@ from hashell.shell.command_options import Arguments
 from hashell.shell.commands.confirmations.outages import confirm_outage
 from hashell.shell.commands.resource.start_stop_and_manage import active_nodes, apply_edit, expand_tags
 from hashell.shell.session import Session
-from hashell.status.resource_move import SECONDS
+from hashell.status.move_with_temporary_constraint import SECONDS
 
 
 class MoveArguments:

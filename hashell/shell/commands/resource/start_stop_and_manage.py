@@ -8,9 +8,9 @@ from fnmatch import fnmatchcase
 from hashell.api.name_validation import require_known
 from hashell.api.requested_states import Goal, State
 from hashell.client.diagnostics import Warned, failed
-from hashell.client.fencing.coverage import fencing_gap_warnings_for_edit
-from hashell.grammar.cib_object_access import Cib
+from hashell.client.fencing.unfenceable_nodes import fencing_gap_warnings_for_edit
 from hashell.grammar.edit import agent_tracing, meta_attributes, move_and_ban, nvpairs
+from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.cib.node_kinds import ADDRESS
 from hashell.model.diagnostics import HashellError

@@ -12,7 +12,7 @@ from hashell.api.errors import with_exit_code
 from hashell.api.noninteractive_context import Caller
 from hashell.api.plans import authorize
 from hashell.authoring.config_object_diff import changed_lines
-from hashell.authoring.declarative_config.runtime_settings import DAEMON_PROPERTIES
+from hashell.authoring.declarative_config.cib_values_set_at_runtime import DAEMON_PROPERTIES
 from hashell.authoring.input_files import read_source
 from hashell.client.diagnostics import Note, Warned, failed
 from hashell.client.transition_progress import DEFAULT_SECONDS

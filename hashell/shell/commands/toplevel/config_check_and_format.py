@@ -19,7 +19,7 @@ from hashell.shell.session import Session
 def check(session: Session, words: Arguments) -> ExitCode:
     """Validate configuration files. Errors fail the command; warnings do only with --strict."""
     from hashell.authoring.agent_metadata_lookup import ClusterAgents
-    from hashell.grammar.checks.config_file import check_text
+    from hashell.grammar.checks.cluster_config_file_validation import check_text
 
     agents = ClusterAgents(session.connection)
     found: list[Diagnostic] = []

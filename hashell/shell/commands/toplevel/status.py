@@ -27,8 +27,8 @@ _FORMS = ("xml", "json", "html")
 
 def status(session: Session, words: list[str]) -> None:
     """Print the cluster status in crm_mon's format, followed by any problems."""
+    from hashell.status.crm_mon.cluster_state_for_report import gather, last_known_facts
     from hashell.status.crm_mon.report import full_report
-    from hashell.status.crm_mon.report_input import gather, last_known_facts
 
     form, options = session.options.form, []
     for word in words:

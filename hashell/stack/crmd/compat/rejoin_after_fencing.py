@@ -15,7 +15,7 @@ from hashell.model.cib.document import CallOption
 from hashell.stack.crmd.membership.peers import OURS
 from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.state_machine_tables import State
-from hashell.stack.io_request_types import SetTimer
+from hashell.stack.state_machine_outputs import SetTimer
 
 REJOIN_TIMER = "rejoin"
 # First and last polling interval in seconds. The interval doubles each time.

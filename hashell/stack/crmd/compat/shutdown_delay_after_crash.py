@@ -26,7 +26,7 @@ from hashell.stack.crmd.executor.history import ExecutorState
 from hashell.stack.crmd.membership.peers import THEIRS
 from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.state_machine_tables import State
-from hashell.stack.io_request_types import SetTimer
+from hashell.stack.state_machine_outputs import SetTimer
 
 INHERITANCE_TIMER = "inheritance"
 _POLL_INTERVAL = 1.0  #: seconds

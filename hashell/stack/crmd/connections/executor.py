@@ -10,13 +10,13 @@ from lxml import etree
 
 from hashell.model.operation import Operation
 from hashell.model.text.xml_format import parse
-from hashell.ra.address.fencing_lease_guard import ORDERED_AT
 from hashell.ra.agent_data_types import AgentId
+from hashell.ra.virtual_ip.fencing_lease_registration import ORDERED_AT
 from hashell.settings import NodeSettings
 from hashell.stack.background_tasks import BackgroundTasks
-from hashell.stack.crmd import io_request_types as fx
+from hashell.stack.crmd import state_machine_outputs as fx
 from hashell.stack.crmd.connections.request_queue import CLIENT_NAME, FAILURES, Worker
-from hashell.stack.io_request_types import FetchMetadata
+from hashell.stack.state_machine_outputs import FetchMetadata
 from hashell.stack.wire.lrmd.client import ExecutorCalls, LrmdClient, LrmdError
 
 log = logging.getLogger(__name__)

@@ -17,9 +17,10 @@ from hashell.model.operation import DEFAULT_TIMEOUT_MS, Operation, OperationResu
 from hashell.model.operation.digest import operation_digest
 from hashell.model.operation.history import NO_UUID, is_from_failover_plan
 from hashell.model.query.agent_class_and_type import is_fence_agent
-from hashell.ra.address.fencing_lease_guard import SILENCED
 from hashell.ra.agent_data_types import AgentId
+from hashell.ra.virtual_ip.fencing_lease_registration import SILENCED
 from hashell.stack.crmd.executor.history import CONNECTION, Resource
+from hashell.stack.crmd.executor.lease_expiry_start_guard import StartGuard
 from hashell.stack.crmd.executor.pending_monitors import PendingMonitors
 from hashell.stack.crmd.executor.resource_operation_runner import (
     NOT_YET,
@@ -27,9 +28,8 @@ from hashell.stack.crmd.executor.resource_operation_runner import (
     Requester,
     parse_operation_request,
 )
-from hashell.stack.crmd.executor.start_dependency_check import StartGuard
-from hashell.stack.crmd.io_request_types import AttrdClearFailures, ExecuteOperation, ExecutorEffect
 from hashell.stack.crmd.shared_controller_state import Context
+from hashell.stack.crmd.state_machine_outputs import AttrdClearFailures, ExecuteOperation, ExecutorEffect
 
 # Transition key of operations that belong to no transition.
 _OWN_KEY = str(TransitionKey(0, -1, 0, NO_UUID))

@@ -30,7 +30,9 @@ from hashell.model.values.scalars import integer, is_true
 from hashell.ra.agent_data_types import AgentId
 from hashell.ra.redaction import extract_evidence
 from hashell.stack.crmd.executor.history import CONNECTION, CONTAINER, ExecutorState, Resource, agent_of
-from hashell.stack.crmd.io_request_types import (
+from hashell.stack.crmd.membership.peers import TARGET_MARK
+from hashell.stack.crmd.shared_controller_state import Context
+from hashell.stack.crmd.state_machine_outputs import (
     AttrdClearFailures,
     CancelOperation,
     ExecuteOperation,
@@ -38,10 +40,8 @@ from hashell.stack.crmd.io_request_types import (
     RegisterResource,
     UnregisterResource,
 )
-from hashell.stack.crmd.membership.peers import TARGET_MARK
-from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.state_machine_tables import State
-from hashell.stack.io_request_types import FetchMetadata, SendAlert
+from hashell.stack.state_machine_outputs import FetchMetadata, SendAlert
 from hashell.stack.wire.pacemaker.envelope import Envelope, payload
 
 # Origin of a result that is sent directly instead of being recorded.

@@ -10,7 +10,7 @@ Resources that must wait for fencing cannot have failed over, so they keep runni
 and are marked as failed so that the cluster restarts them.
 
 If the node learns of the expiry only after joining, it refuses conflicting starts during the stops
-(`executor/start_dependency_check.py`). A restarted controller does not know which resources are running. It joins
+(`executor/lease_expiry_start_guard.py`). A restarted controller does not know which resources are running. It joins
 first, and finds them when the DC orders probes.
 """
 
@@ -22,10 +22,10 @@ from dataclasses import replace
 from lxml import etree
 
 from hashell.model.agent_result_codes import OcfCode
-from hashell.model.lease_policy import find_covered
-from hashell.model.lease_policy.agent_classification import NAMESPACE, Trait, trait_of
-from hashell.model.lease_policy.failover_before_fencing import find_failed_over
-from hashell.model.lease_policy.start_order import ResourceOrdering, in_start_order
+from hashell.model.fencing_lease_policy import find_covered
+from hashell.model.fencing_lease_policy.failover_before_fencing import find_failed_over
+from hashell.model.fencing_lease_policy.failover_safety_by_agent import NAMESPACE, Trait, trait_of
+from hashell.model.fencing_lease_policy.resource_start_order import ResourceOrdering, in_start_order
 from hashell.model.operation import DEFAULT_TIMEOUT_MS, Operation
 from hashell.model.operation.timeouts import Timeouts
 from hashell.model.query import Agent
@@ -36,7 +36,7 @@ from hashell.stack.crmd.executor.local_resource_operations import LocalExecutor
 from hashell.stack.crmd.join.client import Joiner
 from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.state_machine_tables import State
-from hashell.stack.io_request_types import SetTimer
+from hashell.stack.state_machine_outputs import SetTimer
 
 TIMER = "lease_recovery"
 # Seconds within which the membership daemon knows whether a returning node was excluded.

@@ -5,11 +5,11 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.model.cib.document import CallOption
-from hashell.model.lease_policy.required_settings import allows_leases, has_unmanaged_setting, ignores_quorum
-from hashell.model.lease_policy.suspension import Suspensions
-from hashell.stack.crmd.io_request_types import WantLease
+from hashell.model.fencing_lease_policy.required_settings import allows_leases, has_unmanaged_setting, ignores_quorum
+from hashell.model.fencing_lease_policy.suspension_during_maintenance import Suspensions
 from hashell.stack.crmd.shared_controller_state import Context
-from hashell.stack.io_request_types import SetTimer
+from hashell.stack.crmd.state_machine_outputs import WantLease
+from hashell.stack.state_machine_outputs import SetTimer
 
 TIMER = "lease_request"
 # Seconds for which status changes are collected before the CIB is read again.

@@ -14,7 +14,7 @@ from lxml import etree
 from hashell.model.cib.document import move_to_new_document
 from hashell.stack.crmd.failover.plan_execution import FailoverRunner
 from hashell.stack.crmd.failover.planner import TASK
-from hashell.stack.crmd.failover.plans import Basis, FailoverPlans, Plan, extract_planned_starts
+from hashell.stack.crmd.failover.precomputed_plans import Basis, FailoverPlans, Plan, extract_planned_starts
 from hashell.stack.crmd.failover.scheduler_input import (
     MAX_HISTORIES,
     count_histories,
@@ -23,13 +23,13 @@ from hashell.stack.crmd.failover.scheduler_input import (
     is_worth_planning,
     simulate_node_loss,
 )
-from hashell.stack.crmd.io_request_types import InvokeScheduler
 from hashell.stack.crmd.shared_controller_state import Context
+from hashell.stack.crmd.state_machine_outputs import InvokeScheduler
 from hashell.stack.crmd.state_machine_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import GraphError, unpack
 from hashell.stack.crmd.transition.in_flight_actions import SentAction
-from hashell.stack.io_request_types import SetTimer
+from hashell.stack.state_machine_outputs import SetTimer
 
 BELATED_TIMER = "belated"
 # Seconds to let the transition finish first, as most do. Our scheduler run would delay the next transition.

@@ -14,7 +14,14 @@ from lxml import etree
 from hashell.model.cluster_log_events import EventId
 from hashell.model.operation import Operation
 from hashell.stack.crmd.executor.local_resource_operations import LocalExecutor
-from hashell.stack.crmd.failover.plans import LOSS_WINDOW, Basis, FailoverPlans, Plan, PlannedStart, has_expired
+from hashell.stack.crmd.failover.precomputed_plans import (
+    LOSS_WINDOW,
+    Basis,
+    FailoverPlans,
+    Plan,
+    PlannedStart,
+    has_expired,
+)
 from hashell.stack.crmd.failover.unconfirmed_resource_starts import PresumedStarts
 from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.state_machine_tables import State

@@ -18,7 +18,13 @@ from lxml import etree
 
 from hashell.model.cib.document import move_to_new_document
 from hashell.model.cib.version import CibVersion
-from hashell.stack.crmd.failover.plans import Basis, FailoverPlans, Plan, extract_planned_starts, has_expired
+from hashell.stack.crmd.failover.precomputed_plans import (
+    Basis,
+    FailoverPlans,
+    Plan,
+    extract_planned_starts,
+    has_expired,
+)
 from hashell.stack.crmd.failover.scheduler_input import (
     MAX_HISTORIES,
     count_histories,
@@ -28,12 +34,12 @@ from hashell.stack.crmd.failover.scheduler_input import (
     is_worth_planning,
     simulate_node_loss,
 )
-from hashell.stack.crmd.io_request_types import InvokeScheduler
 from hashell.stack.crmd.shared_controller_state import Context
+from hashell.stack.crmd.state_machine_outputs import InvokeScheduler
 from hashell.stack.crmd.state_machine_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import GraphError, unpack
-from hashell.stack.io_request_types import CancelTimer, SetTimer
+from hashell.stack.state_machine_outputs import CancelTimer, SetTimer
 
 QUIET_TIMER = "quiet"
 TASK = "standing_orders"

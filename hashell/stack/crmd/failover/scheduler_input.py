@@ -12,9 +12,9 @@ from lxml import etree
 
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.cib.document import copy_tree
-from hashell.model.lease_policy.dependency_chains import Chains
-from hashell.model.lease_policy.double_promotion_guard import count_promoted_in_maintenance
-from hashell.model.lease_policy.pending_stops import avoid_stopping_instances
+from hashell.model.fencing_lease_policy.bans_during_clone_stop import avoid_stopping_instances
+from hashell.model.fencing_lease_policy.double_promotion_guard import count_promoted_in_maintenance
+from hashell.model.fencing_lease_policy.resource_dependency_chains import Chains
 from hashell.model.operation import PENDING
 from hashell.model.operation.history import AgentTraits, drop_resolved_failure, node_history, record, was_active
 from hashell.model.operation.in_flight_operations import find_unfinished_operations

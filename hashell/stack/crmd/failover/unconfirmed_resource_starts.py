@@ -14,7 +14,7 @@ from math import inf
 
 from lxml import etree
 
-from hashell.stack.crmd.failover.plans import LOSS_WINDOW, PlannedStart
+from hashell.stack.crmd.failover.precomputed_plans import LOSS_WINDOW, PlannedStart
 from hashell.stack.crmd.failover.scheduler_input import find_active_nodes, mark_started
 from hashell.stack.crmd.shared_controller_state import Context, Period
 from hashell.stack.crmd.transition.graph import Action, Transition

@@ -17,17 +17,17 @@ from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scalars import integer
 from hashell.model.values.scores import INFINITY
 from hashell.stack.crmd.fencing.late_results import FencingTiming
-from hashell.stack.crmd.io_request_types import AttrdPurge, AttrdUpdate, BlockVirtualIps, RequestFencing
 from hashell.stack.crmd.membership.peers import OURS, Peer
 from hashell.stack.crmd.membership.remote_nodes import FENCING_NOTICE_DELAY
 from hashell.stack.crmd.membership.remote_nodes import TASK as REMOTE_STATE
 from hashell.stack.crmd.node_state import node_state
 from hashell.stack.crmd.shared_controller_state import Context, Period
+from hashell.stack.crmd.state_machine_outputs import AttrdPurge, AttrdUpdate, BlockVirtualIps, RequestFencing
 from hashell.stack.crmd.state_machine_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import Action, Completion
 from hashell.stack.crmd.transition.in_flight_actions import FencingRequest
-from hashell.stack.io_request_types import Exit, SetTimer
+from hashell.stack.state_machine_outputs import Exit, SetTimer
 
 RECORD_TIMER = "fencing-record"
 _ORIGIN = "send_stonith_update"

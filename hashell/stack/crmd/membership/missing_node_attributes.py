@@ -15,7 +15,7 @@ from collections.abc import Collection, Iterable
 
 from lxml import etree
 
-from hashell.model.lease_policy.unclean_nodes import is_member
+from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.stack.crmd.membership.peers import JoinPhase, Peer
 from hashell.stack.wire.attrd.messages import FEATURE_SET_ATTRIBUTE
 

@@ -17,7 +17,8 @@ from hashell.model.cib.node_kinds import address_in
 from hashell.model.operation import Operation
 from hashell.model.values.scalars import integer
 from hashell.stack.crmd.executor.history import CONTAINER
-from hashell.stack.crmd.io_request_types import (
+from hashell.stack.crmd.shared_controller_state import Context
+from hashell.stack.crmd.state_machine_outputs import (
     CancelOperation,
     CheckRemotePort,
     ConnectRemote,
@@ -25,8 +26,7 @@ from hashell.stack.crmd.io_request_types import (
     ExecuteOperation,
     PokeRemote,
 )
-from hashell.stack.crmd.shared_controller_state import Context
-from hashell.stack.io_request_types import CancelTimer, SetTimer
+from hashell.stack.state_machine_outputs import CancelTimer, SetTimer
 
 # Prefix of connection timer names, followed by the node name and the purpose.
 TIMER = "remote:"

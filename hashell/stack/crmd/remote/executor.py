@@ -19,8 +19,8 @@ from hashell.model.values.scalars import integer_of
 from hashell.ra.agent_data_types import AgentId
 from hashell.stack.crmd.executor.history import ExecutorState, Resource, agent_of
 from hashell.stack.crmd.executor.resource_operation_runner import NodeExecutor, Requester
-from hashell.stack.crmd.io_request_types import CancelOperation, ExecutorEffect, OnRemote
 from hashell.stack.crmd.shared_controller_state import Context
+from hashell.stack.crmd.state_machine_outputs import CancelOperation, ExecutorEffect, OnRemote
 
 _DROPPED = "Action was pending when executor connection was dropped"
 _NOT_CONNECTED = "Not connected to remote executor"

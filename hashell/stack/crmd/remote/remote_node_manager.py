@@ -21,7 +21,11 @@ from hashell.model.values.scalars import integer_of
 from hashell.ra.agent_data_types import AgentId
 from hashell.stack.crmd.executor.local_resource_operations import LocalExecutor
 from hashell.stack.crmd.executor.resource_operation_runner import NodeExecutor
-from hashell.stack.crmd.io_request_types import (
+from hashell.stack.crmd.membership.remote_nodes import DOUBLE, FENCING_NOTICE_DELAY, PLACE, TASK
+from hashell.stack.crmd.remote.connection import TIMER, CibPresence, Connection, Phase
+from hashell.stack.crmd.remote.executor import RemoteExecutor
+from hashell.stack.crmd.shared_controller_state import Context
+from hashell.stack.crmd.state_machine_outputs import (
     AnswerRemoteStop,
     AttrdPurge,
     AttrdUpdate,
@@ -31,11 +35,7 @@ from hashell.stack.crmd.io_request_types import (
     SendWatchdogTimeout,
     UnregisterResource,
 )
-from hashell.stack.crmd.membership.remote_nodes import DOUBLE, FENCING_NOTICE_DELAY, PLACE, TASK
-from hashell.stack.crmd.remote.connection import TIMER, CibPresence, Connection, Phase
-from hashell.stack.crmd.remote.executor import RemoteExecutor
-from hashell.stack.crmd.shared_controller_state import Context
-from hashell.stack.io_request_types import FetchMetadata
+from hashell.stack.state_machine_outputs import FetchMetadata
 from hashell.stack.wire.access.permission_rules import SHUTDOWN
 from hashell.stack.wire.pacemaker.envelope import payload
 

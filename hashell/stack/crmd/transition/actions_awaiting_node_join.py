@@ -12,13 +12,14 @@ from lxml import etree
 
 from hashell.model.cib.document import copy_tree
 from hashell.model.dc_wait_reasons import Expiry, WaitReason
-from hashell.model.dropout_policy import find_tolerant_resources
 from hashell.model.operation import DEFAULT_TIMEOUT_MS
 from hashell.model.operation.in_flight_operations import find_unfinished_operations
 from hashell.model.operation.timeouts import Timeouts
+from hashell.model.quorum_loss_tolerance import find_tolerant_resources
 from hashell.model.values.dates import from_epoch
 from hashell.model.values.ids import base_name
 from hashell.stack.crmd.shared_controller_state import Context, Period
+from hashell.stack.crmd.transition.actions_held_on_quorum_loss import find_postponable_actions
 from hashell.stack.crmd.transition.dependent_actions import (
     build_input_without,
     find_missing_actions,
@@ -31,7 +32,6 @@ from hashell.stack.crmd.transition.double_promotion_prevention import (
     probe_first,
     unsafe_promotions,
 )
-from hashell.stack.crmd.transition.dropout_hold import find_postponable_actions
 from hashell.stack.crmd.transition.graph import Action, Transition
 from hashell.stack.crmd.transition.in_flight_actions import InFlightTable, InheritedOperation
 from hashell.stack.crmd.transition.postponed_stop_actions import find_failed_resources, find_premature_stops

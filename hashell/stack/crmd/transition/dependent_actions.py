@@ -15,9 +15,9 @@ from collections.abc import Collection, Iterable, Iterator
 from lxml import etree
 
 from hashell.model.cib.document import copy_tree
-from hashell.model.lease_policy.dependency_chains import Chains
-from hashell.model.lease_policy.failover_before_fencing import rewrite_as_succeeded
-from hashell.model.lease_policy.pending_stops import add_location_constraint
+from hashell.model.fencing_lease_policy.bans_during_clone_stop import add_location_constraint
+from hashell.model.fencing_lease_policy.failover_before_fencing import rewrite_as_succeeded
+from hashell.model.fencing_lease_policy.resource_dependency_chains import Chains
 from hashell.model.operation.history import was_active, was_promoted
 from hashell.model.operation.in_flight_operations import UnfinishedOperation, find_unfinished_operations
 from hashell.model.text.xml_format import xpath_literal

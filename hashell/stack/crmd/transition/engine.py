@@ -25,11 +25,11 @@ from hashell.stack.crmd.transition.backoff import Backoff
 from hashell.stack.crmd.transition.fail_counts import PendingFailCounts
 from hashell.stack.crmd.transition.graph import Action, Completion, Transition
 from hashell.stack.crmd.transition.in_flight_actions import InFlightTable, SentAction
-from hashell.stack.crmd.transition.remote_connection_batching import RemoteBatch
 from hashell.stack.crmd.transition.remote_probes import relax_probe_ordering
 from hashell.stack.crmd.transition.slow_remote_connections import SlowRemotes
 from hashell.stack.crmd.transition.throttle import Throttle
-from hashell.stack.io_request_types import CancelTimer, SetTimer
+from hashell.stack.crmd.transition.wait_for_remote_connections import RemoteBatch
+from hashell.stack.state_machine_outputs import CancelTimer, SetTimer
 
 #: Prefix of the timers of single actions.
 ACTION_TIMER = "action-"

@@ -13,8 +13,8 @@ from hashell.model.operation.history import FAILOVER_PLAN_UUID
 from hashell.model.operation.in_flight_operations import AT_JOIN
 from hashell.model.values.scalars import integer
 from hashell.stack.crmd.executor.resource_operation_runner import DIRECT, NOT_YET
-from hashell.stack.crmd.io_request_types import AttrdUpdate
 from hashell.stack.crmd.shared_controller_state import Context
+from hashell.stack.crmd.state_machine_outputs import AttrdUpdate
 from hashell.stack.crmd.transition.abort_detection import AbortReason, Finding, Removed, Result
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import Action, Completion

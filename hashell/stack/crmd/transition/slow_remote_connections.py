@@ -19,11 +19,11 @@ from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scalars import integer_of
 from hashell.stack.crmd.executor.history import CONTAINER
+from hashell.stack.crmd.forced_stopped_role import force_stopped_role
 from hashell.stack.crmd.shared_controller_state import Context
-from hashell.stack.crmd.target_role_override import force_stopped_role
 from hashell.stack.crmd.transition.graph import Action, Transition
 from hashell.stack.crmd.transition.in_flight_actions import InFlightTable, SentAction
-from hashell.stack.io_request_types import SetTimer
+from hashell.stack.state_machine_outputs import SetTimer
 
 TIMER = "slow_remotes"
 # Seconds without progress after which connection starts are no longer awaited.

@@ -12,9 +12,9 @@ from __future__ import annotations
 import json
 from collections.abc import Callable
 
-from hashell.stack.io_request_types import Effect, LogLine
-from hashell.stack.membership.io_request_types import CpgConfchg, DeliverCpg, Refused, SyncState
 from hashell.stack.membership.state_machine import RingNode
+from hashell.stack.membership.state_machine_outputs import CpgConfchg, DeliverCpg, Refused, SyncState
+from hashell.stack.state_machine_outputs import Effect, LogLine
 
 GROUP = b"hashell-token\0"
 CLIENT = (1 << 40) + 1  # internal CPG client id

@@ -8,9 +8,16 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from hashell.model.exit_codes import ExitCode
-from hashell.stack.io_request_types import CancelTimer, Effect, Exit, LogLine, SetTimer
 from hashell.stack.membership.cfg import messages as m
-from hashell.stack.membership.io_request_types import AskShutdown, ChangeKey, Die, Refused, ReloadConfig, ShutdownReply
+from hashell.stack.membership.state_machine_outputs import (
+    AskShutdown,
+    ChangeKey,
+    Die,
+    Refused,
+    ReloadConfig,
+    ShutdownReply,
+)
+from hashell.stack.state_machine_outputs import CancelTimer, Effect, Exit, LogLine, SetTimer
 from hashell.stack.wire.corosync.binary_codec import CsError, Message
 from hashell.stack.wire.corosync.cfg import SHUTDOWN_IMMEDIATE, SHUTDOWN_REGARDLESS
 

@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
-from hashell.stack.io_request_types import Effect, Exit, LogLine
 from hashell.stack.membership.cmap import messages as m
-from hashell.stack.membership.io_request_types import KeyChanged, Refused
+from hashell.stack.membership.state_machine_outputs import KeyChanged, Refused
 from hashell.stack.membership.totem.packets import RingId
+from hashell.stack.state_machine_outputs import Effect, Exit, LogLine
 from hashell.stack.wire.corosync.binary_codec import CsError
 from hashell.stack.wire.corosync.cmap import (
     NO_VALUE,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from hashell.stack.membership.io_request_types import Refused
+from hashell.stack.membership.state_machine_outputs import Refused
 from hashell.stack.wire.corosync.binary_codec import CsError, Response
 
 

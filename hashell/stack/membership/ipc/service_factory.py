@@ -6,7 +6,7 @@ from hashell.stack.membership.ipc.cfg import CfgService
 from hashell.stack.membership.ipc.client_authorization import Callers
 from hashell.stack.membership.ipc.cmap import CmapService
 from hashell.stack.membership.ipc.cpg import CpgService
-from hashell.stack.membership.ipc.dlm_event_order import LockspaceGate
+from hashell.stack.membership.ipc.event_ordering_for_dlm import LockspaceGate
 from hashell.stack.membership.ipc.quorum import QuorumService
 from hashell.stack.membership.ipc.service_base import Service
 from hashell.stack.membership.ipc.votequorum import VoteQuorumService

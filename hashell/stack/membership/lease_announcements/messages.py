@@ -9,7 +9,7 @@ import json
 from math import ceil
 from typing import Any
 
-from hashell.stack.lease.state_machine import Terms
+from hashell.stack.fencing_lease.state_machine import Terms
 
 GROUP = b"hashell-lease\0"
 _VERSION = 1

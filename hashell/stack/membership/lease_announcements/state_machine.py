@@ -11,9 +11,10 @@ from functools import partial
 from typing import Protocol
 
 from hashell.model.cluster_log_events import EventId
-from hashell.stack.io_request_types import Effect, LogLine
-from hashell.stack.lease.state_machine import Lease, Ring
-from hashell.stack.membership.io_request_types import (
+from hashell.stack.fencing_lease.state_machine import Lease, Ring
+from hashell.stack.membership.lease_announcements.messages import GROUP, decode, encode
+from hashell.stack.membership.state_machine import RingNode
+from hashell.stack.membership.state_machine_outputs import (
     CpgConfchg,
     CpgTotemConfchg,
     DeliverCpg,
@@ -23,9 +24,8 @@ from hashell.stack.membership.io_request_types import (
     VotesChanged,
     VotesNodelist,
 )
-from hashell.stack.membership.lease_announcements.messages import GROUP, decode, encode
-from hashell.stack.membership.state_machine import RingNode
 from hashell.stack.membership.totem.ring_state import State, lte
+from hashell.stack.state_machine_outputs import Effect, LogLine
 from hashell.stack.wire.corosync.cmap import CmapType
 
 CLIENT = 1 << 40  # internal CPG client id, far above any connection's id

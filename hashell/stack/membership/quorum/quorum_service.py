@@ -5,9 +5,9 @@ See docs/reference/totem.md 5.8.
 
 from __future__ import annotations
 
-from hashell.stack.io_request_types import Effect, LogLine
-from hashell.stack.membership.io_request_types import NodelistChanged, QuorumChanged
+from hashell.stack.membership.state_machine_outputs import NodelistChanged, QuorumChanged
 from hashell.stack.membership.totem.packets import NO_RING, RingId
+from hashell.stack.state_machine_outputs import Effect, LogLine
 
 SERVICE = 3
 

@@ -6,7 +6,7 @@ The representative of an idle ring holds the token back for `hold` seconds, else
 
 from __future__ import annotations
 
-from hashell.stack.membership.io_request_types import SendPacket
+from hashell.stack.membership.state_machine_outputs import SendPacket
 from hashell.stack.membership.totem.packets import (
     ENCAPSULATED,
     MAGIC,

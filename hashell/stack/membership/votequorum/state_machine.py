@@ -9,8 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from hashell.stack.io_request_types import CancelTimer, Effect, LogLine, SetTimer
-from hashell.stack.membership.io_request_types import (
+from hashell.stack.membership.state_machine_outputs import (
     ExpectedVotesChanged,
     Refused,
     StoreExpectedVotes,
@@ -27,6 +26,7 @@ from hashell.stack.membership.votequorum.quorum_calculation import (
     VoteNode,
     calculate_quorum,
 )
+from hashell.stack.state_machine_outputs import CancelTimer, Effect, LogLine, SetTimer
 from hashell.stack.wire.corosync.binary_codec import CsError, Message
 
 _ATB_TYPES = {"lowest": 1, "highest": 2}

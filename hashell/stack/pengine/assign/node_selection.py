@@ -10,9 +10,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from hashell.stack.pengine.assign.clone_instance_sorting import parent_entry, sort_instances
 from hashell.stack.pengine.assign.colocation_scores import apply_colocation
 from hashell.stack.pengine.assign.colocations import colocations_as_dependent, colocations_as_primary, has_influence
-from hashell.stack.pengine.assign.instance_order import parent_entry, sort_instances
 from hashell.stack.pengine.assign.node_assignment import assign_resource, unassign
 from hashell.stack.pengine.assign.promotable import add_promotion_scores, set_instance_roles
 from hashell.stack.pengine.assign.score_listing import show_scores

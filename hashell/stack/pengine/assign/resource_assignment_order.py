@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.assign.score_propagation import Table, preferences
 from hashell.stack.pengine.enums import INF
-from hashell.stack.pengine.merge_sorting import merge_sort
 from hashell.stack.pengine.node_ranking import sort_entries
+from hashell.stack.pengine.pacemaker_compatible_sort import merge_sort
 from hashell.stack.pengine.resource_queries import current_node
 
 if TYPE_CHECKING:

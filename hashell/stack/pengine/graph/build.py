@@ -15,8 +15,12 @@ from hashell.stack.pengine.constructors.non_resource_actions import pseudo_singl
 from hashell.stack.pengine.enums import Act, Variant
 from hashell.stack.pengine.graph.xml import action_element
 from hashell.stack.pengine.operations.digests import bundle_address, uses_container_host_address
-from hashell.stack.pengine.order.action_flag_aggregation import action_flags
-from hashell.stack.pengine.order.transition_graph_filter import belongs_in_graph, deduplicate_inputs, should_list_input
+from hashell.stack.pengine.order.action_selection_for_graph import (
+    belongs_in_graph,
+    deduplicate_inputs,
+    should_list_input,
+)
+from hashell.stack.pengine.order.collective_resource_action_flags import action_flags
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

@@ -10,14 +10,19 @@ from typing import TYPE_CHECKING
 
 from hashell.model.values.scalars import is_true
 from hashell.stack.pengine.assign.colocations import colocations_as_primary
-from hashell.stack.pengine.assign.instance_matching import compatible_instance
+from hashell.stack.pengine.assign.interleaved_instance_pairing import compatible_instance
 from hashell.stack.pengine.assign.node_assignment import assign_resource
 from hashell.stack.pengine.constructors.action_orderings import relate
 from hashell.stack.pengine.constructors.resource_actions import newest_action, set_reason
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import INF, Act, Rel, Role, Variant
-from hashell.stack.pengine.order.action_flag_aggregation import COMPLETED, action_flags, base_task, flags_for_ordering
-from hashell.stack.pengine.order.action_flag_updates import FIRST, THEN, apply_effect
+from hashell.stack.pengine.order.collective_resource_action_flags import (
+    COMPLETED,
+    action_flags,
+    base_task,
+    flags_for_ordering,
+)
+from hashell.stack.pengine.order.ordering_effects_on_actions import FIRST, THEN, apply_effect
 from hashell.stack.pengine.resource_queries import ASSIGNED, instances_of, single_location
 
 if TYPE_CHECKING:

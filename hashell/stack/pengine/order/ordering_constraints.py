@@ -8,8 +8,8 @@ from hashell.stack.pengine.constructors.action_orderings import relate, task_of
 from hashell.stack.pengine.constructors.resource_actions import find_actions, new_action
 from hashell.stack.pengine.enums import Act, Rel, Role
 from hashell.stack.pengine.order.action_flag_propagation import block_colocation_dependents, update_action
+from hashell.stack.pengine.order.action_selection_for_graph import creates_cycle
 from hashell.stack.pengine.order.probes import order_probes
-from hashell.stack.pengine.order.transition_graph_filter import creates_cycle
 from hashell.stack.pengine.resource_queries import role_of
 
 if TYPE_CHECKING:

@@ -15,8 +15,8 @@ from hashell.settings import NodeSettings
 from hashell.stack.wire.ipc.client import IpcClient, IpcError
 from hashell.stack.wire.ipc.service_names_and_owners import trusted_servers
 from hashell.stack.wire.pacemaker import frame as pcmkframe
-from hashell.stack.wire.pacemaker.format_detection import detect_format
 from hashell.stack.wire.pacemaker.frame import Format, text_of
+from hashell.stack.wire.pacemaker.ipc_header_format_detection import detect_format
 from hashell.stack.wire.pacemaker.multipart import Reassembler, split
 
 _REQUEST_SECONDS = 30.0

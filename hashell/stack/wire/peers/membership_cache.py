@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from hashell.stack.wire.peers.rejoin_tracker import RejoinTracker
+from hashell.stack.wire.peers.peer_restart_detection import RejoinTracker
 
 MEMBER = "member"
 LOST = "lost"

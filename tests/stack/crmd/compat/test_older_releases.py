@@ -6,7 +6,7 @@ from lxml import etree
 
 from hashell.model.cib.version import FEATURE_SET
 from hashell.stack.crmd.state_machine_tables import State
-from hashell.stack.io_request_types import AskCib
+from hashell.stack.state_machine_outputs import AskCib
 from tests.simulation.perfect import PerfectWorld
 
 

@@ -7,9 +7,9 @@ import pytest
 from hashell.model.cib.document import CallOption
 from hashell.model.operation.history import AgentTraits
 from hashell.ra.agent_data_types import AgentId
-from hashell.stack.crmd import io_request_types as fx
+from hashell.stack.crmd import state_machine_outputs as fx
 from hashell.stack.crmd.executor.history import agent_of
-from hashell.stack.io_request_types import AskCib, Effect
+from hashell.stack.state_machine_outputs import AskCib, Effect
 from tests.simulation.host import ControllerHost
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide

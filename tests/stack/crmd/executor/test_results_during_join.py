@@ -8,8 +8,8 @@ from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.operation import Operation, OperationResult
 from hashell.ra.agent_data_types import AgentId
 from hashell.stack.crmd.executor.history import Resource
-from hashell.stack.crmd.join.dc import HISTORY_REPLACED
-from hashell.stack.io_request_types import AskCib
+from hashell.stack.crmd.join.dc_side import HISTORY_REPLACED
+from hashell.stack.state_machine_outputs import AskCib
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 

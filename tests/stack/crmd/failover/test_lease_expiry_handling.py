@@ -7,7 +7,7 @@ from lxml import etree
 
 from hashell.model.operation import Operation
 from hashell.stack.crmd.membership.peers import THEIRS
-from hashell.stack.io_request_types import AskCib
+from hashell.stack.state_machine_outputs import AskCib
 from tests.stack.crmd.failover.test_silent_nodes import SlowDevice, slow_to_put_down
 
 TIMES = """<resources><group id="site"><primitive id="web"><operations>

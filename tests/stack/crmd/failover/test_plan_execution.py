@@ -10,7 +10,7 @@ from lxml import etree
 
 from hashell.stack.crmd.failover import planner
 from hashell.stack.crmd.state_machine_tables import State
-from hashell.stack.io_request_types import AskCib
+from hashell.stack.state_machine_outputs import AskCib
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 

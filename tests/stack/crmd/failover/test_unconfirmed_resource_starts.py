@@ -8,7 +8,7 @@ import pytest
 
 from hashell.model.cib.document import CallOption
 from hashell.stack.crmd.failover.planner import TASK
-from hashell.stack.io_request_types import AskCib
+from hashell.stack.state_machine_outputs import AskCib
 from tests.simulation.perfect import PerfectWorld
 from tests.stack.crmd.failover.test_plan_execution import (
     cluster,

@@ -6,9 +6,9 @@ import pytest
 from lxml import etree
 
 from hashell.model.cib.document import CallOption
-from hashell.stack.crmd import io_request_types as fx
+from hashell.stack.crmd import state_machine_outputs as fx
 from hashell.stack.crmd.state_machine_tables import State
-from hashell.stack.io_request_types import AskCib
+from hashell.stack.state_machine_outputs import AskCib
 from tests.simulation.perfect import PerfectWorld
 from tests.stack.crmd.remote.remotecluster import CONNECTION, OPTIONS, SERVICE, WITHOUT_MONITOR, cluster, records, state
 

@@ -6,7 +6,7 @@ import pytest
 from lxml import etree
 
 from hashell.model.cib.document import empty_cib
-from hashell.model.lease_policy import SchedulerInputPreparer
+from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.operation.digest import operation_digest
 from hashell.model.operation.in_flight_operations import AT_JOIN, mark_in_progress
 from hashell.stack.crmd.failover.scheduler_input import find_unsafe_starts

@@ -7,8 +7,8 @@ from lxml import etree
 
 from hashell.model.operation import DEFAULT_TIMEOUT_MS, TransitionKey
 from hashell.stack.crmd.controller import Controller
-from hashell.stack.crmd.io_request_types import RequestFencing
 from hashell.stack.crmd.membership.peers import JoinPhase
+from hashell.stack.crmd.state_machine_outputs import RequestFencing
 from hashell.stack.crmd.state_machine_tables import State
 from hashell.stack.crmd.transition.engine import RECHECK_TIMER
 from hashell.stack.crmd.transition.graph import Action, unpack

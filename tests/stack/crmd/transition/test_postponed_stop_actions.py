@@ -5,8 +5,8 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.model.cib.document import copy_tree
-from hashell.model.lease_policy import SchedulerInputPreparer
-from hashell.model.lease_policy.dependency_chains import find_reachable
+from hashell.model.fencing_lease_policy import SchedulerInputPreparer
+from hashell.model.fencing_lease_policy.resource_dependency_chains import find_reachable
 from hashell.model.operation.in_flight_operations import find_unfinished_operations
 from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.transition.actions_awaiting_node_join import Interlocks

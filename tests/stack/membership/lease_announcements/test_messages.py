@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import pytest
 
-from hashell.stack.lease.state_machine import Terms
+from hashell.stack.fencing_lease.state_machine import Terms
 from hashell.stack.membership.lease_announcements.messages import decode, encode
 
 LOST, DOUBLES = ((2, 0.308),), ("10.0.0.7",)

@@ -27,7 +27,7 @@ from hashell.stack.wire.access.permission_table import TABLE, find_access_entry
 from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.corosync import cfg, cmap, cpg, quorum, votequorum
 from hashell.stack.wire.pacemaker.client import PacemakerClient
-from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
+from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request
 
 
 def handled(service: str) -> set[str]:

@@ -23,9 +23,9 @@ from hashell.stack.wire.ipc import send_queue
 from hashell.stack.wire.ipc.client import IpcClient
 from hashell.stack.wire.ipc.quotas import UNPRIVILEGED_LIMITS, UserQuotas
 from hashell.stack.wire.pacemaker import frame as pcmkframe
-from hashell.stack.wire.pacemaker import server as pacemaker
+from hashell.stack.wire.pacemaker import ipc_server as pacemaker
 from hashell.stack.wire.pacemaker.client import PacemakerClient
-from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
+from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request
 from tests.patience import DEADLINE
 from tests.stack.embedded.hostile import Mute
 

@@ -17,7 +17,7 @@ from hashell.stack.wire.ipc import frame as qbframe
 from hashell.stack.wire.ipc import service_names_and_owners
 from hashell.stack.wire.ipc.client import IpcClient, UntrustedServerError
 from hashell.stack.wire.pacemaker.client import PacemakerClient
-from hashell.stack.wire.pacemaker.server import PacemakerServer
+from hashell.stack.wire.pacemaker.ipc_server import PacemakerServer
 from tests.stack.wire.strangers import EVE, bind, process_of
 
 as_root = pytest.mark.skipif(os.geteuid() != 0, reason="needs root to be another user")

@@ -23,10 +23,10 @@ from hashell.stack.wire.pacemaker.frame import (
     encode,
     identify_format,
 )
+from hashell.stack.wire.pacemaker.ipc_server import PacemakerServer
 from hashell.stack.wire.pacemaker.multipart import PART_SIZE, Reassembler, split
-from hashell.stack.wire.pacemaker.server import PacemakerServer
 from tests.patience import DEADLINE
-from tests.stack.wire.pacemaker.test_server import Daemon, until
+from tests.stack.wire.pacemaker.test_ipc_server import Daemon, until
 
 LONG = "".join(f"ä{number}" for number in range(200_000))
 PARTS = split(7, CLIENT_RESPONSE, b"x" * 4 * PART_SIZE)

@@ -9,7 +9,7 @@ from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.operation import TransitionKey
 from hashell.model.values.durations import history_interval
 from hashell.model.values.scalars import integer
-from hashell.stack.pengine.merge_sorting import merge_sort
+from hashell.stack.pengine.pacemaker_compatible_sort import merge_sort
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

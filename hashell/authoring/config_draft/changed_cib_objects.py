@@ -1,0 +1,43 @@
+"""Classification of configuration objects as added, changed or deleted."""
+
+from __future__ import annotations
+
+import copy
+
+from lxml import etree
+
+from hashell.grammar.editable_cib import Cib, object_id
+from hashell.grammar.syntax_tree import CONTAINERS, RESOURCES, attributes
+from hashell.model.text.xml_format import canonical
+
+Element = etree._Element
+NEW, CHANGED, GONE = "+", "~", "-"
+
+
+def differences(before: Cib, after: Cib) -> dict[str, str]:
+    """Compare two CIBs and map each differing object's id to + (added), ~ (changed) or - (deleted).
+
+    The order is that of the newer CIB, with deleted objects last.
+    """
+    old, new = _contents(before), _contents(after)
+    marks = {name: NEW if name not in old else CHANGED for name in new if new[name] != old.get(name)}
+    return marks | {name: GONE for name in old if name not in new}
+
+
+def _contents(cib: Cib) -> dict[str, bytes]:
+    """Map each configuration object's id to its canonical XML, for comparing two CIBs.
+
+    The members of a group, clone or bundle are reduced to their ids.
+    """
+    return {object_id(element): _content(element) for element in cib.objects()}
+
+
+def _content(element: Element) -> bytes:
+    if element.tag not in CONTAINERS:
+        return canonical(element)
+    shallow = etree.Element(element.tag, dict(attributes(element)))
+    for child in element:
+        shallow.append(
+            etree.Element("member", id=child.get("id", "")) if child.tag in RESOURCES else copy.deepcopy(child)
+        )
+    return canonical(shallow)

@@ -1,0 +1,190 @@
+"""Inspecting, stopping and starting a host's cluster stack (hashell or Pacemaker) through systemd.
+
+A remote command keeps running if its caller is killed or disconnected. Commands on a host are therefore serialized by a
+lock, so that each sees the final result of the previous one.
+"""
+
+from __future__ import annotations
+
+import shlex
+import subprocess
+from collections.abc import Mapping, Sequence
+
+from hashell.client.diagnostics import failed
+from hashell.client.host_command_runner import Host, last_line
+from hashell.deploy.host_setup.systemd_and_firewall_setup import GENERATOR, NODE_SECONDS
+from hashell.lightclass import dataclass, replace
+
+_LOCK = "/run/hashell-migration.lock"
+_STOPPED_STATES = ("", "inactive", "failed")  # unit states in which no process is left
+_SSH_MARGIN_SECONDS = 20.0  # seconds allowed for the ssh round trip, in addition to the command's timeout
+
+
+@dataclass(frozen=True)
+class Stack:
+    """A cluster stack: either hashell, or Corosync with Pacemaker."""
+
+    name: str  # as given on the command line
+    title: str
+    units: tuple[str, ...]  #: in the order in which they start
+
+
+HASHELL = Stack("hashell", "hashell", ("hashelld",))
+PACEMAKER = Stack("pacemaker", "Pacemaker", ("corosync", "pacemaker"))
+STACKS = {stack.name: stack for stack in (HASHELL, PACEMAKER)}
+# Corosync's quorum device client. If enabled, it also starts Corosync at boot; hashell needs neither.
+QDEVICE = "corosync-qdevice"
+_UNITS = (*HASHELL.units, *PACEMAKER.units, QDEVICE)
+
+
+def other_than(stack: Stack) -> Stack:
+    return PACEMAKER if stack is HASHELL else HASHELL
+
+
+@dataclass(frozen=True)
+class Services:
+    """The state of the hashell, Corosync and Pacemaker systemd units on one host."""
+
+    states: Mapping[str, str]  # ActiveState by unit
+    at_boot: frozenset[str] = frozenset()
+
+    @property
+    def stack(self) -> Stack | None:
+        """The cluster stack (hashell or Pacemaker) that is running, starting or stopping on the host, if any."""
+        return next((stack for stack in STACKS.values() if self._is_active(stack.units[-1])), None)
+
+    @property
+    def starting(self) -> Stack | None:
+        """The cluster stack (hashell or Pacemaker) that is enabled at boot on the host, if any."""
+        return next((stack for stack in STACKS.values() if self.at_boot.issuperset(stack.units)), None)
+
+    def _is_active(self, unit: str) -> bool:
+        return self.states.get(unit, "") not in _STOPPED_STATES
+
+    def runs_exclusively(self, stack: Stack) -> bool:
+        """Return whether the given cluster stack is running and enabled at boot, while the other one is neither."""
+        others = (QDEVICE, *PACEMAKER.units) if stack is HASHELL else HASHELL.units
+        return all(self._is_active(unit) for unit in stack.units) and not any(
+            self._is_active(unit) or unit in self.at_boot for unit in others
+        ) and self.at_boot.issuperset(stack.units)  # fmt: skip
+
+
+def query_units(host: Host) -> Services:
+    """Query the state of the cluster units. Raises HashellError if the host is unreachable or has no systemd."""
+    result = run_serialized(
+        host, f"systemctl show -p Id -p ActiveState -p UnitFileState -p SyslogIdentifier {' '.join(_UNITS)}"
+    )
+    if result.returncode:
+        raise failed(
+            f"{host.name}: cannot query the cluster's systemd units: {last_line(result.stderr)}",
+            "rolling operations require systemd",
+            reason="systemd-required",
+        )
+    return parse_units(result.stdout.decode("utf-8", "replace"))
+
+
+def parse_units(said: str) -> Services:
+    """Parse the output of `systemctl show` for several units."""
+    states, at_boot = {}, set()
+    for block in said.split("\n\n"):
+        values = dict(line.split("=", 1) for line in block.splitlines() if "=" in line)
+        unit = values.get("Id", "").removesuffix(".service")
+        is_proxy = values.get("SyslogIdentifier") == GENERATOR
+        states[unit] = "inactive" if is_proxy else values.get("ActiveState", "")
+        if values.get("UnitFileState") == "enabled":
+            at_boot.add(unit)
+    return Services(states, frozenset(at_boot))
+
+
+def stop(host: Host) -> None:
+    """Stop hashell, Pacemaker and Corosync on a host, and wait until they are down. Raises HashellError."""
+    _run_parts(host, [_stop_script(stack) for stack in STACKS.values()])
+
+
+def start(host: Host, stack: Stack) -> None:
+    """Start a cluster stack (hashell or Pacemaker) on a host, and wait until it is up. Raises HashellError."""
+    _run_parts(host, [_start_script(host, stack)])
+
+
+def exchange(host: Host, stack: Stack) -> None:
+    """Switch a host between hashell and Pacemaker: stop the running stack, then enable and start the given one.
+
+    All steps run as one remote command, which completes even if the calling process dies. The node could otherwise stay
+    stopped, and the cluster would lack its quorum vote. Raises HashellError.
+    """
+    _run_parts(host, [*map(_stop_script, STACKS.values()), _enable_script(host, stack), _start_script(host, stack)])
+
+
+@dataclass(frozen=True)
+class _Part:
+    """One step of a shell script that controls a host's cluster stack, with the error to show if it fails."""
+
+    script: str
+    problem: str
+
+
+def _stop_script(stack: Stack) -> _Part:
+    units = " ".join(reversed(stack.units))
+    return _Part(f"systemctl stop {units} 2>&1 || ! systemctl is-active --quiet {units}", f"cannot stop {stack.title}")
+
+
+def _enable_script(host: Host, stack: Stack) -> _Part:
+    """Return a shell script that enables either hashell or Pacemaker at boot.
+
+    The other one is disabled first, so that both are never enabled together. If sbd.service is enabled, the script
+    enables it again. That attaches sbd to any cluster units that were installed after it was first enabled.
+    """
+    others = f"{QDEVICE} {' '.join(PACEMAKER.units)}" if stack is HASHELL else " ".join(HASHELL.units)
+    return _Part(
+        f"for one in {others}; do ! systemctl cat $one >/dev/null 2>&1 || systemctl disable --quiet $one || exit 1; "
+        f"done 2>&1; systemctl enable --quiet {_units(host, stack)} 2>&1 && "
+        "{ ! systemctl is-enabled --quiet sbd 2>/dev/null || systemctl enable --quiet sbd 2>&1; }",
+        f"cannot enable {stack.title} at boot",
+    )
+
+
+def _start_script(host: Host, stack: Stack) -> _Part:
+    """Return a shell script that starts the systemd units of hashell or Pacemaker.
+
+    It retries, because systemd may refuse right after a unit stops.
+    """
+    units = _units(host, stack)
+    return _Part(
+        f"for pause in 1 2 0; do systemctl reset-failed {units} 2>/dev/null; systemctl start {units} 2>&1 && exit 0; "
+        "sleep $pause; done; exit 1",
+        f"cannot start {stack.title}",
+    )
+
+
+def _units(host: Host, stack: Stack) -> str:
+    """Return a shell expression for the stack's units, including corosync-qdevice if one is configured."""
+    if stack is HASHELL:
+        return " ".join(stack.units)
+    conf = shlex.quote(str(host.settings.corosync_conf))
+    return f"corosync $(grep -Eqs '^[[:space:]]*device[[:space:]]*[{{]' {conf} && echo {QDEVICE}) pacemaker"
+
+
+#: The exit code when the first part of a command fails.
+_FIRST = 101
+
+
+def _run_parts(host: Host, parts: Sequence[_Part]) -> None:
+    """Run shell script fragments on a host as one command, stopping at the first failure. Raises HashellError."""
+    script = "; ".join(f"( {part.script} ) || exit {code}" for code, part in enumerate(parts, _FIRST))
+    result = run_serialized(host, script)
+    if result.returncode:
+        failing = parts[min(max(result.returncode - _FIRST, 0), len(parts) - 1)]
+        raise failed(
+            f"{host.name}: {failing.problem}: {last_line(result.stdout)}",
+            "check on that host: journalctl -e",
+            reason="systemctl-failed",
+        )
+
+
+def run_serialized(host: Host, command: str, seconds: float = NODE_SECONDS) -> subprocess.CompletedProcess[bytes]:
+    """Run a shell command on a host, under a lock that allows only one migration command at a time.
+
+    The command waits until any earlier command and its child processes have exited. Raises HashellError.
+    """
+    turn = f"flock -w {seconds:.0f} {_LOCK} sh -c {shlex.quote(command)}"
+    return replace(host, seconds=2 * seconds + _SSH_MARGIN_SECONDS).run(turn)

@@ -1,0 +1,43 @@
+"""The top-level commands that inspect the cluster: status, verify and why."""
+
+from __future__ import annotations
+
+from hashell.shell.command_table_classes import Argument, Command
+
+OUTPUT = "--output-as=text|json|xml selects the output format."
+
+
+def status_commands() -> tuple[Command, ...]:
+    words = (
+        "bynode",
+        "inactive",
+        "ops",
+        "timing",
+        "failcounts",
+        "verbose",
+        "quiet",
+        "xml",
+        "json",
+        "html",
+        "tickets",
+        "noheaders",
+        "detail",
+        "brief",
+        "full",
+        "simple",
+    )
+    return (
+        Command("status", "toplevel.status:status", "show the state of the cluster",
+                (Argument("OPTION", "", words, optional=True, repeat=True),),
+                f"status [{'|'.join(words)}] [--output-as=text|json|xml]\n\n{OUTPUT}", ("st",), forms=True,
+                tells=True, example="status bynode inactive", crmsh="same",
+                parser="hashell.shell.commands.toplevel.status"),
+        Command("verify", "toplevel.status:verify", "check the configuration of the cluster for errors",
+                (Argument("scores", "", ("scores",), optional=True),), "verify [scores]", tells=True, example="verify",
+                crmsh="same"),
+        Command("why", "toplevel.status:why", "explain the state of a resource or node",
+                (Argument("RESOURCE|NODE", "members"), Argument("NODE", "nodes", optional=True)),
+                "why RESOURCE|NODE [NODE] [--output-as=text|json|xml]\n\nFor a resource, shows the scheduler's "
+                "reasons for its placement, each with the command that removes\nit. For a node, shows its state and "
+                "when it was last fenced.", forms=True, tells=True, example="why web", crmsh="new"),
+    )  # fmt: skip

@@ -1,0 +1,264 @@
+"""The handler of `report`, which collects logs, configuration and status from all nodes for troubleshooting."""
+
+from __future__ import annotations
+
+import bz2
+import os
+import platform
+import re
+import shutil
+import tarfile
+import tempfile
+import time
+from pathlib import Path
+
+from hashell.client.diagnostics import Warned, failed
+from hashell.client.host_command_runner import Host
+from hashell.model.diagnostics import HashellError
+from hashell.model.secrets import redact_configuration, redact_named_values
+from hashell.model.text.xml_format import decompress_cib, pretty
+from hashell.model.values.dates import format_local_time
+from hashell.settings import cache_dir
+from hashell.shell.command_options import Arguments
+from hashell.shell.commands.history_logs import cluster_source, progress, warn_of_gaps
+from hashell.shell.crm_report_options import COMPRESSION_BY_SUFFIX, ReportOptions, read_options
+from hashell.shell.global_options import version_text
+from hashell.shell.session import Session
+from hashell.status.history.cache import create_process_dir
+from hashell.status.history.live_cluster_history import hosts_with_records, named_hosts
+from hashell.status.history.log_collection_from_nodes import FetchRequest, FetchResult, HistoryFetcher
+from hashell.status.history.log_parser import Clock, clip_log
+
+# The commands to run on each host, by the name of their output file.
+_STATE = {
+    "crm_mon.txt": ["crm_mon", "-1rf"],
+    "quorum.txt": ["corosync-quorumtool", "-s"],
+    "links.txt": ["corosync-cfgtool", "-s"],
+    "ring.txt": ["hashell", "corosync", "status"],
+    "system.txt": [
+        "sh",
+        "-c",
+        "for c in 'hashell --version' 'python3 --version' 'uname -a' uptime 'cat /etc/os-release' 'free -m' 'df -h' "
+        "'ip address' 'ps -eo pid,ppid,stat,rss,etime,args'; do echo \"# $c\"; $c 2>&1; echo; done",
+    ],
+    "packages.txt": [
+        "sh",
+        "-c",
+        "{ dpkg-query -W || rpm -qa; } 2>/dev/null | "
+        "grep -E 'hashell|corosync|pacemaker|crmsh|pcs|resource-agents|fence-agents|sbd|booth|libqb|libknet|dlm'",
+    ],
+}
+
+
+def report(session: Session, words: Arguments) -> None:
+    """Collect a report. Raises HashellError if no node responds or the report cannot be written."""
+    options = read_options(words, time.time())
+    hosts = _hosts(session, options)
+    _check_destination(options)
+    work = create_process_dir()
+    try:
+        top = work / options.name
+        top.mkdir()
+        wanted = FetchRequest(
+            options.start,
+            options.end,
+            tuple(options.extra),
+            tuple(options.skip),
+            {} if "Q" in options.flags else _STATE,
+        )
+        with progress(session, "collecting from", [h.name for h in hosts]) as told:
+            answers = HistoryFetcher(wanted, top, told, options.ssh).run(hosts)
+        warn_of_gaps(session, answers)
+        there = [a for a in answers if not a.problem]
+        if not there:
+            raise failed(
+                "no node answered, so there is no report",
+                "name nodes that can be reached: report -n NODE",
+                reason="host-unreachable",
+            )
+        for pattern in options.extra:
+            name = re.sub(r"\.(gz|bz2|xz)$", "", Path(pattern).name)  # compressed logs are stored uncompressed
+            if not any(list(answer.folder.glob(name)) for answer in there):
+                session.tell(Warned(message=f"no node has a log file that matches {pattern}"))
+        for answer in there:
+            _trim_and_redact(answer, options)
+        _write_cluster_state(session, top, options)
+        _copy_crash_files(top, options)
+        _write_gaps(top, answers)
+        if "v" in options.flags:
+            for path in sorted(p for p in top.rglob("*") if p.is_file()):
+                session.out(f"{path.stat().st_size:>10} {path.relative_to(work)}")
+        _store_report(top, options)
+    except OSError as error:
+        raise failed(
+            f"cannot write {options.path}: {error.strerror}", "choose another path", reason="cannot-write"
+        ) from None
+    finally:
+        shutil.rmtree(work, ignore_errors=True)
+    session.note(f"the report was saved as {options.path}; inspect it with: history source {options.path}")
+
+
+def _hosts(session: Session, options: ReportOptions) -> list[Host]:
+    """Return the hosts to collect from: all, those given with -n, or with -S only the connected node."""
+    try:
+        known = hosts_with_records(cluster_source(session), session.environ())
+    except HashellError:
+        if not options.nodes:
+            raise
+        known = []
+    if "S" in options.flags:
+        own = session.options.node or os.environ.get("HASHELL_TALK_TO", "")
+        return [h for h in known if h.name == own][:1] or [h for h in known if h.local][:1]
+    return named_hosts(options.nodes, known) if options.nodes else known
+
+
+def _check_destination(options: ReportOptions) -> None:
+    """Raise HashellError if the destination is unusable, before time is spent on collecting."""
+    path = options.path
+    if not path.parent.is_dir():
+        raise failed(f"there is no directory {path.parent}", "create it, or choose another path", reason="no-such-file")
+    if not os.access(path.parent, os.W_OK):
+        raise failed(
+            f"cannot write {path}: {os.strerror(13)}",
+            "choose another path: report /tmp/NAME",
+            reason="permission-denied",
+        )
+    if path.exists() and "Z" not in options.flags:
+        raise failed(f"{path} exists already", "name another file, or overwrite it with -Z", reason="file-exists")
+    if (
+        path.is_dir()
+        and any(path.iterdir())
+        and not (any(path.glob("*/collected.json")) or (path / "members.txt").is_file())
+    ):
+        raise failed(
+            f"cannot overwrite {path}: the directory is not a report, and -Z would delete the unrelated files in it",
+            "choose another path",
+            reason="file-exists",
+        )
+
+
+def _store_report(top: Path, options: ReportOptions) -> None:
+    """Move or pack the finished report to its destination, readable only by its owner."""
+    path = options.path
+    if "d" in options.flags:
+        if path.is_dir():
+            shutil.rmtree(path)
+        shutil.move(top, path)
+        path.chmod(0o700)
+        return
+    handle, temporary = tempfile.mkstemp(prefix=f".{path.name}.", dir=path.parent)
+    try:
+        mode = f"w:{COMPRESSION_BY_SUFFIX[options.archive_suffix or '.tar.gz']}"
+        with os.fdopen(handle, "wb") as file, tarfile.open(fileobj=file, mode=mode) as tar:  # type: ignore[call-overload]
+            tar.add(top, top.name)
+            file.flush()
+        os.replace(temporary, path)
+    except BaseException:
+        os.unlink(temporary)
+        raise
+
+
+# Report contents
+
+
+def _trim_and_redact(answer: FetchResult, options: ReportOptions) -> None:
+    """Trim the logs collected from a node to the report's time range, and redact secrets in its files."""
+    clock = Clock(answer.offset)
+    for path in sorted(p for p in answer.folder.rglob("*") if p.is_file() and p.name != "collected.json"):
+        stat, data = path.stat(), path.read_bytes()
+        if path.parent.name == "pengine":
+            new = _redact_input(data, options)
+        elif b"\0" in data[:4096]:
+            continue
+        else:
+            text = data.decode("utf-8", "replace")
+            if ".log" in path.name:
+                text = clip_log(text, clock, stat.st_mtime, options.start, options.end)
+            elif path.name == "corosync.conf":
+                text = _redact_key(text)
+            new = _redact(text, options, is_log=".log" in path.name).encode()
+        path.write_bytes(new)
+        os.utime(path, ns=(stat.st_atime_ns, stat.st_mtime_ns))
+
+
+def _redact_key(conf: str) -> str:
+    """Redact any inline encryption key in the text of corosync.conf."""
+    return re.sub(r"(?m)^(\s*key\s*:\s*).*$", r"\1******", conf)
+
+
+def _redact(text: str, options: ReportOptions, *, is_log: bool = False) -> str:
+    """Redact sensitive values in a file's text for a troubleshooting report.
+
+    These are the values selected by the report's patterns and, in CIBs and logs, secret agent parameters.
+    """
+    return redact_named_values(
+        redact_configuration(text) if is_log or text.lstrip().startswith("<") else text, options.patterns
+    )
+
+
+def _redact_input(data: bytes, options: ReportOptions) -> bytes:
+    try:
+        text = decompress_cib(data).decode("utf-8", "replace")
+    except (OSError, ValueError):
+        return b""  # half written
+    new = _redact(text, options).encode()
+    return bz2.compress(new) if data.startswith(b"BZh") else new
+
+
+def _write_cluster_state(session: Session, top: Path, options: ReportOptions) -> None:
+    """Write the report's description and, if the cluster is running, its status, configuration and health."""
+    from hashell.grammar.cib_object_rendering import Configuration
+    from hashell.status.crm_mon.cluster_state_for_report import gather
+    from hashell.status.crm_mon.report import status_report
+    from hashell.status.listing.display_options import Display
+
+    # `crm history` recognizes a report directory by this file.
+    (top / "description.txt").write_text(
+        f"Date: {format_local_time(time.time())}\nBy: hashell report\n"
+        f"With: {', '.join(version_text().splitlines())}, Python {platform.python_version()}, "
+        f"{platform.platform()}\n\nWhat happened, and what was expected:\n\n"
+    )
+    (top / "members.txt").write_text(" ".join(sorted(p.name for p in top.iterdir() if p.is_dir())) + "\n")
+    try:
+        display = Display(failcounts=True, attributes=True, fencing_level=3)
+        facts = session.run(gather(session.cluster(), display, "hashell report"))
+        report, cib = status_report(facts, "text"), facts.cib
+    except HashellError as error:
+        (top / "status.txt").write_text(f"{error}\n")
+        return
+    (top / "status.txt").write_text(redact_named_values(report, options.patterns))
+    configuration = redact_configuration(Configuration(cib).show())
+    (top / "configuration.crm").write_text(redact_named_values(configuration, options.patterns) + "\n")
+    (top / "cib.xml").write_text(_redact(pretty(cib), options))
+    if "Q" not in options.flags:
+        (top / "health.txt").write_text(redact_named_values(_health(session), options.patterns))
+
+
+def _health(session: Session) -> str:
+    """Return the results of `cluster health` as text, without querying fence devices."""
+    from hashell.health.check_runner import check_health
+    from hashell.health.cluster_snapshot import Scope
+
+    try:
+        return "".join(f"{one}\n" for one in check_health(session.connection, Scope(devices=False)).checks)
+    except HashellError as error:
+        return f"{error}\n"
+
+
+def _copy_crash_files(top: Path, options: ReportOptions) -> None:
+    """Copy the user's hashell crash files from the report's time range into the report.
+
+    Internal error messages refer to these files.
+    """
+    for path in cache_dir(os.environ).glob("crash/*.txt"):
+        if options.start <= path.stat().st_mtime <= options.end:
+            (top / path.name).write_text(redact_named_values(path.read_text(errors="replace"), options.patterns))
+
+
+def _write_gaps(top: Path, answers: list[FetchResult]) -> None:
+    """Write missing.txt, which lists the data that could not be collected and why."""
+    lines = [f"{a.node}: {a.problem}" for a in answers if a.problem]
+    lines += [f"{a.node}: {path}: {reason}" for a in answers for path, reason in a.unreadable]
+    lines += [f"{a.node}: only the last 64 MiB of {path}" for a in answers for path in a.cut]
+    if lines:
+        (top / "missing.txt").write_text("\n".join(lines) + "\n")

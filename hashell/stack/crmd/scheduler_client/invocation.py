@@ -1,0 +1,275 @@
+"""The scheduling pipeline: wait, prepare the input, run the scheduler, start the transition.
+
+See docs/reference/daemons.md 3.9.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from lxml import etree
+
+from hashell.model.cib.document import move_to_new_document
+from hashell.model.dc_wait_reasons import WaitReason
+from hashell.stack.crmd.failover.plan_execution import FailoverRunner
+from hashell.stack.crmd.fencing.requests import Fencing
+from hashell.stack.crmd.membership.missing_node_attributes import UnwrittenAttributes
+from hashell.stack.crmd.membership.peers import JoinPhase, Peer
+from hashell.stack.crmd.scheduler_client.attributes_affecting_scheduling import AttributeUsage
+from hashell.stack.crmd.scheduler_client.failed_probes import FailedProbes
+from hashell.stack.crmd.scheduler_client.orphan_bundles import Bundles
+from hashell.stack.crmd.scheduler_client.stale_status_corrections import (
+    STATUS_PASSES,
+    find_unrecorded_members,
+    hide_recovered_failures,
+    nodes_with_maintenance,
+    record_takeovers,
+)
+from hashell.stack.crmd.shared_controller_state import Context
+from hashell.stack.crmd.state_machine_outputs import InvokeScheduler
+from hashell.stack.crmd.state_machine_tables import State
+from hashell.stack.crmd.transition.engine import TransitionEngine
+from hashell.stack.crmd.transition.graph import Completion, GraphError, Transition, unpack
+from hashell.stack.state_machine_outputs import CancelTimer, SetTimer
+
+RETRY_TIMER = "scheduler-retry"
+_RETRY = 10.0
+# Seconds for a crashed controller to return before its node, still a member, counts as failed. The supervisor restarts
+# it at once, and waiting is better than fencing a node whose resources are healthy.
+_RESTART_GRACE = 3.0
+_BUSY_RETRY = 1.0
+
+
+class Decision(NamedTuple):
+    """The scheduler's result: the transition to execute, and optionally a hypothetical one for comparison.
+
+    A node may join with resource operations still in progress. `second` is computed as if those resources were stopped
+    or demoted. Actions that are missing from `second` depend on those operations and must wait for them.
+    """
+
+    transition: Transition
+    second: Transition | None = None
+
+
+class Delay(NamedTuple):
+    """The reason why the next transition has not been computed yet."""
+
+    reason: WaitReason
+    retry: float = 0.0  #: seconds until the next attempt
+    deadline: float | None = None  #: when the DC proceeds regardless; None if it cannot
+    nodes: tuple[str, ...] = ()
+
+
+class Scheduling:
+    """Invokes the scheduler asynchronously, once the DC's own updates and all fencing results are in the CIB."""
+
+    def __init__(self, context: Context, te: TransitionEngine, fencing: Fencing, standing: FailoverRunner) -> None:
+        self.ctx = context
+        self.standing = standing
+        self.te = te
+        self.fencing = fencing
+        self.attribute_usage = AttributeUsage()  #: of the last scheduler input
+        self._bundles = Bundles()
+        self._failed_probes = FailedProbes()
+        self._query = 0
+        self._awaited = ""
+        self._waiting = False
+        self._first: Transition | None = None  # the next transition, during its second scheduler run
+        self._asked_at = 0.0
+        self._delay: Delay | None = None
+        self.requested_at: float | None = None  #: since when a transition is needed
+
+    def stop(self) -> None:
+        """Discard any computation in progress, because this node is no longer the DC."""
+        self._awaited, self._waiting = "", False
+        self.requested_at = None
+        self.ctx.unwritten = UnwrittenAttributes()
+        self.ctx.emit(CancelTimer(RETRY_TIMER))
+
+    def invoke(self) -> None:
+        """Request a new transition, superseding any computation in progress.
+
+        While a transition is running this has no effect: its completion invokes the scheduler again.
+        """
+        self._awaited, self._waiting = "", False
+        if not self.te.graph.complete:
+            return
+        if self.requested_at is None:
+            self.requested_at = self.ctx.now
+        if delay := self._wait_for_updates():
+            self._waiting = True
+            self._postpone(delay)
+        elif delay := self._wait_for_stability():
+            self._postpone(delay)
+        else:
+            self.ctx.emit(CancelTimer(RETRY_TIMER))
+            self._query = self.ctx.cib("cib_query", None, None, 0, self._schedule)
+
+    def current_delay(self) -> Delay | None:
+        """Return why the DC has no new transition yet, such as a pending CIB query or scheduler run.
+
+        Return None if the DC is not waiting to compute one.
+        """
+        if self.ctx.state is not State.PE:
+            return None
+        if self._awaited:
+            return Delay(WaitReason.SCHEDULER)
+        if RETRY_TIMER in self.ctx.timers:
+            return self._delay
+        return Delay(WaitReason.CIB) if self._query in self.ctx.pending_cib else None
+
+    def _wait_for_updates(self) -> Delay | None:
+        """Return a reason to postpone the scheduler if CIB, fencing lease or fail count updates are pending."""
+        if self._changes_pending() or self.fencing.unwritten:
+            return Delay(WaitReason.CIB, _BUSY_RETRY)
+        if self.standing.undecided:
+            return self._pause(WaitReason.LEASE, _BUSY_RETRY)
+        if seconds := self.te.counts.wait(self.ctx.now):
+            return Delay(WaitReason.FAIL_COUNTS, seconds, self.te.counts.deadline)
+        return None
+
+    def _wait_for_stability(self) -> Delay | None:
+        """Return a delay for the next scheduler run, or None if none is needed for the cluster to stabilize.
+
+        The run is delayed while a peer's controller may be restarting, and after repeated failed transitions.
+        """
+        restart, backoff = (
+            self.ctx.peers.remaining_restart_grace(self.ctx.now, _RESTART_GRACE),
+            self.te.backoff.wait(self.ctx.now),
+        )
+        if restart > backoff:
+            nodes = tuple(peer.name for peer in self.ctx.peers.all() if peer.vanished and peer.expected != "down")
+            return self._pause(WaitReason.CONTROLLER_RESTART, restart, nodes)
+        return self._pause(WaitReason.BACKOFF, backoff) if backoff else None
+
+    def _wait_for_merge(self, cib: etree._Element) -> Delay | None:
+        """Return a reason to postpone the scheduler after partitions have merged, or None if it can run now.
+
+        The DC waits briefly for late nodes to arrive, and for the nodes' attributes to be written to the CIB.
+        """
+        down = (peer.node_id for peer in self.ctx.peers.all() if peer.expected == "down")
+        if seconds := self.ctx.quorum_grace.wait(self.ctx.now, down):
+            return self._pause(WaitReason.QUORUM_GRACE, seconds)
+        if seconds := self.ctx.unwritten.wait(cib, self.ctx.peers.active(), self.ctx.now):
+            return Delay(WaitReason.ATTRIBUTES, seconds, self.ctx.unwritten.deadline)
+        return None
+
+    def _pause(self, reason: WaitReason, seconds: float, nodes: tuple[str, ...] = ()) -> Delay:
+        return Delay(reason, seconds, self.ctx.now + seconds, nodes)
+
+    def _changes_pending(self) -> bool:
+        return any(call != self._query for call in self.ctx.pending_cib)
+
+    def resume_after_updates(self) -> None:
+        """Resume scheduling if it was waiting for the DC's CIB requests and all have completed."""
+        if self._waiting and self.ctx.state is State.PE and not self._changes_pending():
+            self.invoke()
+
+    def _schedule(self, rc: int, root: etree._Element | None) -> None:
+        if self._query in self.ctx.pending_cib or self.ctx.state is not State.PE:
+            return
+        if rc or root is None:
+            self.ctx.log("error", f"the CIB could not be read for scheduling (error {rc})")
+            self._postpone(Delay(WaitReason.CIB, _RETRY))
+            return
+        if unrecorded := find_unrecorded_members(self.ctx, root):
+            self.te.backoff.failed(self.ctx.now)  # the CIB may reject their states again
+            for peer in unrecorded:
+                self._rejoin(peer, "to restore its state in the CIB")
+            return
+        if delay := self._wait_for_merge(root):
+            self._postpone(delay)
+            return
+        cib = move_to_new_document(root)
+        self._prepare_input(cib)
+        self.attribute_usage = AttributeUsage.of(cib)
+        self._awaited, self._first = self.ctx.reference("pe_calc", "dc"), None
+        self._asked_at = self.ctx.now
+        self.ctx.emit(InvokeScheduler(self._awaited, cib))
+
+    def _prepare_input(self, cib: etree._Element) -> None:
+        """Turn the caller's copy of the CIB into the scheduler input, in place.
+
+        This adds the DC's id and the quorum state, and corrects the status section. It also records the failed probes,
+        fail counts and unfinished operations, which the DC needs when it runs the resulting transition.
+        """
+        cib.set("dc-uuid", str(self.ctx.node_id))
+        cib.set("have-quorum", "true" if self.ctx.have_quorum else "false")
+        self.ctx.remotes.read(cib)
+        self._bundles.keep(cib)
+        self.te.slow_remotes.hide(cib)
+        for correct in STATUS_PASSES:
+            correct(self.ctx, cib)
+        self.fencing.resting = nodes_with_maintenance(cib)
+        self._failed_probes = FailedProbes() if self.ctx.have_quorum else FailedProbes.of(cib)
+        self.te.counts.record_existing(cib)
+        self.standing.expected.mark(cib)
+        hide_recovered_failures(cib)
+        if self.ctx.had_quorum and not self.ctx.have_quorum:
+            cib.set("no-quorum-panic", "1")
+        record_takeovers(
+            self.ctx, self.ctx.questions.prepare(cib, self.ctx.expired_lease_node_ids, self.ctx.peers.list_returning())
+        )
+        self.te.holds.read(cib)
+
+    def _postpone(self, delay: Delay) -> None:
+        self._awaited, self._delay = "", delay
+        self.ctx.emit(SetTimer(RETRY_TIMER, delay.retry))
+
+    def scheduled(self, reference: str, graph: etree._Element | None, source: str) -> None:
+        """Handle the scheduler's reply, unless a newer request has superseded it."""
+        if reference != self._awaited or self.ctx.state is not State.PE:
+            self.ctx.log("debug", f"ignored superseded scheduler reply {reference}")
+            return
+        answer = self._unpack_graph(graph, source)
+        if self._first is not None:  # without a reply, possibly dependent actions wait, but fencing does not
+            self._accept_decision(Decision(self._first, answer))
+        elif answer is None:
+            self._postpone(Delay(WaitReason.SCHEDULER, _RETRY))
+        elif (question := self.te.holds.dependency_input(answer)) is not None:
+            self._awaited, self._first = self.ctx.reference("pe_calc", "dc"), answer
+            self.ctx.emit(InvokeScheduler(self._awaited, question, unhurried=True))
+        else:
+            self._accept_decision(Decision(answer))
+
+    def _unpack_graph(self, graph: etree._Element | None, source: str) -> Transition | None:
+        if graph is None:
+            self.ctx.log("error", "the scheduler returned no transition graph; retrying")
+            return None
+        try:
+            return unpack(graph, source)
+        except GraphError as error:
+            self.ctx.log("error", f"unusable transition graph: {error}")
+            return None
+
+    def _accept_decision(self, decision: Decision) -> None:
+        self._first, self.te.counts.cost = None, self.ctx.now - self._asked_at
+        if wait := self.standing.expected.compute_transition_delay(decision.transition):
+            self._postpone(self._pause(WaitReason.LEASE, wait))
+        else:
+            self.requested_at = None
+            self.ctx.raise_input("PE_SUCCESS", decision)
+
+    def execute(self, decision: Decision) -> None:
+        """Pass the transition that the scheduler computed to the transition engine for execution."""
+        transition = decision.transition
+        unheard = self.standing.reconcile_with_transition(transition)
+        self.te.start(transition, self._failed_probes.unstarted(transition.actions.values()), decision.second)
+        if self._bundles.stopping:  # their history must be cleaned up afterwards
+            transition.abort(0, Completion.RESTART, "A deleted bundle was stopped")
+        for peer in self.ctx.peers.active():
+            if peer.name in unheard and peer.phase is JoinPhase.CONFIRMED:
+                self._rejoin(peer, "to learn which resources its failover plan has started")
+
+    def _rejoin(self, peer: Peer, purpose: str) -> None:
+        """Make a node repeat its join with the DC, so that it reports its resource state again."""
+        self.ctx.log("notice", f"repeating the join of node {peer.name} {purpose}")
+        peer.phase = JoinPhase.NONE
+        self.ctx.raise_input("NODE_JOIN")
+
+    def retry(self) -> None:
+        """Run the scheduler after a postponement, when the retry timer expires."""
+        if self.ctx.state is State.PE:
+            self.invoke()
+        elif self.ctx.state is State.TE and self.te.graph.complete:
+            self.ctx.raise_input("PE_CALC", "retry")

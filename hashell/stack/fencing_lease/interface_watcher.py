@@ -1,0 +1,168 @@
+"""Keeps the fencing lease's packet filter attached as network interfaces come and go.
+
+It also watches the interfaces for virtual IPs if the resource manager, such as Pacemaker, does not report starting
+them.
+
+The work runs in a thread, because the kernel's RTNL lock can block for a second and the membership daemon must not miss
+a token.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import socket
+from contextlib import suppress
+from pathlib import Path
+
+from hashell.stack.background_tasks import BackgroundTasks
+from hashell.stack.fencing_lease.duplicate_ip_arp_suppression import DuplicateAddresses
+from hashell.stack.fencing_lease.network_interfaces import (
+    list_addresses,
+    list_interfaces,
+    read_address_events,
+    watch_interfaces,
+    watch_queues,
+)
+from hashell.stack.fencing_lease.packet_filter import HOME, Filter
+from hashell.stack.fencing_lease.virtual_ip_change_tracker import AddressTracker
+from hashell.stack.fencing_lease.virtual_ip_registration import adopt
+
+# Seconds until a failed attachment is retried. Meanwhile the node has no lease.
+RETRY_SECONDS = 1.0
+
+log = logging.getLogger(__name__)
+
+
+class InterfaceWatcher:
+    """Keeps the fencing lease's packet filter attached to all network interfaces as they change.
+
+    `failure` explains why it is not attached, or is "". `notes` is the directory where the executor records started
+    virtual IPs.
+    """
+
+    def __init__(self, found: Filter, notes: Path) -> None:
+        self._notes: Path | None = notes  # None once read
+        self.failure = "the lease filter is not attached to its interfaces yet"
+        self._filter = found
+        self._news: socket.socket | None = None
+        self._listed: AddressTracker | None = None
+        self._wanted: tuple[str, ...] = ()
+        self._elsewhere: tuple[str, ...] = ()
+        self.doubles = DuplicateAddresses(found)
+        self._moves: list[tuple[str, bool]] = []  # unprocessed address events
+        self._lost = False  # some events were lost
+        self._watches_queues = False
+        self._again = False
+        self._tasks = BackgroundTasks(vital=True)
+        self._work: asyncio.Task[None] | None = None
+        self._loop = asyncio.get_running_loop()
+        self._retry: asyncio.TimerHandle | None = None
+        self._begin()
+
+    def follow(self, addresses: tuple[str, ...]) -> None:
+        """Set the virtual IPs that count as started as soon as they appear on a network interface.
+
+        This is needed under Pacemaker, which does not report resource starts to the fencing lease.
+        """
+        if addresses != self._wanted:
+            self._wanted = addresses
+            self._begin()
+
+    def compare(self, elsewhere: tuple[str, ...]) -> None:
+        """Watch the local interfaces for duplicates of `elsewhere`, the virtual IPs active on other nodes."""
+        if elsewhere != self._elsewhere:
+            self._elsewhere = elsewhere
+            self._begin()
+
+    def has(self, address: str) -> bool:
+        """Return whether the address is known to be assigned on this host."""
+        return self._listed is not None and self._listed.has(address)
+
+    def check(self) -> None:
+        """Pin the lease filter in the BPF file system again if its pins were removed.
+
+        Otherwise the executor would not find the filter, and would assume that there is no lease.
+        """
+        if self._retry is None and not self._filter.is_pinned():
+            self._begin()
+
+    async def close(self) -> None:
+        """Stop watching network interfaces, and wait until the worker thread has finished with the lease filter."""
+        self._again = False
+        if self._news is not None:
+            self._loop.remove_reader(self._news.fileno())
+        if self._work is not None:
+            await self._work
+        if self._retry is not None:
+            self._retry.cancel()
+        if self._news is not None:
+            self._loop.remove_reader(self._news.fileno())
+            self._news.close()
+        with suppress(OSError):
+            await asyncio.to_thread(self.doubles.look, ())
+
+    def _listen(self) -> socket.socket:
+        if self._news is None:
+            self._news = watch_interfaces()
+            self._loop.add_reader(self._news.fileno(), self._handle_events)
+        return self._news
+
+    def _handle_events(self) -> None:
+        self._read()
+        self._begin()
+
+    def _read(self) -> None:
+        assert self._news
+        try:
+            self._moves += read_address_events(self._news)
+        except OSError as error:
+            log.warning("cannot read netlink interface events: %s", error.strerror)
+            self._lost = True
+
+    def _begin(self) -> None:
+        self._again = True
+        if self._work is None or self._work.done():
+            self._work = self._tasks.start(self._cover())
+
+    def _try_again(self) -> None:
+        self._retry = None
+        self._begin()
+
+    async def _cover(self) -> None:
+        while self._again:
+            self._again = False
+            try:
+                news = self._listen()
+                if self._listed is None:
+                    present = await asyncio.to_thread(list_addresses)
+                    self._read()
+                    self._listed = AddressTracker(self._filter, present, self._moves)
+                moves, self._moves = self._moves, []
+                lost, self._lost = self._lost, False
+                await asyncio.to_thread(self._do, self._listed, self._wanted, moves, lost)
+                if self._filter.needs_queues and not self._watches_queues:
+                    self._watches_queues = True
+                    watch_queues(news)
+                    self._again = True  # catch changes made before the subscription
+                self.failure = ""
+            except OSError as error:
+                self._lost = True
+                self.failure = f"cannot attach the lease filter: {error.strerror or error}"
+                self._retry = self._retry or self._loop.call_later(RETRY_SECONDS, self._try_again)
+
+    def _do(self, listed: AddressTracker, wanted: tuple[str, ...], moves: list[tuple[str, bool]], lost: bool) -> None:
+        if not self._filter.is_pinned():
+            log.warning("the fencing lease's pinned eBPF objects were removed from %s; restoring them", HOME)
+            self._filter.pin_again()
+        if self._notes is not None:
+            adopt(self._filter, self._notes)
+            self._notes = None
+        listed.heard(moves)
+        if lost:
+            listed.look()
+        listed.follow(wanted)
+        try:
+            self._filter.attach_interfaces(list_interfaces())
+        finally:  # an interface may refuse the filter for good
+            self.doubles.look(self._elsewhere)

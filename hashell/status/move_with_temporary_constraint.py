@@ -1,0 +1,166 @@
+"""Moves a resource with a location constraint, and removes the constraint once it is no longer needed.
+
+Whether the constraint is still needed depends on the cluster's state and its next transition. Both the shell and the
+monitor use this module. Each of them has its own way of waiting for the cluster to finish the move.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from copy import deepcopy
+from typing import TYPE_CHECKING
+
+from lxml import etree
+
+from hashell.client.diagnostics import Note, Warned, failed
+from hashell.client.fencing.unfenceable_nodes import fencing_gap_warnings_for_edit
+from hashell.grammar.edit import move_and_ban
+from hashell.grammar.editable_cib import Cib
+from hashell.model.cib.three_way_merge import are_elements_equal
+from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.status.dashboard.status_from_cib import read_board
+from hashell.status.simulation.transition_preview import plan_of
+
+if TYPE_CHECKING:
+    from hashell.client.cluster_backend_interface import Cluster
+
+Element = etree._Element
+# Timeout for a move, in seconds.
+SECONDS = 300.0
+
+
+class Move:
+    """A move of one resource to another node in a running cluster.
+
+    The callback `edit` adds the location constraints to a CIB. `node` is the target node. If it is "", the resource may
+    move to any node that is not in `away_from`.
+
+    Call `begin`, wait until the cluster is idle, and then call `end`. If a step raises HashellError, call `roll_back`
+    to restore the previous constraints. To stop waiting and let the cluster finish the move on its own, call `leave`.
+    """
+
+    def __init__(
+        self, cluster: Cluster, name: str, edit: Callable[[Cib], object], node: str = "", away_from: Sequence[str] = ()
+    ) -> None:
+        self._cluster, self._name, self._edit = cluster, name, edit
+        self._node, self._away_from = node, list(away_from)
+        self._origin: Cib | None = None
+        self._begun = False
+        self._is_led = False  # whether it has a promoted instance; if so, that role is moved
+        self.holds = False  #: whether `end` left a constraint, as the resource would move again without it
+
+    @property
+    def goal(self) -> str:
+        return f"to {self._node}" if self._node else f"away from {' '.join(self._away_from)}"
+
+    @property
+    def _before(self) -> dict[str, Element]:
+        """The move and ban constraints that existed before this move."""
+        return _constraints(self._origin) if self._origin is not None else {}
+
+    async def begin(self) -> None:
+        self._origin = Cib(await self._cluster.cib())
+        self._is_led = bool((await read_board(self._cluster)).primaries(self._name))
+        self._begun = True
+        await self._cluster.change(self._edit)
+
+    async def roll_back(self) -> None:
+        """Remove a resource move's temporary location constraints, and restore those that existed before.
+
+        This is safe even if the move was interrupted while being set up. Constraints that are meant to stay
+        (`self.holds`) are not touched.
+        """
+        if self._begun and not self.holds and self._restore_constraints(Cib(await self._cluster.newest())):
+            await self._cluster.change(self._restore_constraints)
+
+    async def leave(self) -> list[Diagnostic]:
+        """Stop waiting for a resource move, let the cluster finish it, and return messages for the user.
+
+        The move's location constraint stays for now. Without it, a resource already stopped for the move would restart
+        on its old node after a needless outage.
+        """
+        try:
+            if not self._begun or not self._changed_constraints(Cib(await self._cluster.newest())):
+                return []
+            return await self.end(settled=False)
+        except HashellError as error:
+            return [Warned(message=each.text(), hint=each.remedy()) for each in error.diagnostics]
+
+    def _restore_constraints(self, cib: Cib) -> bool:
+        """Restore the location constraints that existed before the move, and return whether the CIB changed."""
+        made = self._changed_constraints(cib)
+        move_and_ban.remove_constraints(cib, made)
+        missing = self._before.keys() - _constraints(cib).keys()
+        cib.section("constraints").extend(deepcopy(e) for name, e in self._before.items() if name in missing)
+        return bool(made or missing)
+
+    async def end(self, settled: bool) -> list[Diagnostic]:
+        """Finish a resource move by removing its temporary constraints, and return messages for the user.
+
+        The constraints stay if the resource would move again without them. `settled` is whether the cluster became
+        idle. Raises HashellError if the resource has not reached its target.
+        """
+        board = await read_board(self._cluster)
+        nodes = board.primaries(self._name) if self._is_led else list(board.places(self._name))
+        if not self._is_there(nodes) and not settled:
+            self.holds = True
+            made = self._changed_constraints(Cib(await self._cluster.cib()))
+            raise failed(
+                f"{self._name} is still moving {self.goal}, so {_describe_remaining(made)}",
+                f"run `resource clear {self._name}` when the move has finished",
+                reason="timed-out",
+            )
+        if not self._is_there(nodes):
+            place = f"{'promoted on' if self._is_led else 'on'} {' '.join(nodes) or 'no node'}"
+            goal = "there" if self._node else "elsewhere"
+            raise failed(
+                f"{self._name} did not move {goal}: it is {place}; the move constraint was removed",
+                f"`why {self._name}{' ' + self._node if self._node else ''}` shows the reason",
+                reason="resource-not-moved",
+            )
+        arrived = Note(message=f"{self._name} {'is promoted' if self._is_led else 'runs'} on {' '.join(nodes)}")
+        cib = Cib(await self._cluster.cib())
+        made, without = self._changed_constraints(cib), Cib(deepcopy(cib.root))
+        move_and_ban.remove_constraints(without, made)
+        if plan_of(without.root) != plan_of(cib.root):
+            stays = Warned(
+                message=f"without its move constraint, {self._name} would move again, so {_describe_remaining(made)}",
+                hint="to keep resources in place, set resource-stickiness=100 in rsc_defaults; "
+                f"then run `resource clear {self._name}`",
+            )
+            self.holds = True
+            return [
+                arrived,
+                stays,
+                *fencing_gap_warnings_for_edit(without if self._origin is None else self._origin, cib),
+            ]
+        await self._cluster.change(lambda cib: move_and_ban.remove_constraints(cib, made))
+        return [arrived, Note(message=_describe_removed(made))]
+
+    def _is_there(self, nodes: list[str]) -> bool:
+        return self._node in nodes if self._node else bool(nodes) and not set(self._away_from) & set(nodes)
+
+    def _changed_constraints(self, cib: Cib) -> list[str]:
+        """Return the ids of the move and ban constraints added or changed since this resource move began."""
+        before = self._before
+        return [
+            name
+            for name, now in _constraints(cib).items()
+            if name not in before or not are_elements_equal(now, before[name])
+        ]
+
+
+def _describe_remaining(made: Sequence[str]) -> str:
+    return f"{made[0]} stays" if len(made) == 1 else f"{' and '.join(made)} stay"
+
+
+def _describe_removed(made: Sequence[str]) -> str:
+    if len(made) == 1:
+        return f"removed the temporary constraint {made[0]}"
+    return f"removed the temporary constraints {' and '.join(made)}"
+
+
+def _constraints(cib: Cib) -> dict[str, Element]:
+    """Return the constraints created by `resource move` and `resource ban`, by id."""
+    found = {e.get("id", ""): e for e in cib.root.iterfind("configuration/constraints/rsc_location")}
+    return {name: element for name, element in found.items() if name.startswith(("cli-prefer-", "cli-ban-"))}

@@ -1,0 +1,48 @@
+"""The dialog that resolves a conflict between the draft and another user's commit."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from rich.style import Style
+from textual.app import ComposeResult
+from textual.binding import Binding
+from textual.containers import Vertical, VerticalScroll
+from textual.screen import ModalScreen
+from textual.widgets import Label, Static
+
+from hashell.authoring.config_draft.concurrent_edit_conflicts import DraftConflict
+from hashell.tui.config_editor.colours import difference_text
+from hashell.tui.widgets.key_hints import KeyLine
+
+
+class OverlapBox(ModalScreen[bool | None]):
+    """The conflict dialog. Its result is whether the draft's version wins, or None if cancelled."""
+
+    DEFAULT_CSS = """
+    OverlapBox { align: center middle; }
+    OverlapBox > Vertical {
+        width: 90%; max-width: 100; height: auto; max-height: 90%;
+        border: round $accent; background: $surface; padding: 0 1;
+    }
+    OverlapBox .question { text-style: bold; }
+    OverlapBox VerticalScroll { height: auto; max-height: 16; margin: 1 0; }
+    """
+    BINDINGS = [
+        Binding("m", "dismiss(True)", "Mine"),
+        Binding("t", "dismiss(False)", "Theirs"),
+        Binding("escape", "dismiss(None)", "Back"),
+    ]
+
+    def __init__(self, overlap: DraftConflict, styles: Mapping[str, Style]) -> None:
+        super().__init__()
+        self._overlap, self._styles = overlap, styles
+
+    def compose(self) -> ComposeResult:
+        with Vertical():
+            question = f"Another user has also changed {self._overlap.name}"
+            yield Label(question, classes="question", markup=False)
+            yield Label("- is their version, + is yours:", markup=False)
+            with VerticalScroll():
+                yield Static(difference_text(self._overlap.lines, dict(self._styles)), markup=False)
+            yield KeyLine("m Mine  t Theirs  Esc Back to the draft")

@@ -1,0 +1,27 @@
+"""Builds the configuration editor's forms.
+
+This work runs in a worker thread, because building a form may require running an agent to get its metadata.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from hashell.authoring.agent_metadata_lookup import ClusterAgents
+from hashell.authoring.config_draft.uncommitted_config import Draft
+from hashell.authoring.forms.form import Form
+from hashell.grammar.cib_object_rendering import Configuration
+from hashell.grammar.parse.parser import CrmParser
+from hashell.tui.config_editor.config_editing_thread import DraftWorker
+
+
+async def build_form(desk: DraftWorker, make: Callable[[Configuration, ClusterAgents], Form]) -> Form:
+    """Build an editor form by calling `make` on the user's uncommitted configuration. Raises HashellError.
+
+    The form sees a snapshot, so later edits do not affect it.
+    """
+
+    def work(draft: Draft) -> Form:
+        return make(Configuration(draft.config.root, draft.agents, CrmParser()), draft.agents)
+
+    return await desk.do(work)

@@ -1,0 +1,37 @@
+"""What cannot start keeps others from it, too."""
+
+from __future__ import annotations
+
+from hashell.authoring.config_draft.uncommitted_config import Finding
+from hashell.authoring.config_draft.unstartable_resources import find_unstartable, with_unstartable_stopped
+from hashell.grammar.diagnostics import CheckWarning, NoNetwork
+from hashell.status.simulation.config_change_prediction import node_loss_table
+from tests.grammar.constraint_text.constraints import configured
+
+TEXT = """primitive disk Dummy
+primitive vip IPaddr2 params ip=10.1.2.3
+primitive web Dummy
+primitive cache Dummy
+primitive mail Dummy
+primitive log Dummy
+group site disk vip web
+order cache-after-site site cache
+colocation mail-with-web 100: mail web
+"""
+
+
+def test_what_needs_a_resource_waits_for_it_in_vain() -> None:
+    found = [
+        Finding("vip", NoNetwork(owner="vip", message="no network")),
+        Finding("log", CheckWarning(owner="log", message="something else")),
+    ]
+    reasons = find_unstartable(found, configured(TEXT))
+    assert reasons == {"vip": "no network", "web": "it needs vip", "cache": "it needs vip"}
+
+
+def test_the_loss_of_a_node_is_not_got_over_by_what_cannot_start() -> None:
+    found = [Finding("vip", NoNetwork(owner="vip", message="no network"))]
+    text = TEXT + "property stonith-enabled=false\n"
+    lines = node_loss_table(with_unstartable_stopped(found, configured(text)))
+    assert "nothing else is down" in lines[0] and lines[1] == "Not running even without a loss: cache, vip, web"
+    assert not [line for line in lines[2:] if "vip" in line or "web" in line]

@@ -1,0 +1,34 @@
+"""Whoever waits for the cluster is told for what."""
+
+from __future__ import annotations
+
+from lxml import etree
+
+from hashell.client.pending_resource_operations import describe_pending_operations
+
+
+def _cib(*resources: str) -> etree._Element:
+    state = f'<node_state uname="node2"><lrm><lrm_resources>{"".join(resources)}</lrm_resources></lrm></node_state>'
+    return etree.fromstring(f"<cib><status>{state}</status></cib>")
+
+
+def _history(name: str, kind: str, operation: str, status: int = -1, interval: int = 0) -> str:
+    entry = f'<lrm_rsc_op operation="{operation}" op-status="{status}" interval="{interval}"/>'
+    return f'<lrm_resource id="{name}" class="ocf" provider="pacemaker" type="{kind}">{entry}</lrm_resource>'
+
+
+def test_what_has_not_ended_is_told() -> None:
+    found = _cib(
+        _history("web1", "remote", "start"),
+        _history("db", "Dummy", "stop"),
+        _history("done", "Dummy", "start", status=0),
+        _history("watched", "Dummy", "monitor", interval=10000),
+    )
+    assert describe_pending_operations(found) == "connection of node2 to web1, stop of db on node2"
+    assert describe_pending_operations(_cib()) == ""
+
+
+def test_much_is_told_in_short() -> None:
+    assert describe_pending_operations(_cib(*(_history(f"d{n}", "Dummy", "start") for n in range(9)))).endswith(
+        " and 6 more"
+    )

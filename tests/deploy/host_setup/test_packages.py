@@ -1,0 +1,113 @@
+"""hashell's packages for machines that lack them."""
+
+from __future__ import annotations
+
+import io
+import subprocess
+import tarfile
+from dataclasses import dataclass, field
+from pathlib import Path
+
+import pytest
+
+from hashell.client.host_command_runner import Host
+from hashell.deploy.host_setup import packages
+from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.settings import NodeSettings
+
+
+@dataclass(frozen=True)
+class Machine(Host):
+    """A machine that keeps what it is told, and has some programs or none."""
+
+    settings: NodeSettings = field(default_factory=NodeSettings)
+    programs: tuple[str, ...] = ()
+    debian: str = "bookworm"
+    indexed: str = ""  #: what apt says of our repository
+    refuses: bool = False
+    commands: list[str] = field(default_factory=list)
+    sent: list[bytes] = field(default_factory=list)
+    files: dict[Path, str] = field(default_factory=dict)
+
+    def run(self, command: str, data: bytes | None = None) -> subprocess.CompletedProcess[bytes]:
+        self.commands.append(command)
+        self.sent.extend([data] if data else [])
+        said, code = "", 0
+        if command.startswith("command -v"):
+            code = int(command.split()[2] not in self.programs)
+        elif "indextargets" in command:
+            said = self.indexed
+        elif "VERSION_CODENAME" in command:
+            said = f"{self.debian}\n"
+        elif "apt-get install" in command and self.refuses:
+            said, code = "E: Unable to locate package\n", 100
+        return subprocess.CompletedProcess(command, code, said.encode(), b"")
+
+    def write(self, path: Path, data: bytes, mode: int = 0o644) -> None:
+        self.files[path] = data.decode()
+
+
+@pytest.fixture
+def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> packages.Repository:
+    """A repository on a disk of this machine, which runs Debian 13, and which has others in the same file."""
+    folder, key, entry = tmp_path / "srv", tmp_path / "key.asc", tmp_path / "sources.list"
+    folder.mkdir()
+    (folder / "Release").write_text("of both\n")
+    key.write_text("a key\n")
+    entry.write_text(f"deb http://example.org/debian trixie main\ndeb [signed-by={key}] file:{folder} trixie main\n")
+    this = Machine("node1", debian="trixie", indexed=f"{entry}:2|file:{folder}/\n")
+    monkeypatch.setattr(packages, "this_host", lambda: this)
+    return packages.repository()
+
+
+def test_who_lacks_it_gets_it_for_its_own_debian(here: packages.Repository) -> None:
+    has, lacks, told = Machine("node2", programs=("hashelld",)), Machine("node3"), list[Diagnostic]()
+    packages.install_missing(told.append, [has, lacks], "hashelld")
+    assert len(has.commands) == 1 and "node3" in told[0].text() and "node2" not in told[0].text()
+    assert "some minutes" in told[0].text() and told[1].text() == "node3: hashelld is installed"
+    assert here.key is not None
+    entry = f"deb [signed-by={here.key}] file:{here.folder} bookworm main\n"
+    assert lacks.files == {Path("/etc/apt/sources.list.d/hashell.list"): entry, here.key: "a key\n"}
+    with tarfile.open(fileobj=io.BytesIO(lacks.sent[0])) as packed:
+        assert packed.getnames() == [".", "./Release"]
+    assert "hashell='" in lacks.commands[-1] and "hashelld='" in lacks.commands[-1]
+
+
+def test_a_stanza_is_taken_out_of_its_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    ours = "Types: deb\nURIs: https://example.org/hashell\nSuites: trixie\nSigned-By: /etc/apt/keyrings/hashell.asc"
+    entry = tmp_path / "all.sources"
+    entry.write_text(f"Types: deb\nURIs: https://example.org/debian\nSuites: trixie\n\n{ours}\n")
+    this = Machine("node1", debian="", indexed=f"{entry}:2|https://example.org/hashell/\n")
+    monkeypatch.setattr(packages, "this_host", lambda: this)
+    monkeypatch.setattr(Path, "read_bytes", lambda path: b"a key")
+    lacks = Machine("node3")
+    packages.install_missing(lambda _: None, [lacks], "hashelld")
+    assert lacks.files[Path("/etc/apt/sources.list.d/hashell.sources")] == f"{ours}\n"
+    assert lacks.files[Path("/etc/apt/keyrings/hashell.asc")] == "a key" and not lacks.sent
+
+
+@pytest.mark.usefixtures("here")
+def test_what_apt_says_is_told() -> None:
+    with pytest.raises(HashellError, match="node3: cannot install hashell: E: Unable to locate package"):
+        packages.install_missing(lambda _: None, [Machine("node3", refuses=True)], "hashelld")
+
+
+def test_where_hashell_is_from_no_repository(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(packages, "this_host", lambda: Machine("node1"))
+    with pytest.raises(HashellError, match="no apt repository"):
+        packages.install_missing(lambda _: None, [Machine("node3")], "hashelld")
+
+
+@pytest.mark.usefixtures("here")
+def test_this_machine_gets_the_daemons_from_the_repository_that_it_has(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """It has only the shell. Where pip has put them beside it, they need not be in the path."""
+    monkeypatch.setattr("sys.executable", str(tmp_path / "python3"))
+    own = Machine("node1", local=True)
+    packages.install_missing(lambda _: None, [own], "hashelld")
+    assert "hashelld='" in own.commands[-1] and not own.files and not own.sent
+    (tmp_path / "hashelld").touch()
+    own.commands.clear()
+    packages.install_missing(lambda _: None, [own], "hashelld")
+    assert not own.commands

@@ -1,0 +1,41 @@
+"""The token timeout of a new cluster, from what its machines showed."""
+
+from __future__ import annotations
+
+from hashell.client.host_command_runner import this_host
+from hashell.deploy.host_setup.scheduling_latency import (
+    MAX_LATENCY_MS,
+    HostLatency,
+    choose_token_timeout,
+    measure_latency,
+)
+
+
+def test_machines_that_run_in_time_get_the_short_timeout() -> None:
+    token, reason = choose_token_timeout([HostLatency("node1", 2), HostLatency("node2", MAX_LATENCY_MS)])
+    assert token == 300 and "300 ms" in reason and f"{MAX_LATENCY_MS} ms" in reason and "virtual" not in reason
+
+
+def test_one_late_machine_is_enough_for_the_long_one() -> None:
+    token, reason = choose_token_timeout([HostLatency("node1", 2), HostLatency("node2", MAX_LATENCY_MS + 1)])
+    assert token == 1000 and "node2" in reason
+
+
+def test_a_single_delay_decides_nothing_and_is_told() -> None:
+    token, reason = choose_token_timeout([HostLatency("node1", 2, once=180), HostLatency("node2", 3, once=4)])
+    assert token == 300 and "one delay of 180 ms on node1" in reason and "`corosync tune`" in reason
+
+
+def test_what_is_not_known_is_not_taken_for_good() -> None:
+    token, reason = choose_token_timeout([HostLatency("node1", 2), HostLatency("node2", -1)])
+    assert token == 1000 and "node2" in reason
+
+
+def test_virtual_machines_get_advice_for_being_moved() -> None:
+    _, reason = choose_token_timeout([HostLatency("node1", 2, virtual=True)])
+    assert "live-migrated" in reason and "totem.token 1000" in reason
+
+
+def test_this_machine_can_be_watched() -> None:
+    (here,) = measure_latency([this_host()])
+    assert 0 <= here.late <= here.once

@@ -1,0 +1,63 @@
+"""Keys for ssh between the nodes, where a machine is not as expected."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+from pathlib import Path
+from subprocess import CompletedProcess
+
+import pytest
+
+from hashell.client.diagnostics import failed
+from hashell.client.host_command_runner import Host
+from hashell.deploy.host_setup import ssh_keys
+from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.settings import NodeSettings
+
+
+def test_a_node_that_is_off_can_be_taken_out(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Whoever joins in its place is told how."""
+
+    def run(host: Host, command: str, data: bytes | None = None) -> CompletedProcess[bytes]:
+        if host.name == "node2":
+            raise failed("node2 cannot be reached")
+        if "node2" in command:
+            return CompletedProcess(command, 1, b"", b"ssh: connect to host node2 port 22: No route to host\n")
+        return CompletedProcess(command, 0, b"ssh-ed25519 AAAA root\nknown\nssh-ed25519 BBBB\n", b"")
+
+    monkeypatch.setattr(Host, "run", run)
+    with pytest.raises(HashellError) as error:
+        ssh_keys.exchange(lambda _: None, ["node1", "node2"], Host("node1", NodeSettings()))
+    (told,) = error.value.diagnostics
+    assert "node2 cannot be reached directly or via node1: " in str(told) and "No route to host" in str(told)
+    assert "on node1: hashell cluster remove -F node2" in str(told)
+
+
+def test_a_machine_that_lets_nobody_in_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+    def run(host: Host, command: str, data: bytes | None = None) -> CompletedProcess[bytes]:
+        if command.startswith("ssh "):
+            return CompletedProcess(command, 1, b"", b"ssh: connect to host node2 port 22: Connection refused\n")
+        return CompletedProcess(command, 0, b"ssh-ed25519 AAAA root\nknown\nssh-ed25519 BBBB\n", b"")
+
+    monkeypatch.setattr(Host, "run", run)
+    monkeypatch.setattr(ssh_keys, "local_hostname", lambda: "node2")
+    told: list[Diagnostic] = []
+    ssh_keys.exchange(told.append, ["node2", "node1"], Host("node1", NodeSettings()))
+    (said,) = map(str, told)
+    assert "root cannot ssh from node1 to node2" in said and "Connection refused" in said
+
+
+@pytest.mark.skipif(not shutil.which("ssh-keygen"), reason="needs ssh-keygen")
+def test_a_key_without_its_public_half_serves(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    key, public, getent = tmp_path / ".ssh/id_ed25519", tmp_path / ".ssh/id_ed25519.pub", tmp_path / "getent"
+    key.parent.mkdir()
+    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
+    secret, expected = key.read_bytes(), public.read_text().split()[:2]
+    public.unlink()
+    getent.write_text(f"#!/bin/sh\necho 'root:x:0:0::{tmp_path}:/bin/sh'\n")
+    getent.chmod(0o755)
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+    keys, _ = ssh_keys._sync_keys(lambda _: None, Host("node1", NodeSettings(), local=True), [], [])
+    assert [one.split()[:2] for one in keys] == [expected] and key.read_bytes() == secret

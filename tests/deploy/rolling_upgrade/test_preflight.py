@@ -1,0 +1,193 @@
+"""What keeps a migration from beginning, and what somebody should know who decides."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from pathlib import Path
+
+import pytest
+
+from hashell.client.host_command_runner import this_host
+from hashell.deploy.rolling_upgrade.host_facts import Facts, gather_facts, parse_facts
+from hashell.deploy.rolling_upgrade.preflight import (
+    check_boot_units,
+    check_configuration,
+    check_hosts,
+    check_quorum,
+    check_stack_switch,
+    required_files,
+)
+from hashell.deploy.rolling_upgrade.stack_control import HASHELL, PACEMAKER, Services, Stack
+from hashell.grammar.editable_cib import Cib
+from hashell.model.diagnostics import Diagnostic, Severity
+from hashell.model.release import VERSION
+from hashell.model.text.xml_format import parse
+from hashell.stack.corosyncconf.template import generate_corosync_conf
+
+SAID = f"""user 0
+hashell hashell {VERSION} (CRM feature set 3.20.0)
+pacemaker Pacemaker 3.0.0 (Build: 1)  Supporting v3.20.0:  agent-manpages
+corosync Corosync Cluster Engine, version '3.1.9'
+free 2097152
+conf 1234  -
+sbd disabled
+qdevice
+lacks /usr/sbin/fence_none
+"""
+WELL = parse_facts("node1", SAID, Services({}))
+CONF = generate_corosync_conf("site", {"node1": "192.0.2.1", "node2": "192.0.2.2", "node3": "192.0.2.3"}, "knet")
+
+
+def cib(options: str = "", resources: str = "", status: str = "") -> Cib:
+    return Cib(
+        parse(
+            '<cib crm_feature_set="3.20.0" validate-with="pacemaker-4.0"><configuration><crm_config>'
+            f'<cluster_property_set id="o">{options}</cluster_property_set></crm_config><nodes/>'
+            f"<resources>{resources}</resources><constraints/></configuration><status>{status}</status></cib>"
+        )
+    )
+
+
+def obstacles(found: Iterable[Diagnostic]) -> list[str]:
+    return [one.text() for one in found if one.severity is Severity.ERROR]
+
+
+def test_what_a_machine_says() -> None:
+    assert (WELL.hashell, WELL.pacemaker, WELL.feature_set, WELL.corosync) == (VERSION, "3.0.0", "3.20.0", "3.1.9")
+    assert WELL.root and WELL.free == 2048 and not WELL.sbd and WELL.lacks == {"/usr/sbin/fence_none"}
+
+
+@pytest.mark.parametrize("after", [HASHELL, PACEMAKER])
+def test_nothing_speaks_against_a_plain_cluster(after: Stack) -> None:
+    assert obstacles([*check_hosts([WELL]), *check_quorum(CONF), *check_stack_switch(cib(), CONF, [WELL], after)]) == []
+
+
+@pytest.mark.parametrize(
+    ("line", "after", "said"),
+    [
+        ("user 1000", HASHELL, "requires root"),
+        ("free 1024", HASHELL, "only 1 MiB left"),
+        ("hashell", HASHELL, "no hashell in the PATH"),
+        ("hashell hashell 9.9.9", HASHELL, "has hashell 9.9.9"),
+        ("pacemaker", PACEMAKER, "lacks Corosync or Pacemaker"),
+        ("pacemaker Pacemaker 2.0.1 Supporting v3.1.0:", HASHELL, "cannot form a cluster"),
+        ("pacemaker Pacemaker 2.1.5 Supporting v3.16.2:", PACEMAKER, "too old for the cluster's feature set"),
+    ],
+)
+def test_what_a_machine_lacks(line: str, after: Stack, said: str) -> None:
+    machine = parse_facts("node2", f"{SAID}{line}\n", Services({}))
+    (found,) = obstacles([*check_hosts([machine]), *check_stack_switch(cib(), CONF, [machine], after)])
+    assert "node2" in found and said in found
+
+
+def test_agents_that_the_other_stack_does_not_have() -> None:
+    ours = '<primitive id="web" class="ocf" provider="hashell" type="webserver"/>'
+    fence = '<primitive id="power" class="stonith" type="fence_none"/>'
+    found = cib(resources=ours + fence)
+    assert "only hashell has the agents of web" in obstacles(check_stack_switch(found, CONF, [WELL], PACEMAKER))
+    told = obstacles(check_stack_switch(found, CONF, [WELL], HASHELL))
+    assert told == ["power cannot run under hashell on node1: there is no /usr/sbin/fence_none"]
+
+
+@pytest.mark.parametrize(
+    ("agent", "file", "runs_under"),
+    [
+        ("external/ipmi", "lib/external/ipmi", [HASHELL, PACEMAKER]),
+        ("external/sbd", "lib64/external/sbd", [HASHELL, PACEMAKER]),
+        ("meatware", "lib/stonith2/meatware.so", [HASHELL, PACEMAKER]),
+        ("external/it's missing", "lib/external/ipmi", []),
+        ("fence_site", "sbin/fence_site", [HASHELL, PACEMAKER]),
+        ("fence_site", "local/fence_site", [HASHELL]),
+        ("fence_watchdog", "other", [HASHELL]),
+        ("power", "sbin/power", [PACEMAKER]),
+    ],
+)
+def test_fence_agents_are_looked_for_where_each_stack_finds_them(
+    agent: str, file: str, runs_under: list[Stack], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("hashell.ra.fence_agent_runner.PLUGINS", tmp_path / "lib")
+    monkeypatch.setattr("hashell.ra.fence_agent_runner._PLUGINS_64", tmp_path / "lib64")
+    monkeypatch.setattr("hashell.ra.fence_agent_runner._SYSTEM_FOLDERS", (f"{tmp_path}/sbin", f"{tmp_path}/local"))
+    monkeypatch.setattr("hashell.deploy.rolling_upgrade.stack_control.query_units", lambda host: Services({}))
+    (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)
+    (tmp_path / file).touch(0o755)
+    found = cib(resources=f'<template id="t" class="stonith" type="{agent}"/><primitive id="pdu" template="t"/>')
+    for after in (HASHELL, PACEMAKER):
+        machine = gather_facts(this_host(), required_files(found, after))
+        blocked = any(text.startswith("pdu ") for text in obstacles(check_stack_switch(found, CONF, [machine], after)))
+        assert blocked is (after not in runs_under)
+
+
+@pytest.mark.parametrize("after", [HASHELL, PACEMAKER])
+@pytest.mark.parametrize(("release", "differs"), [("2.1.5", "poweroff"), ("3.0.0", "off")])
+def test_an_action_parameter_is_reported_where_its_effect_changes(after: Stack, release: str, differs: str) -> None:
+    devices = "".join(
+        f'<primitive id="{value}" class="stonith" type="fence_x"><instance_attributes id="{value}-a">'
+        f'<nvpair id="{value}-p" name="action" value="{value}"/></instance_attributes></primitive>'
+        for value in ("off", "reboot", "poweroff")
+    )
+    found = check_stack_switch(cib(resources=devices), CONF, [Facts("node1", pacemaker=release)], after)
+    assert [one.text().split()[0] for one in found if one.severity is Severity.WARNING] == [differs]
+
+
+def test_an_agent_that_one_node_lacks_is_only_a_warning() -> None:
+    fence = cib(resources='<primitive id="power" class="stonith" type="fence_none"/>')
+    found = check_stack_switch(fence, CONF, [WELL, Facts("node2", hashell=VERSION, conf="1234  -")], HASHELL)
+    assert [(one.severity, "on node1:" in one.text()) for one in found] == [("warning", True)]
+
+
+def test_two_nodes_without_quorum_for_one() -> None:
+    two = generate_corosync_conf("site", {"node1": "192.0.2.1", "node2": "192.0.2.2"}, "knet")
+    assert obstacles(check_quorum(two)) == []
+    assert "no quorum" in obstacles(check_quorum(two.replace("two_node: 1", "")))[0]
+
+
+def test_a_standby_that_the_restart_would_end() -> None:
+    state = (
+        '<node_state id="2" uname="node2"><transient_attributes id="2"><instance_attributes id="s">'
+        '<nvpair id="s-standby" name="standby" value="on"/></instance_attributes></transient_attributes></node_state>'
+    )
+    assert "node2 is in standby only until its next restart" in obstacles(check_configuration(cib(status=state)))[0]
+
+
+def test_options_of_one_side_are_told() -> None:
+    lease = '<nvpair id="a" name="fencing-lease" value="no"/>'
+    odd = '<nvpair id="b" name="site-wide" value="1"/>'
+    to_pacemaker = [one.text() for one in check_stack_switch(cib(lease), CONF, [WELL], PACEMAKER)]
+    assert to_pacemaker == ["Pacemaker does not know the option fencing-lease, and ignores it"]
+    assert [one.text() for one in check_stack_switch(cib(odd), CONF, [WELL], HASHELL)] == [
+        "hashell does not know the option site-wide, and ignores it"
+    ]
+
+
+def test_a_node_has_to_come_back_with_what_ran_it() -> None:
+    alone = Services({"hashelld": "active"})
+    (found,) = obstacles(
+        check_boot_units([Facts("node1", alone), Facts("node2", Services(alone.states, frozenset({"hashelld"})))])
+    )
+    assert found == "node1 runs hashell, which is not started at boot"
+
+
+def test_pacemaker_needs_sbd_where_nodes_fence_themselves() -> None:
+    waits = '<nvpair id="w" name="stonith-watchdog-timeout" value="10s"/>'
+    watched = parse_facts("node1", f"{SAID}sbd enabled\n", Services({}))
+    assert "needs sbd on node1" in obstacles(check_stack_switch(cib(waits), CONF, [WELL], PACEMAKER))[0]
+    assert obstacles(check_stack_switch(cib(waits), CONF, [watched], PACEMAKER)) == []
+    assert obstacles(check_stack_switch(cib(waits), CONF, [watched], HASHELL)) == []
+
+
+def test_corosync_needs_its_client_of_a_quorum_device() -> None:
+    device = "device {\n model: net\n net {\n host: witness\n }\n }\n"
+    conf = CONF.replace("provider: corosync_votequorum", f"provider: corosync_votequorum\n{device}")
+    has = parse_facts("node1", f"{SAID}qdevice # /lib/systemd/system/corosync-qdevice.service\n", Services({}))
+    assert (
+        "quorum device client is not installed on node1"
+        in obstacles(check_stack_switch(cib(), conf, [WELL], PACEMAKER))[0]
+    )
+    assert obstacles(check_stack_switch(cib(), conf, [has], PACEMAKER)) == []
+
+
+def test_corosyncs_quorum_device_at_boot_would_bring_corosync_along() -> None:
+    boot = frozenset({"hashelld"})
+    assert Services({"hashelld": "active"}, boot).runs_exclusively(HASHELL)
+    assert not Services({"hashelld": "active"}, boot | {"corosync-qdevice"}).runs_exclusively(HASHELL)

@@ -1,0 +1,32 @@
+"""What a migration marks in the CIB says who it was, and on which machine it goes on."""
+
+from __future__ import annotations
+
+import pytest
+
+from hashell.deploy.rolling_upgrade import standby_and_maintenance
+from hashell.grammar.editable_cib import Cib
+from hashell.model.rolling_upgrade_cib_markers import RollingMarker, find_rolling_markers, in_maintenance, in_standby
+from tests.deploy.rolling_upgrade.world import World
+
+
+@pytest.mark.parametrize("turn", [RollingMarker("node2", "hashell", "node1"), RollingMarker("node1", "run", "")])
+def test_a_node_in_its_turn(turn: RollingMarker) -> None:
+    cib: Cib = World().cib
+    standby_and_maintenance.set_standby(cib, RollingMarker(turn.node, "pacemaker", "node3"))
+    standby_and_maintenance.set_standby(cib, turn)
+    assert (
+        find_rolling_markers(cib.root) == [turn]
+        and in_standby(cib.root) == [turn.node]
+        and not in_maintenance(cib.root)
+    )
+    standby_and_maintenance.end_standby(cib, turn.node)
+    assert not find_rolling_markers(cib.root)
+
+
+def test_a_cluster_that_is_left_alone() -> None:
+    cib, turn = World().cib, RollingMarker("", "install", "node3")
+    standby_and_maintenance.set_maintenance(cib, turn)
+    assert find_rolling_markers(cib.root) == [turn] and in_maintenance(cib.root) and not in_standby(cib.root)
+    standby_and_maintenance.end_maintenance(cib)
+    assert not find_rolling_markers(cib.root)

@@ -1,0 +1,37 @@
+"""What is asked beside the CIB."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+from typing import cast
+
+import pytest
+from lxml import etree
+
+from hashell.client.cluster_backend_interface import Cluster
+from hashell.status.dashboard.status_from_daemons import query_daemon_state
+
+
+@pytest.mark.parametrize(("status", "silent"), [('<node_state join="member"/>', None), ("", "")])
+async def test_a_dc_that_was_elected_while_it_was_asked_is_not_called_silent(status: str, silent: str | None) -> None:
+    answers = ["", None]
+
+    async def silent_controller(_seconds: float) -> str | None:
+        return answers.pop(0)
+
+    async def cib() -> etree._Element:
+        return etree.fromstring(f"<cib><status>{status}</status></cib>")
+
+    async def none() -> tuple[()]:
+        return ()
+
+    cluster = SimpleNamespace(
+        live=True,
+        source=None,
+        cib=cib,
+        fencing_history=none,
+        storage_reports=none,
+        find_unresponsive_controller=silent_controller,
+    )
+    beside, _ = await query_daemon_state(cast(Cluster, cluster))
+    assert beside.silent == silent

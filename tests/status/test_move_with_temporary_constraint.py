@@ -1,0 +1,108 @@
+"""A move leaves no constraint, unless the resource would go back without it."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+import pytest
+
+from hashell.client.cib_file import CibFile
+from hashell.client.cluster_selection import FileSource
+from hashell.grammar.edit.move_and_ban import ban, prefer
+from hashell.grammar.editable_cib import Cib
+from hashell.model.diagnostics import HashellError
+from hashell.model.text.xml_format import pretty
+from hashell.status.move_with_temporary_constraint import Move
+from tests.status.clusters import cluster
+
+
+@pytest.fixture
+def place(tmp_path: Path) -> CibFile:
+    """db runs on node2; an earlier move holds it on node3, as if node2 had been lost and come back."""
+    path = tmp_path / "cib.xml"
+    path.write_text(pretty(cluster()).replace('rsc="db" node="node2"', 'rsc="db" node="node3"'))
+    return CibFile(FileSource(path))
+
+
+def constraints(place: CibFile) -> list[tuple[str, str]]:
+    """What moves have made, with the node."""
+    return re.findall(r'id="(cli-[^"]*)".*node="(\w+)"', place.path.read_text())
+
+
+def to(place: CibFile, name: str, node: str) -> Move:
+    return Move(place, name, lambda cib: prefer(cib, name, node), node)
+
+
+async def test_the_constraint_goes_when_the_resource_is_there(place: CibFile) -> None:
+    move = to(place, "db", "node2")
+    await move.begin()
+    assert constraints(place) == [("cli-prefer-db", "node2")]
+    told = [str(each) for each in await move.end(settled=True)]
+    assert "db runs on node2" in told[0] and "removed the temporary constraint cli-prefer-db" in told[1]
+    assert constraints(place) == [] and not move.holds
+
+
+async def test_several_constraints_are_told_as_several(place: CibFile) -> None:
+    def edit(cib: Cib) -> None:
+        prefer(cib, "db", "node2")
+        ban(cib, "db", "node1")
+
+    move = Move(place, "db", edit, "node2")
+    await move.begin()
+    told = str((await move.end(settled=True))[1])
+    assert "removed the temporary constraints cli-prefer-db and cli-ban-db-on-node1" in told
+
+
+async def test_it_stays_when_the_resource_would_go_back(place: CibFile) -> None:
+    home = '<rsc_location id="home" rsc="db" node="node1" score="1000"/></constraints>'
+    place.path.write_text(place.path.read_text().replace("</constraints>", home))
+    move = to(place, "db", "node2")
+    await move.begin()
+    assert "would move again" in str((await move.end(settled=True))[1])
+    assert constraints(place) == [("cli-prefer-db", "node2")] and move.holds
+
+
+async def test_a_copy_that_is_not_promoted_there_has_not_arrived(place: CibFile) -> None:
+    move = to(place, "disk-clone", "node2")
+    await move.begin()
+    with pytest.raises(HashellError, match="did not move there: it is promoted on node1;"):
+        await move.end(settled=True)
+
+
+async def test_what_did_not_arrive_is_taken_back(place: CibFile) -> None:
+    move = to(place, "db", "node1")
+    await move.begin()
+    with pytest.raises(HashellError, match="did not move there: it is on node2"):
+        await move.end(settled=True)
+    await move.roll_back()
+    assert constraints(place) == [("cli-prefer-db", "node3")]
+
+
+async def test_who_does_not_wait_leaves_the_constraint_until_the_resource_is_there(place: CibFile) -> None:
+    move = to(place, "db", "node1")
+    await move.begin()
+    told = [str(each) for each in await move.leave()]
+    assert "db is still moving to node1, so cli-prefer-db stays" in told[0] and "resource clear db" in told[0]
+    await move.roll_back()
+    assert constraints(place) == [("cli-prefer-db", "node1")]
+
+    arrived = to(place, "db", "node2")
+    await arrived.begin()
+    await arrived.leave()
+    assert constraints(place) == []
+
+
+async def test_a_slow_stop_does_not_throw_the_move_away(place: CibFile) -> None:
+    move = to(place, "db", "node1")
+    await move.begin()
+    with pytest.raises(HashellError, match="still moving"):
+        await move.end(settled=False)
+    await move.roll_back()
+    assert constraints(place) == [("cli-prefer-db", "node1")]
+
+
+async def test_a_move_that_never_began_has_nothing_to_roll_back(place: CibFile) -> None:
+    await to(place, "db", "node1").roll_back()
+    assert await to(place, "db", "node1").leave() == []
+    assert constraints(place) == [("cli-prefer-db", "node3")]

@@ -1,0 +1,23 @@
+"""Where one reads on when a service has failed."""
+
+from __future__ import annotations
+
+import pytest
+
+from hashell.status.resource_log_location import find_service_log
+
+
+@pytest.mark.parametrize(
+    ("agent", "params", "log"),
+    [
+        ("ocf:heartbeat:mysql", {}, "/var/log/mysql/error.log"),
+        ("ocf:heartbeat:mysql", {"log": "/srv/db/log"}, "/srv/db/log"),
+        ("ocf:heartbeat:anything", {}, ""),
+        ("ocf:heartbeat:lxc", {}, ""),
+        ("ocf:own:thing", {"log_level": "/3", "logfile": "/srv/log"}, "/srv/log"),
+        ("lsb:nginx", {}, "journalctl -u nginx"),
+        ("stonith:fence_ipmilan", {}, ""),
+    ],
+)
+def test_as_far_as_agent_and_parameters_tell(agent: str, params: dict[str, str], log: str) -> None:
+    assert find_service_log(agent, params) == log

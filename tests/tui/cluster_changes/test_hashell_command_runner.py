@@ -1,0 +1,34 @@
+"""A command that the monitor runs can put back what it has changed when it is broken off."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import sys
+from pathlib import Path
+
+import pytest
+
+from hashell.tui.cluster_changes.hashell_command_runner import _run_and_capture
+
+#: Blocks the signal before it says that it is ready: a shell's trap may miss one that comes just before it waits.
+_COMMAND = """
+import pathlib, signal
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+pathlib.Path("ready").write_text("")
+signal.sigwait([signal.SIGTERM])
+pathlib.Path("done").write_text("back")
+"""
+
+
+async def test_a_command_that_is_broken_off_puts_things_back(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    os.mkfifo("ready")
+    running = asyncio.create_task(
+        _run_and_capture([sys.executable, "-c", _COMMAND], dict(os.environ), "resource restart")
+    )
+    await asyncio.to_thread(Path("ready").read_text)
+    running.cancel()
+    with pytest.raises(asyncio.CancelledError):
+        await running
+    assert Path("done").read_text() == "back"

@@ -1,0 +1,37 @@
+"""The box that asks what the cluster shall run."""
+
+from __future__ import annotations
+
+from textual.app import App
+from textual.widgets import OptionList
+
+from hashell.tui.config_editor.add_dialog import AddBox
+from tests.authoring.forms.desk import configured
+from tests.tui.stage import press, until
+
+
+class Nodes:
+    """Nodes with an agent that no catalogue has."""
+
+    def names(self) -> list[str]:
+        return ["ocf:ours:billing", "ocf:hashell:webserver"]
+
+    def are_all(self) -> bool:
+        return True
+
+
+async def test_it_finds_by_purpose_and_what_only_the_nodes_have() -> None:
+    app: App[None] = App()
+    chosen: list[str | None] = []
+    async with app.run_test(size=(80, 24)) as pilot:
+        for typed in ("postgres", "billing"):
+            await app.push_screen(AddBox(configured(), Nodes()), chosen.append)
+            await press(pilot, *typed)
+            await until(pilot, lambda: bool(app.screen.query_one(OptionList).option_count))
+            await press(pilot, "enter")
+        await app.push_screen(AddBox(configured(), Nodes()), chosen.append)
+        await press(pilot, "down", "down", "up", "enter")
+        await app.push_screen(AddBox(configured(), Nodes()), chosen.append)
+        await press(pilot, "escape")
+    assert chosen[1:] == ["ocf:ours:billing", chosen[2], None]
+    assert chosen[0] in ("wizard:postgresql", "ocf:heartbeat:pgsql") and chosen[2] is not None

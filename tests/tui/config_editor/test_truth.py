@@ -1,0 +1,131 @@
+"""The views that hide the board say no less of the cluster than it does."""
+
+from __future__ import annotations
+
+import contextlib
+from pathlib import Path
+
+import pytest
+from lxml import etree
+
+from hashell.authoring.config_draft.config_tree import SERVICES, Entry
+from hashell.grammar.edit.meta_attributes import set_meta
+from hashell.grammar.edit.nvpairs import set_option
+from hashell.grammar.editable_cib import Cib
+from hashell.status.dashboard.status_from_cib import build_board
+from hashell.tui.app import Monitor
+from hashell.tui.config_editor.form_view import FormView
+from hashell.tui.config_editor.live_state_and_constraints import describe_current_state, object_status_lines
+from hashell.tui.config_editor.review_screen_text import deferred_effects_warning
+from hashell.tui.config_editor.screen import Studio
+from hashell.tui.key_handlers import cluster_actions
+from hashell.tui.screens.object_details import StoryView
+from tests.authoring.forms.desk import configured
+from tests.stack.pengine.cibs import cib, options, primitive, ran, state
+from tests.status.clusters import cluster
+from tests.tui.config_editor.desk import cib_file, monitor, said, shown, studio
+from tests.tui.stage import Stage, press, until
+
+GROUP = f'<group id="web">{primitive("ip")}{primitive("www")}</group>'
+
+
+def with_options(root: etree._Element, **values: str) -> etree._Element:
+    changed = Cib(root)
+    for name, value in values.items():
+        set_option(changed, name.replace("_", "-"), value)
+    return changed.root
+
+
+def stale_with(app: Monitor, *words: str) -> bool:
+    """Whether the screen has these while the cluster does not answer. Each look of the feed would end that."""
+    app.view.trouble = "the cluster does not answer"
+    return all(word in shown(app) for word in words)
+
+
+def now(root: etree._Element, name: str, keyword: str = "primitive") -> list[str]:
+    return list(describe_current_state(Entry(SERVICES, name, keyword, name, ""), build_board(root)))
+
+
+def test_what_a_lost_node_had_is_not_said_to_run() -> None:
+    states = state(1, ran("ip"), ran("www"), online=False) + state(2)
+    lost = etree.fromstring(cib(GROUP, states=states, config=options(stonith_enabled="true")))
+    assert now(lost, "ip") == now(lost, "web") == ["lost on n1; current state unknown"]
+    assert now(lost, "n1", "node")[1:] == ["had ip, www; current state unknown"]
+
+
+def test_nor_is_what_has_failed_what_nobody_watches_or_a_half_of_a_group() -> None:
+    assert now(cluster(), "db") == ["runs on node2"]
+    assert now(cluster(db_failed=True), "db") == ["FAILED on node2"]
+    assert now(with_options(cluster(), maintenance_mode="true"), "db") == ["ran on node2 before its maintenance"]
+    half = etree.fromstring(cib(GROUP, states=state(1, ran("ip")) + state(2)))
+    assert now(half, "web") == ["was started on n1, and is not monitored", "does not run: www"]
+
+
+def test_a_part_without_quorum_speaks_for_itself_only() -> None:
+    root = cluster(lost=2)
+    root.set("have-quorum", "0")
+    told = object_status_lines(Entry(SERVICES, "db", "primitive", "db", ""), configured(""), build_board(root))
+    assert told[1:3] == ["In this partition; another may have quorum", "  does not run"]
+
+
+def test_a_node_is_not_said_to_run_what_has_failed_or_what_nobody_watches() -> None:
+    assert now(cluster(db_failed=True), "node2", "node")[1:] == ["runs here: disk", "FAILED here: db"]
+    resting = with_options(cluster(), maintenance_mode="true")
+    assert now(resting, "node2", "node")[1:] == ["ran here before its maintenance: disk, db"]
+
+
+async def test_a_configuration_that_is_only_looked_at_keeps_up_with_the_cluster() -> None:
+    stage = Stage()
+    async with stage.open() as (app, pilot):
+        screen = await studio(app, pilot)
+        screen.outline.go_to("db")
+        await until(pilot, lambda: "runs on node2" in said(screen, "studio-text"))
+        stage.becomes(cluster(db_failed=True))
+        await until(pilot, lambda: "FAILED on node2" in said(screen, "studio-text"))
+        await until(pilot, lambda: stale_with(app, "When the cluster last answered"))
+
+
+async def test_what_is_urgent_stands_above_every_view(tmp_path: Path) -> None:
+    path = cib_file(tmp_path, with_options(cluster(), maintenance_mode="true", stonith_enabled="false"))
+    async with monitor(path, size=(50, 24)) as (app, pilot):
+        screen = await studio(app, pilot)
+        await screen.change(lambda draft: draft.delete("db", force=True))
+        for key in ("", "G", "F", "H", "ctrl+s"):
+            if key:
+                await press(pilot, key)
+                await until(pilot, lambda: app.screen is not screen)
+            await until(pilot, lambda: stale_with(app, "STALE", "MAINTENANCE", "NO FENCING"))
+            app.view.trouble = ""
+            if key == "ctrl+s":
+                await until(pilot, lambda: "The cluster is in maintenance" in said(app.screen, "review-text"))
+            if key:
+                await press(pilot, "escape")
+                await until(pilot, lambda: app.screen is screen)
+
+
+def test_the_review_names_what_is_left_alone() -> None:
+    resting = Cib(cluster())
+    set_meta(resting, "web", "maintenance", "true")
+    assert deferred_effects_warning(resting.root).startswith("The cluster is not managing web.")
+    assert not deferred_effects_warning(with_options(cluster(), maintenance_mode="false"))
+
+
+async def test_the_proposal_to_edit_opens_the_form(tmp_path: Path) -> None:
+    async with monitor(cib_file(tmp_path, cluster(db_failed=True))) as (app, pilot):
+        app.go_to("db")
+        await press(pilot, "enter")
+        await until(pilot, lambda: isinstance(app.screen, StoryView) and app.screen.is_mounted)
+        app.screen.dismiss("configure edit www")
+        await until(pilot, lambda: isinstance(app.screen, Studio) and isinstance(app.screen.editor, FormView))
+        assert isinstance(app.screen, Studio) and app.screen.edited == "www"
+
+
+async def test_an_editor_that_fails_is_told_and_not_logged_as_done(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(cluster_actions, "invocation", lambda source, command: (["false"], None))
+    async with monitor(cib_file(tmp_path)) as (app, pilot):
+        monkeypatch.setattr(app, "suspend", contextlib.nullcontext)
+        app.ask_and_run("configure edit db")
+        await until(pilot, lambda: any("editing failed" in one.message for one in app._notifications))
+        assert "which failed" in app.view.script()[-1]

@@ -1,0 +1,30 @@
+"""A few lines tell as much as they can."""
+
+from __future__ import annotations
+
+from hashell.authoring.config_draft.uncommitted_config import Finding
+from hashell.grammar.diagnostics import CheckError, CheckWarning
+from hashell.tui.config_editor.validation_summary import finding_lines
+
+ONE = Finding("web", CheckError(owner="web", message="listens on an address that nobody brings", hint="add one"))
+
+
+def test_one_is_told_whole_and_with_what_helps() -> None:
+    lines = [
+        ("✗ web: listens on an", "bad"),
+        ("  address that nobody", "bad"),
+        ("  brings", "bad"),
+        ("  add one", "dim"),
+    ]
+    assert finding_lines([ONE], 22) == lines
+
+
+def test_of_many_the_first_are_told_and_the_others_counted() -> None:
+    others = [Finding(name, CheckWarning(owner=name, message="is odd")) for name in "abcde"]
+    lines = finding_lines([ONE, *others], 30)
+    assert [text for text, _ in lines] == [
+        "✗ web: listens on an address that nobody brings",
+        "! a: is odd",
+        "… and 4 more: ^S lists them",
+    ]
+    assert len(finding_lines(others[:4], 30)) == 4

@@ -1,0 +1,24 @@
+"""What a story of the monitor offers besides what the cluster itself tells."""
+
+from __future__ import annotations
+
+from copy import deepcopy
+
+import pytest
+
+from hashell.client.undo.reversible_config_diff import change_between
+from hashell.status.dashboard.status_from_cib import build_board
+from hashell.tui.table_rows.row_details import failed_since_change
+from tests.status.clusters import cluster
+from tests.status.dashboard.test_inactive_resources import with_meta
+
+FAILED = 1_700_000_020  #: when the database did
+
+
+@pytest.mark.parametrize(
+    ("changed", "when", "wanted"), [("db", FAILED - 5, True), ("db", FAILED + 5, False), ("web", FAILED - 5, False)]
+)
+def test_a_change_is_to_blame_if_what_it_changed_has_failed_since(changed: str, when: int, wanted: bool) -> None:
+    old = cluster(db_failed=True)
+    change = change_between(old, with_meta(deepcopy(old), changed, "priority", "5"), "1", when, "resource meta")
+    assert failed_since_change(change, "db", build_board(old, now=FAILED + 60)) is wanted

@@ -1,8 +1,8 @@
 """The version, date and CRM feature set of this release. Package builds read them from here."""
 
-VERSION = "1.1.0"
+VERSION = "1.2.0"
 #: For the man pages and the changelogs of packages.
-RELEASED = "2026-12-29"
+RELEASED = "2026-12-30"
 # Identifies hashell in a DC's version and messages.
 HASHELL_MARKER = "hashell"
 # The CRM feature set that hashell implements.

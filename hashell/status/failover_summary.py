@@ -18,6 +18,7 @@ from hashell.model.fencing_lease_policy.states_requiring_fencing import (
     find_member_to_unfence,
     uses_unfencing,
 )
+from hashell.model.fencing_lease_policy.unclean_nodes import any_failure_fences, find_possibly_unclean, is_member
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_primitives, is_fencing_enabled
 from hashell.model.values.scalars import integer
@@ -46,6 +47,7 @@ _BECAUSE = {
     ObstacleReason.REMOTE_ADDRESS: "because {id} may run on a remote or guest node, which has no lease",
     ObstacleReason.ACTIVE_WITHOUT_LEASE: "because it or a resource tied to it is active on {id}, which has no lease",
     ObstacleReason.UNFENCING: "because {id} has not been unfenced yet",
+    ObstacleReason.FENCES_ON_FAILURE: "because the configuration uses on-fail=fence or loss-policy=fence",
 }
 _REMEDIES = {
     ObstacleReason.REMOTE_ADDRESS: "`configure location {id}-members {id} rule -inf: '#kind' ne cluster` changes that",
@@ -155,6 +157,11 @@ def _find_runtime_obstacles(cib: _Element, coverage: Coverage, expired: Collecti
     """Map the covered resources that would wait for fencing in the cluster's current state to the reason."""
     if uses_unfencing(cib) and (node := find_member_to_unfence(cib)):
         return dict.fromkeys(coverage.covered, Obstacle(ObstacleReason.UNFENCING, node))
+    # The DC then distrusts every member with a non-zero result, which includes the probe of a stopped resource.
+    doubtful = find_possibly_unclean(cib, strict=True) if any_failure_fences(cib) else set()
+    for state in filter(is_member, cib.iterfind("status/node_state")):
+        if state.get("id") in doubtful:
+            return dict.fromkeys(coverage.covered, Obstacle(ObstacleReason.FENCES_ON_FAILURE, state.get("uname", "")))
     nodes = find_active_without_lease(cib, set(map(str, expired)))
     causes = {id: Obstacle(ObstacleReason.ACTIVE_WITHOUT_LEASE, node) for id, node in nodes.items()}
     # Nothing is probed on a bundle node, so every start waits until that node is fenced along with its host.

@@ -95,6 +95,15 @@ def test_a_bundle_node_delays_the_services_of_its_host() -> None:
         assert ("containers of box" in takeovers(root)["site"].text(LEASE)) == bool(here)
 
 
+def test_on_fail_fence_makes_every_service_wait() -> None:
+    probed = history("other").replace('"start"', '"monitor"').replace('rc-code="0"', 'rc-code="7"')
+    for policy, is_fast in (("restart", True), ("fence", False)):
+        other = f"primitive other ocf:pacemaker:Dummy op monitor interval=10s on-fail={policy}"
+        takeover = takeovers(cib(SITE + other, HERE, STARTED, probed))["site"]
+        assert takeover.covered == is_fast
+        assert ("on-fail=fence" in takeover.text(LEASE)) != is_fast
+
+
 def test_a_member_that_awaits_unfencing_is_named() -> None:
     said = without_node(f"{SITE}primitive fabric stonith:fence_scsi meta provides=unfencing", LEASE)
     assert said.endswith("because n2 has not been unfenced yet")

@@ -31,14 +31,15 @@ class ObstacleReason(StrEnum):
     REMOTE_ADDRESS = "remote-address"
     ACTIVE_WITHOUT_LEASE = "active-without-lease"
     UNFENCING = "unfencing"
+    FENCES_ON_FAILURE = "fences-on-failure"
 
 
 @dataclass(frozen=True)
 class Obstacle:
     """The reason why a resource cannot fail over before fencing, and the id of the resource responsible.
 
-    That is the resource itself, or one linked to it by groups or constraints. For `ACTIVE_WITHOUT_LEASE` and
-    `UNFENCING`, it is a node name.
+    That is the resource itself, or one linked to it by groups or constraints. For `ACTIVE_WITHOUT_LEASE`,
+    `UNFENCING` and `FENCES_ON_FAILURE`, it is a node name.
     """
 
     why: ObstacleReason

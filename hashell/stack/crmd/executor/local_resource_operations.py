@@ -141,7 +141,7 @@ class LocalExecutor(NodeExecutor):
         self._write(resource, resource.last, "controld_update_resource_history")
         return True
 
-    def put_down(
+    def stop_without_dc(
         self, resource: Resource, known: Operation | None = None, timeout_ms: int = DEFAULT_TIMEOUT_MS
     ) -> None:
         """Stop a resource without a request from the DC, and record the result in the CIB.

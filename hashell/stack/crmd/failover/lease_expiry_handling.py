@@ -232,7 +232,7 @@ class LeaseRecovery:
         The resource's configured stop timeout is used if known. A shorter timeout could make the stop fail, which would
         get the node fenced.
         """
-        self.lrm.put_down(resource, known, self._timeouts.get(resource.id, DEFAULT_TIMEOUT_MS))
+        self.lrm.stop_without_dc(resource, known, self._timeouts.get(resource.id, DEFAULT_TIMEOUT_MS))
 
     def _is_down(self, id: str) -> bool:
         """Return whether a resource needs no further stop during the recovery from a fencing lease expiry.

@@ -116,7 +116,7 @@ class ConnectionHost(Protocol):
         In that mode, the node may disconnect without the disconnect counting as a failure.
         """
 
-    def put_down(self, connection: Connection) -> None:
+    def stop_without_dc(self, connection: Connection) -> None:
         """Stop the connection resource after a disconnect in maintenance mode, without recording a failure."""
 
     def dropped(self, connection: Connection) -> None:
@@ -499,7 +499,7 @@ class Connection:
         if asked is not None:
             self._current = asked  # a transition may wait for it
             self._end(OcfCode.OK if asked.operation.interval_ms else OcfCode.NOT_RUNNING)
-        self._home.put_down(self)
+        self._home.stop_without_dc(self)
         self._advance()
 
     # -- monitoring ------------------------------------------------------------------------------------------

@@ -242,12 +242,12 @@ class RemoteNodeManager:
         known = connection.name in self._own.state.resources
         return known and (name in self._maintained or name in self._released)
 
-    def put_down(self, connection: Connection) -> None:
+    def stop_without_dc(self, connection: Connection) -> None:
         """Stop a remote connection resource without stopping the resources on the remote node.
 
         The node goes offline, and its resources keep running until the connection starts again.
         """
-        self._own.put_down(self._own.state.resources[connection.name])
+        self._own.stop_without_dc(self._own.state.resources[connection.name])
 
     def dropped(self, connection: Connection) -> None:
         """Fail the resource operations that were pending on a remote node when the connection to it closed."""

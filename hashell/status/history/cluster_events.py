@@ -87,7 +87,7 @@ def _describe(line: LogLine, names: Names) -> Iterator[Event]:
                 yield EventId.NODE_STARTED.create(f"{line.node} started", node=line.node)
             yield from (EventId.NODE_LEFT.create(f"{name} left", node=name) for name in names.of_ids(event["left"]))
         case EventId.QUORUM_LOST:
-            yield replace(event, text="no quorum: resources stop", bad=True)
+            yield replace(event, text="quorum lost", bad=True)
         case EventId.QUORUM_GAINED:
             yield replace(event, text="quorum gained")
         case EventId.FENCING_SUCCEEDED:

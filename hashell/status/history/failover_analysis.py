@@ -84,6 +84,8 @@ class Loss:
     unheard: tuple[str, ...] = ()
     homes: Mapping[str, str] = field(default_factory=dict)  # the lost node that each resource ran on, if known
     cause: Event | None = None  #: the failed operation for which one of the nodes was fenced
+    quorum_returned: float | None = None  #: seconds after `when`, if quorum was lost and has returned
+    is_tolerated: bool = False  #: all nodes' logs show that they rejoined, and nothing was stopped, started or fenced
 
     def find_last_seen_time(self, node: str) -> float:
         """Return when a lost node was last seen, in epoch seconds."""
@@ -441,7 +443,26 @@ def _loss(lines: list[LogLine], rings: list[_Ring], names: Names) -> Loss:
     heard_of = {line.node for line in lines} | set(gone).difference(back)  # rejoined nodes may have run resources
     unheard = tuple(name for name in names.nodes.values() if name not in heard_of)
     homes = {name: node for node in reversed(gone) for name in names.running.get(node, ())}
-    return Loss(tuple(gone), begin, tuple(steps), unheard, homes, _find_cause(lines, rings[0], names))
+    during = [(when - begin, line) for when, line in moments if begin <= when <= rest]
+    is_tolerated = (
+        {*names.nodes.values(), *gone}.difference(names.voters.values()) <= {line.node for _, line in during}
+        and all(_find_rejoin_time(moments, ring) < math.inf for ring in rings)
+        and not any(_is_intervention(line) for _, line in during)
+    )
+    cause = _find_cause(lines, rings[0], names)
+    return Loss(tuple(gone), begin, tuple(steps), unheard, homes, cause, _find_quorum_return(during), is_tolerated)
+
+
+def _find_quorum_return(moments: list[tuple[float, LogLine]]) -> float | None:
+    """Return the time at which quorum returned after its last loss, or None if it was not lost or has not returned."""
+    lost = max((when for when, line in moments if line.match(EventId.QUORUM_LOST)), default=math.inf)
+    return next((when for when, line in moments if when > lost and line.match(EventId.QUORUM_GAINED)), None)
+
+
+def _is_intervention(line: LogLine) -> bool:
+    """Return whether a log line reports fencing, or a resource operation other than a monitor."""
+    action = line.field(EventId.OPERATION_RESULT, "action")
+    return action not in ("", "monitor") or bool(line.match(EventId.FENCING_REQUESTED) or _read_fenced(line))
 
 
 def _find_cause(lines: list[LogLine], ring: _Ring, names: Names) -> Event | None:

@@ -74,6 +74,9 @@ def _headline(loss: Loss, up: Sequence[Step]) -> str:
     lost = f"{_join_names(loss.nodes)} {'were' if len(loss.nodes) > 1 else 'was'} lost"
     sure = f" (confirmed by {proofs})" if proofs else ""
     names = list(dict.fromkeys(step.about for step in up))
+    if not names and loss.is_tolerated:
+        nodes = _join_names(sorted(loss.nodes))
+        return f"{nodes} lost contact on {_moment(loss)} and rejoined; nothing was stopped or fenced"
     if not names:
         unknown = f", as far as is known without the logs of {', '.join(loss.unheard)}" if loss.unheard else ""
         return f"{lost} on {_moment(loss)}{sure}; nothing was started elsewhere{unknown}"
@@ -82,12 +85,24 @@ def _headline(loss: Loss, up: Sequence[Step]) -> str:
     return f"{what} {max(map(loss.downtime, names)):.2f} s on {_moment(loss)}: {lost}{sure}{less}"
 
 
+def _describe_quorum_loss(loss: Loss) -> str:
+    """Describe a loss of quorum after which no resource was started, or return "" if there was none."""
+    gone = loss.find_quorum_loss()
+    if gone is None:
+        return ""
+    text = f"quorum was lost after {gone.after:.2f} s"
+    if loss.quorum_returned is None:
+        return f"{text}, and nothing has started since: see `status`"
+    effect = "; any virtual IPs under a fencing lease were blocked meanwhile" if loss.is_tolerated else ": see `status`"
+    return f"{text} and returned after {loss.quorum_returned:.2f} s{effect}"
+
+
 def _lines(loss: Loss, resources: Collection[str]) -> list[str]:
     up = loss.taken_over(resources)
     end = up[-1].after if up else 0.0
     lines = [_headline(loss, up), ""]
-    if gone := loss.find_quorum_loss():
-        lines.insert(1, f"quorum was lost after {gone.after:.2f} s, and nothing has started since: see `status`")
+    if quorum := _describe_quorum_loss(loss):
+        lines.insert(1, quorum)
     if loss.cause:
         lines.insert(1, f"{loss.cause['node']} was fenced because {describe_failure(loss.cause)}")
     width = max(len(step.who) for step in loss.steps)

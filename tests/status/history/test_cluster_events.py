@@ -37,7 +37,7 @@ def told(*lines: tuple[float, str, str]) -> list[str]:
         (FORMED + "joined: 1", "node1 started"),
         (FORMED + "joined: 2 3", ""),
         (FORMED + "left: 2", "node2 left"),
-        ("crmd[7] NOTICE: quorum lost", "no quorum: resources stop"),
+        ("crmd[7] NOTICE: quorum lost", "quorum lost"),
     ],
 )  # fmt: skip
 def test_a_line_in_words(text: str, wanted: str) -> None:

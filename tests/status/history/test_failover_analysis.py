@@ -279,6 +279,36 @@ def test_all_were_lost_when_no_part_had_the_quorum_though_they_came_back_togethe
     assert _lost_in(_said(*_split("1", "2", "3"), fenced), 3) == ["123"]
 
 
+def _summarize_dropout(*events: tuple[str, str, str], without: str = "") -> list[str]:
+    found = _said(*_split("1", "2", "3"), ("45:02", "node1", "quorum gained"), *events)
+    return render_timeline(only([line for line in found if line.node != without]), "text").splitlines()[:2]
+
+
+def test_a_tolerated_dropout_is_reported_as_over() -> None:
+    assert _summarize_dropout() == [
+        "node1, node2 and node3 lost contact on 2026-12-23 17:44:59.700 and rejoined; nothing was stopped or fenced",
+        "quorum was lost after 1.30 s and returned after 2.30 s; "
+        "any virtual IPs under a fencing lease were blocked meanwhile",
+    ]
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "result of a_stop_0 on node2: rc=0 status=0",
+        "result of a_demote_0 on node2: rc=0 status=0",
+        "requesting fencing (reboot) of node3",
+    ],
+)
+def test_a_dropout_with_an_intervention_is_not_reported_as_tolerated(text: str) -> None:
+    headline, quorum = _summarize_dropout(("45:03", "node2", text))
+    assert "were lost" in headline and quorum.endswith("returned after 2.30 s: see `status`")
+
+
+def test_a_dropout_is_not_reported_as_tolerated_if_a_log_is_missing() -> None:
+    assert "were lost" in _summarize_dropout(without="node3")[0]
+
+
 def test_what_each_of_them_did_is_told() -> None:
     whole = [("40:00", f"node{n}", "A new membership (1.9) was formed. Members joined: 3") for n in (1, 2, 3)]
     for first, second in (("node1", "node2"), ("node2", "node1"), ("node3", "node1")):

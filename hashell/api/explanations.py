@@ -57,6 +57,8 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
     elif is_live:
         fencing = context.run(context.cluster().fencing_history())
     lease = context.run(expected_lease(source if is_live else None))
+    if lease is not None and lease.is_expired:
+        context.tell(Warned(message=lease.text()))
     return build_explanation(cib, *names, lease=lease, fencing=fencing, waits=waits, excluded=excluded)
 
 

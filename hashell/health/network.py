@@ -92,6 +92,8 @@ def check_lease(context: Context) -> Iterator[Check]:
     for address in lease.stale:
         message = f"traffic from {address} is blocked here, because this node was isolated"
         yield Check("lease", State.PROBLEM, message, _STALE_ADVICE.format(address), context.local_name)
+    if context.board.lease is not None and context.board.lease.is_expired:
+        return  # reported with the problems of `status`
     if lease.state != "muted":
         if any(each.is_dc for each in suspended):
             return

@@ -20,6 +20,7 @@ from hashell.health.cluster_snapshot import Context
 from hashell.health.host_prerequisites import Requirement, Requirements, list_storage_requirements
 from hashell.health.mounts import list_mount_requirements
 from hashell.health.quick_host_checks import inspect_subject
+from hashell.lightclass import replace
 from hashell.model.query import CibQuery
 from hashell.ra import pacemaker_tool_wrappers
 from hashell.settings import NodeSettings
@@ -141,6 +142,15 @@ def test_lease_advice(settle: Settle, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(network, "expected_lease", AsyncMock(return_value=lease))
         (check,) = network.check_lease(context)
         assert check.state is state and advice in check.advice
+
+
+def test_an_expired_lease_is_not_repeated_if_the_status_has_it(settle: Settle, monkeypatch: pytest.MonkeyPatch) -> None:
+    context = pretend_live(settle("property stonith-enabled=true"))
+    lease = LeaseView("held", "silent until there is a majority")
+    monkeypatch.setattr(network, "expected_lease", AsyncMock(return_value=lease))
+    assert len(list(network.check_lease(context))) == 1
+    context.board = replace(context.board, lease=lease)
+    assert not list(network.check_lease(context))
 
 
 @pytest.mark.parametrize(

@@ -151,7 +151,8 @@ def _without_quorum(board: Board) -> Problem:
         if not all(r.managed for r in serving):
             meaning = ": only unmanaged resources keep running"
     if any(wait.reason == WaitReason.DROPOUT for wait in board.waits):
-        meaning = ": dropout-tolerance still keeps resources running"
+        blocked = "virtual IPs are blocked, but " if board.lease is not None and board.lease.is_expired else ""
+        meaning = f": {blocked}dropout-tolerance still keeps resources running"
     what = f"this partition has no quorum{meaning}{' here' * any(r.lost for r in board.resources if meaning)}"
     if board.unseen:
         here = f"{meaning} here" if meaning else ""
@@ -368,7 +369,9 @@ def _lease(board: Board) -> Iterator[Problem]:
     lease = board.lease
     if lease is None:
         return
-    if remedy := lease.remedy():
+    if lease.is_expired:
+        yield Problem(lease.text(), "corosync status", RING)
+    elif remedy := lease.remedy():
         yield Problem(lease.text(), remedy, f"; {lease.advice()}", grave=lease.state == "muted")
     else:
         yield Problem(lease.text(), "configure property fencing-lease=no", "; {} disables leases", grave=False)

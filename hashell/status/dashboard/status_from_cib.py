@@ -253,7 +253,7 @@ def _find_missing_lease(cib: etree._Element, lease: LeaseView | None) -> LeaseVi
     explicitly set `fencing-lease=auto`.
     """
     wanted = CibQuery(cib).options().get("fencing-lease", "").lower() == "auto"
-    if lease is None or lease.held or not (wanted or lease.state == "muted"):
+    if lease is None or lease.held or not (wanted or lease.is_expired or lease.state == "muted"):
         return None
     configured = lease.under(cib)
     return None if configured.held else configured

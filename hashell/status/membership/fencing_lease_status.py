@@ -67,6 +67,11 @@ class LeaseView:
         return self.state == "held" and not self.reason
 
     @property
+    def is_expired(self) -> bool:
+        """Whether the node's virtual IPs are blocked until it rejoins a majority."""
+        return self.state == "held" and self.reason == _OUTVOTED
+
+    @property
     def is_possible(self) -> bool:
         """Whether the cluster has leases, or only a setting in the CIB prevents them."""
         return self.state != "none" or self.reason in ("", _VOTER) or _UNWANTED in self.reason
@@ -105,7 +110,7 @@ class LeaseView:
         why = f": {self.reason}" if self.reason else ""
         if self.state == "muted":
             return f"this node is blocked from sending from {' '.join(self.stale) or 'its virtual IPs'}{why}"
-        if self.state == "held" and self.reason == _OUTVOTED:
+        if self.is_expired:
             return "this node's lease has expired: its virtual IPs are blocked until it rejoins a majority"
         if self.reason == "maintenance-mode=true":
             return f"this node has no lease, and nothing is started elsewhere if it is lost{why}"

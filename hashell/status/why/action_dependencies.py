@@ -65,7 +65,7 @@ def quorum_cause(case: SchedulerDecisions, policy: str) -> Cause:
     away = [n for n in case.ws.nodes if not n.online and not n.is_pacemaker_remote()]
     stopped = next((n for n in away if not n.unclean), None)
     id = case.option("no-quorum-policy")
-    said = "nothing is started" if policy == QuorumPolicy.FREEZE else "everything is stopped"
+    said = "nothing is started" if policy == QuorumPolicy.FREEZE else "this partition may not run resources"
     return Cause(
         kind="quorum",
         id=id,

@@ -46,8 +46,7 @@ from hashell.stack.wire.pacemaker.envelope import Envelope, payload
 
 # Origin of a result that is sent directly instead of being recorded.
 DIRECT = "controld_ack_event_directly"
-# Exit reason for temporarily refusing one start. The DC recognizes it and continues with other actions.
-# DCs of all releases recognize this exit reason by its text.
+# Exit reason for temporarily refusing one start. DCs of all releases recognize this text and continue other actions.
 NOT_YET = "what it belongs to is being put down"
 _CONNECTION_TRAITS = AgentTraits(reload="reload-agent", fixed=("port", "server"))
 _WORKING_STATES = frozenset({State.NDC, State.PE, State.TE})

@@ -183,7 +183,7 @@ def test_the_others_expect_no_vote_of_a_node_that_did_not_start(monkeypatch: pyt
     def refuse(_: object) -> None:
         raise failed("no start")
 
-    monkeypatch.setattr(cluster_join.node_control, "start", refuse)
+    monkeypatch.setattr(cluster_join.node_start_and_stop, "start", refuse)
     with pytest.raises(HashellError, match="no start"):
         cluster_join._start(cast("LocalCluster", None), found, lambda _: None)
     assert read == ([contact] if state == "dead" else [])

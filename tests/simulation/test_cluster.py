@@ -189,6 +189,8 @@ def rebooted_untold(*, at_once: bool = False) -> tuple[ClusterScenario, Node, No
     cluster.judge.touch(*net.members)
     cluster.set_option(dc.id, "stonith-timeout", "20s")
     cluster.configure(dc.id, "constraints", PLACE.format(victim.name, "INFINITY"))
+    # The device must not run on the DC, whose fencer some tests kill.
+    cluster.configure(dc.id, "constraints", f'<rsc_location id="ban" rsc="power" node="{dc.name}" score="-INFINITY"/>')
     net.run(12.0)
     cluster.power.untold = []
     cluster.fence(victim, other)

@@ -95,7 +95,7 @@ def test_a_node_without_quorum_does_not_fence_the_remote_node(with_remote: Clust
         cluster.net.run(1.0)
         cluster.judge.touch(isolated.id)
         cluster.net.partition(tuple(id for id in cluster.nodes if id != isolated.id))
-        cluster.net.run(6.0)
+        cluster.net.run(12.0)  # beyond dropout-tolerance
         assert not isolated.machine.active
         assert all(op.target != cluster.remote.name for op in isolated.processes["stonithd"].core.history.ops.values())
         with_remote.peace()

@@ -16,6 +16,7 @@ from tests.simulation.cluster_scenario import ClusterScenario
 from tests.simulation.node import Node
 
 SLOW = 15.0
+DROPOUT_TOLERANCE = 6.0
 MONITOR = '<operations><op id="{0}-m" name="monitor" interval="10s"/></operations>'
 PRIMITIVE = '<primitive id="{0}" class="ocf" provider="heartbeat" type="{1}">' + MONITOR + "</primitive>"
 
@@ -61,7 +62,7 @@ class Stage:
         self.home.machine.takes[slow, "stop"] = SLOW
         self.cluster.power.failing = 1.0
         self.net.partition(tuple(n for n in self.net.members if n != self.home.id))
-        self.net.run(4.0)
+        self.net.run(DROPOUT_TOLERANCE + 4.0)
         assert self.home.machine.changing.get(slow) == "stop"
         del self.home.machine.takes[slow, "stop"]
         self.net.heal()

@@ -53,7 +53,14 @@ def test_fence_devices_are_recognized_in_one_place() -> None:
 
 def test_agents_are_read_through_the_query_layer() -> None:
     # These translate between XML and the crm language, so they need the attributes as written.
-    literal = ("agents", "configuration", "edit/templates", "edit/defaults", "parse/fast_path", "render/statements")
+    literal = (
+        "agent_metadata",
+        "cib_object_rendering",
+        "edit/resource_templates",
+        "edit/statement_normalization",
+        "parse/fast_path",
+        "render/statements",
+    )
     assert find_lines(AGENT_READ, tuple(f"grammar/{name}.py" for name in literal)) == [], "use CibQuery.agent"
 
 

@@ -27,8 +27,8 @@ SCARCE = {
     "os.pipe": "OSError(24, 'no descriptor to spare')",
     "socket.socketpair": "OSError(12, 'no memory to spare')",
     "os.waitpid": "MemoryError()",
-    "core.Supervisor.exited": "MemoryError()",
-    "core.Supervisor.spawned": "MemoryError()",
+    "state_machine.Supervisor.exited": "MemoryError()",
+    "state_machine.Supervisor.spawned": "MemoryError()",
 }
 
 
@@ -40,10 +40,10 @@ class PoorNode(Node):
         *command, code = super().script(daemons)[:3]
         spoilt = f"""
 import os
-from hashell.stack.supervisor import processes
+from hashell.stack.supervisor import daemon_forking_and_reaping
 
 def spoil(place, error):
-    owner = processes
+    owner = daemon_forking_and_reaping
     *path, name = place.split(".")
     for step in path:
         owner = getattr(owner, step)

@@ -81,7 +81,7 @@ class TroubledLab(FencedLab):
 
     def _watch(self, host: Host) -> None:
         host.write(f"{DIARIES}/watcher.py", WATCHER.read_text())
-        run = f"setsid python3 cluster_watcher.py {DIARIES} {host.name} >watcher.out 2>&1 </dev/null &"
+        run = f"setsid python3 watcher.py {DIARIES} {host.name} >watcher.out 2>&1 </dev/null &"
         host.run("sh", "-c", f"cd {DIARIES}; PYTHONPATH={HOST_LIB} {run}", check=True)
 
     def _off(self, number: int) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from tests.simulation.cluster import Cluster
+from tests.simulation.node import Node
 
 
 def return_with_late_lease_report(cluster: Cluster) -> None:
@@ -20,15 +21,20 @@ def return_with_late_lease_report(cluster: Cluster) -> None:
     controller.leases.delay = 0.0
 
 
-def schedule_before_planned_start_is_recorded(cluster: Cluster) -> None:
-    """The DC places the virtual IP elsewhere while the CIB does not yet show its start from a failover plan."""
-    dc, lost, successor, *_ = sorted(cluster.nodes.values(), key=lambda node: not node.processes["crmd"].core.ctx.is_dc)
+def _plan_failover(cluster: Cluster, dc: Node, lost: Node, successor: Node) -> None:
+    """Move the virtual IP to `lost`, and wait for a failover plan that gives it to `successor`."""
     cluster.slow = 0.0
     cluster.judge.touch(*cluster.net.members)
     for node, score in ((lost, 20000), (successor, 10000)):
         rule = f'<rsc_location id="prefer-{node.name}" rsc="vip" node="{node.name}" score="{score}"/>'
         cluster.configure(dc.id, "constraints", rule)
     cluster.net.run(10.0)
+
+
+def schedule_before_planned_start_is_recorded(cluster: Cluster) -> None:
+    """The DC places the virtual IP elsewhere while the CIB does not yet show its start from a failover plan."""
+    dc, lost, successor, *_ = sorted(cluster.nodes.values(), key=lambda node: not node.processes["crmd"].core.ctx.is_dc)
+    _plan_failover(cluster, dc, lost, successor)
     lost.power_off()
     executor = successor.processes["crmd"].core.lrm
     cluster.net.run_until(lambda: executor.state.find_pending_start("vip") is not None, 3.0)
@@ -36,6 +42,19 @@ def schedule_before_planned_start_is_recorded(cluster: Cluster) -> None:
     dc.processes["schedulerd"].freeze(0.3)
     cluster.set_standby(successor, True, dc.id)
     cluster.net.run(4.0)
+
+
+def lose_node_with_outdated_plan(cluster: Cluster) -> None:
+    """The planned successor goes into standby, and the virtual IP's node is lost before the plan is recomputed."""
+    dc, lost, successor, *_ = sorted(cluster.nodes.values(), key=lambda node: not node.processes["crmd"].core.ctx.is_dc)
+    _plan_failover(cluster, dc, lost, successor)
+    dc.processes["schedulerd"].freeze(3.0)
+    cluster.set_standby(successor, True, dc.id)
+    cluster.net.run(0.4)
+    cluster.judge.spared = successor
+    lost.power_off()
+    cluster.net.run(5.0)
+    cluster.judge.spared = None
 
 
 def elect_with_alternating_pauses(cluster: Cluster) -> None:
@@ -55,6 +74,7 @@ RACES = {
     for race in (
         return_with_late_lease_report,
         schedule_before_planned_start_is_recorded,
+        lose_node_with_outdated_plan,
         elect_with_alternating_pauses,
     )
 }

@@ -79,7 +79,7 @@ FAULTS = (
         "FailoverRunner._plan",
         "known.basis.version != loss.version",
         "False",
-        "loss_after_a_change",
+        "lose_node_with_outdated_plan",
     ),
     Fault(
         "orders-of-others-too",

@@ -57,6 +57,19 @@ def lose_node_with_outdated_plan(cluster: Cluster) -> None:
     cluster.judge.spared = None
 
 
+def read_cib_around_slow_fencing(cluster: Cluster) -> None:
+    """The CIB shows a loss before the fence device acts, and the fencing before the node returns."""
+    dc, lost, *_ = sorted(cluster.nodes.values(), key=lambda node: not node.processes["crmd"].core.ctx.is_dc)
+    cluster.judge.touch(lost.id)
+    cluster.power.delay = 5.0
+    cluster.power.wrecks.append(lost)
+    lost.power_off()
+    for seconds, condition in ((4.0, "@in_ccm='0' and @crmd='0'"), (8.0, "@expected='down' and not(.//lrm_rsc_op)")):
+        cluster.net.run(seconds)
+        if not dc.processes["cib"].core.document.xpath(f"status/node_state[@uname='{lost.name}'][{condition}]"):
+            cluster.violated(f"the CIB does not show {lost.name} with {condition}")
+
+
 def elect_with_alternating_pauses(cluster: Cluster) -> None:
     """The DC is lost, and two candidates run only in turns. They must never be DC at the same time."""
     dc, *others = sorted(cluster.nodes.values(), key=lambda node: not node.processes["crmd"].core.ctx.is_dc)
@@ -75,6 +88,7 @@ RACES = {
         return_with_late_lease_report,
         schedule_before_planned_start_is_recorded,
         lose_node_with_outdated_plan,
+        read_cib_around_slow_fencing,
         elect_with_alternating_pauses,
     )
 }

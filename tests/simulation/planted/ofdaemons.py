@@ -40,7 +40,7 @@ FAULTS = (
         "Fencing.result",
         "self._record(action.node, since, action.node_id)",
         "pass",
-        "plain_loss",
+        "read_cib_around_slow_fencing",
     ),
     Fault(
         "wish-to-stop-unheard",
@@ -64,7 +64,7 @@ FAULTS = (
         "NodeStates.write_loss",
         '("cluster", "peer", "join", *known)',
         '("join", *known)',
-        "plain_loss",
+        "read_cib_around_slow_fencing",
     ),
     Fault(
         "dc-loss-not-noticed",

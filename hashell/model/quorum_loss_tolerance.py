@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from hashell.model.fencing_lease_policy.per_resource_failover_settings import Overrides
 from hashell.model.fencing_lease_policy.resource_dependency_chains import Chains
+from hashell.model.fencing_lease_policy.states_requiring_fencing import uses_unfencing
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_primitives, has_fencing_method
 from hashell.model.values.scalars import is_true
@@ -43,13 +44,8 @@ def _fences_before_recovery(query: CibQuery) -> bool:
 
 def _has_fabric_fencing(query: CibQuery) -> bool:
     """Return whether a node may stay up after it has been fenced."""
-    return any(
-        query.agent(device).type in _FABRIC_AGENTS
-        or "unfencing" in map(str.lower, query.meta(device).possible("provides"))
-        for device in find_fence_primitives(query)
-    ) or any(
-        pair.get("value", "").lower() == "unfencing" for pair in query.root.iterfind(".//nvpair[@name='requires']")
-    )
+    agents = (query.agent(device).type for device in find_fence_primitives(query))
+    return uses_unfencing(query.root) or not _FABRIC_AGENTS.isdisjoint(agents)
 
 
 def _find_unprotected(configuration: _Element, chains: Chains) -> Iterator[str]:
@@ -70,6 +66,4 @@ def _find_unprotected(configuration: _Element, chains: Chains) -> Iterator[str]:
 
 def _has_remote_connection(query: CibQuery, resource: _Element) -> bool:
     """Return whether a resource is a remote connection, a guest node or a bundle."""
-    agent = query.agent(resource)
-    is_connection = (agent.provider, agent.type) == ("pacemaker", "remote")
-    return is_connection or resource.tag == "bundle" or "remote-node" in query.meta(resource)
+    return query.agent(resource).is_remote or resource.tag == "bundle" or "remote-node" in query.meta(resource)

@@ -104,8 +104,9 @@ def test_on_fail_fence_makes_every_service_wait() -> None:
         assert ("on-fail=fence" in takeover.text(LEASE)) != is_fast
 
 
-def test_a_member_that_awaits_unfencing_is_named() -> None:
-    said = without_node(f"{SITE}primitive fabric stonith:fence_scsi meta provides=unfencing", LEASE)
+@pytest.mark.parametrize("value", ["unfencing", "UNFENCING"])
+def test_a_member_that_awaits_unfencing_is_named(value: str) -> None:
+    said = without_node(f"{SITE}primitive fabric stonith:fence_scsi meta provides={value}", LEASE)
     assert said.endswith("because n2 has not been unfenced yet")
 
 

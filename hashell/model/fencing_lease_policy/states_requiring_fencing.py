@@ -16,7 +16,8 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
 _USES_UNFENCING = etree.XPath(
-    "boolean(configuration//nvpair[@value='unfencing'][@name='provides' or @name='requires'])"
+    "boolean((configuration | self::configuration)//nvpair[@name='provides' or @name='requires']"
+    "[translate(@value, 'UNFECIG', 'unfecig')='unfencing'])"
 )
 _IS_UNFENCED = etree.XPath("boolean(transient_attributes//nvpair[@name='#node-unfenced'][@value!='0' and @value!=''])")
 
@@ -44,7 +45,7 @@ def find_active_without_lease(cib: _Element, expired: Collection[str]) -> dict[s
 
 
 def uses_unfencing(cib: _Element) -> bool:
-    """Return whether any resource provides or requires unfencing."""
+    """Return whether any resource of a CIB or configuration section provides or requires unfencing."""
     return bool(_USES_UNFENCING(cib))
 
 

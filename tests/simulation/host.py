@@ -28,6 +28,7 @@ from hashell.stack.state_machine_outputs import (
     SendPeer,
     SetTimer,
 )
+from hashell.stack.wire.attrd.messages import FEATURE_SET_ATTRIBUTE
 from tests.simulation.remotes import ORDERS, RemoteMachines
 from tests.simulation.scheduler import compute
 
@@ -239,7 +240,7 @@ class ControllerHost:
             return
         node_id = str(peer.node_id) if peer is not None else effect.host
         for name, value in effect.values:
-            if name.startswith("#"):
+            if name.startswith("#") and name != FEATURE_SET_ATTRIBUTE:
                 continue
             if value is None:
                 path = f"//node_state[@id='{node_id}']/transient_attributes//nvpair[@name='{name}']"

@@ -18,7 +18,6 @@ from hashell.stack.crmd.state_machine_outputs import ExecuteOperation, InvokeSch
 from hashell.stack.crmd.wait_reasons import check_waits
 from hashell.stack.state_machine_outputs import AskCib, Effect, SendPeer
 from hashell.stack.wire.access.permission_rules import SHUTDOWN
-from hashell.stack.wire.attrd.messages import FEATURE_SET_ATTRIBUTE
 from hashell.stack.wire.pacemaker.envelope import payload
 
 if TYPE_CHECKING:
@@ -106,8 +105,6 @@ class ControllerInvariants:
             if resource.active and resource.last is self._results.get(id) and id not in recorded:
                 yield f"the active resource {id}"
         written = {pair.get("name") for pair in state.iter("nvpair")}
-        if not recorded:  # the DC probes such a node without waiting for this marker
-            written.add(FEATURE_SET_ATTRIBUTE)
         for name, text in self._current_attributes().items():
             if attributes and self._attributes.get(name) == text and name not in written:
                 yield f"the attribute {name}"

@@ -247,10 +247,10 @@ def test_a_controller_crash_ends_the_shutdown_request_and_keeps_other_attributes
     world.hosts[node]._attributes(AttrdUpdate(world.name(node), (("pingd", "1"),)))
     world.hosts[node].do(lambda core: core.shutdown(world.now))
     world.run(0.1)
-    assert world.cib.xpath(names) == ["pingd", "shutdown"]
+    assert world.cib.xpath(names) == ["#feature-set", "pingd", "shutdown"]
     world.crash(node, machine=False)
     world.run(0.1)
-    assert world.cib.xpath(names) == ["pingd"]
+    assert world.cib.xpath(names) == ["#feature-set", "pingd"]
     world._views()
     world.run(0.1)
     assert world.cib.xpath(names) == []

@@ -35,7 +35,6 @@ class UnwrittenAttributes:
         self._before: set[tuple[str, str]] = set()
         self._lost: set[tuple[str, str]] = set()  #: node ids, each with the name of an attribute
         self._since: float | None = None
-        self._is_status_lost = False  #: a CIB without status, as read from disk, has won since the last wait ended
 
     def to_be_replaced(self, states: Iterable[etree._Element], source: str) -> None:
         """Record which node attributes the local CIB has before the CIB of the peer `source` replaces it.
@@ -48,7 +47,6 @@ class UnwrittenAttributes:
     def replaced(self, states: Collection[etree._Element]) -> None:
         """Record which node attributes disappeared when a peer's CIB replaced the local one."""
         self._since = None
-        self._is_status_lost |= not any(len(state) for state in states)
         if self._before:
             self._lost |= self._before - _collect_attribute_keys(states)
             self._before = set()
@@ -68,8 +66,8 @@ class UnwrittenAttributes:
         if self._lost:
             members = {state.get("id") for state in filter(is_member, states)}
             self._lost = {pair for pair in self._lost - _collect_attribute_keys(states) if pair[0] in members}
-        if not self._lost and not _lacks_feature_set(states, peers, self._is_status_lost):
-            self._since, self._is_status_lost = None, False
+        if not self._lost and not _lacks_feature_set(states, peers):
+            self._since = None
             return 0.0
         self._since = now if self._since is None else self._since
         if now < self._since + _MOST:
@@ -82,14 +80,11 @@ def _collect_attribute_keys(states: Iterable[etree._Element]) -> set[tuple[str, 
     return {(state.get("id", ""), pair.get("name", "")) for state in states for pair in state.iterfind(_PAIRS)}
 
 
-def _lacks_feature_set(states: list[etree._Element], peers: Iterable[Peer], is_status_lost: bool) -> bool:
-    """Return whether the CIB seems to have lost the transient attributes of a joined hashell node.
+def _lacks_feature_set(states: list[etree._Element], peers: Iterable[Peer]) -> bool:
+    """Return whether the transient attributes of a joined hashell node are not yet in the CIB.
 
-    The sign is a missing `#feature-set` attribute, which every hashell node sets. If no node has it, this counts only
-    when the status section is known to have been lost (`is_status_lost`). Nodes without resource history are ignored,
-    because they only get probes at first.
+    The sign is a missing `#feature-set` attribute, which every hashell node sets when it joins. A node without resource
+    history counts too, because the transition that probes it can also start resources on it.
     """
     joined = {str(peer.node_id) for peer in peers if peer.phase is JoinPhase.CONFIRMED and peer.takes_orders}
-    bare = [state for state in states if state.find(_LAST) is None]
-    known = (state for state in bare if state.find("lrm/lrm_resources/lrm_resource") is not None)
-    return (is_status_lost or len(bare) < len(states)) and any(state.get("id") in joined for state in known)
+    return any(state.get("id") in joined and state.find(_LAST) is None for state in states)

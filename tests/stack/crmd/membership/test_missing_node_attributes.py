@@ -61,3 +61,16 @@ def test_a_primary_stays_when_a_cib_without_status_wins_the_join(monkeypatch: py
     cib = stage.n1.processes["cib"].core
     assert stage.net.run_until(lambda: not cib.document.xpath("//node_state//nvpair"), 3.0)
     assert not stage.net.run_until(lambda: stage.primaries() != [stage.n1], 8.0)
+
+
+def test_a_transient_standby_is_honoured_after_all_cib_managers_restart(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The status section is lost, and the restarted controllers join without resource history."""
+    stage = Stage(monkeypatch)
+    stage.cluster.tell_attribute(stage.n2, stage.n2, "standby", "on")
+    assert stage.net.run_until(lambda: not stage.n2.machine.active, 10.0)
+    stage.net.run(2.0)
+    for node in stage.cluster.nodes.values():
+        node.processes["attrd"].freeze(4.0)
+        node.kill("cib")
+    assert not stage.net.run_until(lambda: bool(stage.n2.machine.active) or stage.primaries() != [stage.n1], 15.0)
+    assert stage.cluster.settled(list(stage.cluster.nodes))

@@ -31,6 +31,7 @@ class WaitReason(StrEnum):
     MEMBERSHIP = "membership"
     PENDING_NODE = "pending-node"
     QUORUM_GRACE = "quorum-grace"
+    REBOOT = "reboot"
     SCHEDULER = "scheduler"
     SHUTDOWN_REQUEST = "shutdown-request"
     TRANSITION_DELAY = "transition-delay"

@@ -10,10 +10,11 @@ from hashell.status.time_formats import format_span
 
 #: Shorter waits, in seconds, are part of every transition.
 _NOTICEABLE = 5.0
+_ABNORMAL = (WaitReason.DROPOUT, WaitReason.QUORUM_GRACE, WaitReason.REBOOT)
 
 _EVENTS: Final[Mapping[str, str]] = {
     WaitReason.ACTION: "{operation} to finish on {nodes}",
-    WaitReason.ATTRIBUTES: "node attributes to be restored after a CIB merge",
+    WaitReason.ATTRIBUTES: "node attributes to be written to the CIB after a join",
     WaitReason.BACKOFF: "the pause after repeated failures to end",
     WaitReason.CIB: "the CIB manager to complete a request",
     WaitReason.CONTROLLER_RESTART: "the controller on {nodes} to restart",
@@ -26,6 +27,7 @@ _EVENTS: Final[Mapping[str, str]] = {
     WaitReason.MEMBERSHIP: "the membership to be confirmed after the controller was paused",
     WaitReason.PENDING_NODE: "the controller on {nodes} to join, as resources may be active or promoted there",
     WaitReason.QUORUM_GRACE: "the remaining nodes to return after a network outage",
+    WaitReason.REBOOT: "{nodes} to boot, because an earlier fencing probably rebooted it after it had rejoined",
     WaitReason.SCHEDULER: "the scheduler to compute a transition",
     WaitReason.SHUTDOWN_REQUEST: "its own shutdown request to reach the CIB",
     WaitReason.TRANSITION_DELAY: "the delay between transitions to end",
@@ -40,8 +42,8 @@ _CONSEQUENCES: Final[Mapping[str, str]] = {
 
 
 def is_noticeable(wait: Wait) -> bool:
-    """Return whether a wait is worth reporting: it is longer than usual, or results from a network dropout."""
-    return wait.elapsed >= _NOTICEABLE or wait.reason in (WaitReason.DROPOUT, WaitReason.QUORUM_GRACE)
+    """Return whether a wait is worth reporting: it is longer than usual, or does not occur in normal operation."""
+    return wait.elapsed >= _NOTICEABLE or wait.reason in _ABNORMAL
 
 
 def is_overdue(wait: Wait) -> bool:

@@ -26,6 +26,7 @@ class Power:
         self._world = world
         self.failing = self.hanging = 0.0
         self.delay = 0.0  #: seconds before a power switch is turned, or refuses
+        self.boot_time = (2.0, 15.0)  #: the shortest and the longest, in seconds
         self._hung: list[tuple[float, str]] = []  #: until when an agent hangs, and whom it was to fence
         self.wrecks: list[Node | RemoteNode] = []  #: machines that do not come up by themselves
         self.untold: list[Callable[[], None]] | None = None  #: if the device does not say yet what it has done: that
@@ -57,7 +58,7 @@ class Power:
                 world.judge.fencing(victim)
             victim.power_off()
         if action != "off" and victim not in self.wrecks:
-            victim.boot_later(world.random.uniform(2.0, 15.0))
+            victim.boot_later(world.random.uniform(*self.boot_time))
         if self.untold is None:
             world.at(world.random.uniform(0.1, 0.5), lambda: done(_DONE))
         else:

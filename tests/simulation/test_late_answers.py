@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from hashell.model.dc_wait_reasons import Expiry, WaitReason
+from hashell.stack.crmd.wait_reasons import list_waits
 from hashell.stack.wire.peers.peer_restart_detection import RejoinTracker
-from tests.simulation.cluster_scenario import ClusterScenario
+from tests.simulation.cluster_scenario import PAIR, ClusterScenario
 from tests.simulation.node import Node
 from tests.simulation.watchdogs import WatchdogScenario
 
@@ -126,6 +128,52 @@ def test_a_node_that_was_away_while_a_user_had_it_rebooted_is_not_rebooted_a_thi
     stage.victim.freeze(8.0)
     stage.net.run(90.0)
     assert stage.cluster.judge.fencings[stage.victim.name] <= 2
+
+
+def crash_and_outrun_the_device(stage: Stage, boot: float = 3.0) -> None:
+    """Crash the victim, which rejoins and runs `a` again before the slow fence device acts."""
+    stage.put_device_on(stage.dc)
+    stage.cluster.power.delay, stage.cluster.power.boot_time = boot + 15.0, (boot, boot)
+    stage.victim.power_off()
+    stage.serves_again(boot)
+    assert not stage.cluster.judge.fencings[stage.victim.name]
+
+
+@pytest.mark.parametrize("result", ["before the loss", "after the loss"])
+@pytest.mark.parametrize(("layout", "boot"), [(None, 3.0), (None, 20.0), (PAIR, 6.0)])
+def test_a_node_that_boots_faster_than_its_device_acts_is_fenced_once(layout, boot, result) -> None:
+    stage = Stage(ClusterScenario(1, rounds=0, layout=layout))
+    crash_and_outrun_the_device(stage, boot)
+    stage.cluster.power.untold = [] if result == "after the loss" else None
+    assert stage.net.run_until(lambda: not stage.victim.up, 20)
+    stage.net.run(2.8)
+    stage.cluster.power.tell()
+    stage.net.run(boot + 30.0)
+    assert stage.cluster.judge.fencings == {stage.victim.name: 1} and not stage.scenario.amiss()
+
+
+def test_a_node_that_does_not_return_from_a_late_reboot_is_fenced_before_its_resources_move() -> None:
+    stage = Stage(ClusterScenario(1, rounds=0))
+    crash_and_outrun_the_device(stage)
+    stage.cluster.power.wrecks.append(stage.victim)
+    assert stage.net.run_until(lambda: not stage.victim.up, 20)
+    stage.cluster.power.delay = 0.0
+    stage.net.run(4.0)
+    dc = stage.dc.processes["crmd"].core
+    (wait,) = list_waits(dc.ctx, dc.te, dc.scheduling)
+    assert (wait.reason, wait.expiry, wait.nodes) == (WaitReason.REBOOT, Expiry.FENCE, (stage.victim.name,))
+    assert "a" in wait.resources
+    assert stage.net.run_until(lambda: bool(stage.cluster.holders("a")), wait.remaining + 4.0)
+    assert stage.cluster.judge.fencings == {stage.victim.name: 2}
+
+
+def test_a_loss_after_the_return_from_a_late_reboot_is_fenced_at_once() -> None:
+    stage = Stage(ClusterScenario(1, rounds=0))
+    crash_and_outrun_the_device(stage)
+    stage.serves_again()
+    stage.cluster.power.delay = 0.0
+    stage.victim.power_off()
+    assert stage.net.run_until(lambda: stage.cluster.judge.fencings[stage.victim.name] == 2, 6.0)
 
 
 def _dies_at_the_order(node: Node, daemon: str) -> None:

@@ -85,7 +85,7 @@ def _action_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:
 
 
 def _interlock_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:
-    """Yield the reasons why the DC is holding back actions: unfinished operations, joins and network dropouts.
+    """Yield the reasons why the DC is holding back actions: unfinished operations, joins, reboots and dropouts.
 
     Each reason lists the resources that are delayed.
     """
@@ -93,7 +93,8 @@ def _interlock_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:
         resources = () if te.graph.complete else _delayed_resources(te.graph, hold.actions)
         peer = ctx.peers.get(hold.node)
         # The scheduler itself omits the starts that a node without a controller blocks.
-        if resources or (hold.reason is WaitReason.PENDING_NODE and peer and peer.member and not peer.online):
+        lacks_controller = hold.reason is WaitReason.PENDING_NODE and peer and peer.member and not peer.online
+        if resources or lacks_controller or (hold.reason is WaitReason.REBOOT and not te.graph.complete):
             wait = _make_wait(ctx, hold.reason, hold.expiry, hold.period, [hold.node] if hold.node else [])
             yield replace(wait, operation=hold.operation, resources=resources, blocks_all=False)
 

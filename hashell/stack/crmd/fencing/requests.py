@@ -144,6 +144,8 @@ class Fencing:
         if action.removes_node and action.node.lower() == self.ctx.name.lower():
             self._handle_own_fencing(action.fencing, self.ctx.name, younger=self.began >= since)
             return
+        if request.task == "reboot" and (peer := self.ctx.peers.get(action.node)) and since > peer.reboot_requested:
+            peer.reboot_requested, peer.reboot_confirmed = since, self.ctx.now
         if action.removes_node and self._lost_again(action.node, since):
             self.ctx.log(
                 "warning",

@@ -51,7 +51,11 @@ class Peer:
     when_member: int = 0
     when_online: int = 0
     came: float = 0.0  # when its controller last appeared as a new process, even if it has left since
+    left: float = 0.0  # when its controller last left
+    reboot_requested: float = 0.0  # when this controller requested the node's last successful reboot
+    reboot_confirmed: float = 0.0  # when the fencer reported that reboot
     mark: str = ""  # the identifier that this process sent
+    former_mark: str = ""  # the identifier before `came`; unchanged if the node was only frozen or isolated
     joined_mark: str = ""  # the identifier of the process whose history this controller last accepted as DC
     vanished: float = 0.0  # when its controller left while the node stayed a member, or 0
     fell: bool = False  # a quorate partition continued without it, and its controller has not returned
@@ -197,8 +201,10 @@ class PeerTable:
                 if online:
                     peer.make = peer.feature_set = ""
                     peer.fell = False
+                else:
+                    peer.left = now
                 if online and not (peer.came and peer.node_id in resumed):
-                    peer.came, peer.mark = now, ""
+                    peer.came, peer.former_mark, peer.mark = now, peer.mark, ""
                 peer.takes_orders = False
                 peer.leaving = False
                 peer.vanished = 0.0 if online or not peer.member else now

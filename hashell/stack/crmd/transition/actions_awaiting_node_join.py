@@ -6,6 +6,7 @@ stays open meanwhile, so the cluster does not appear idle. A newer transition ca
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import NamedTuple
 
 from lxml import etree
@@ -18,6 +19,7 @@ from hashell.model.operation.timeouts import Timeouts
 from hashell.model.quorum_loss_tolerance import find_tolerant_resources
 from hashell.model.values.dates import from_epoch
 from hashell.model.values.ids import base_name
+from hashell.stack.crmd.fencing.late_results import estimate_return
 from hashell.stack.crmd.shared_controller_state import Context, Period
 from hashell.stack.crmd.transition.actions_held_on_quorum_loss import find_postponable_actions
 from hashell.stack.crmd.transition.dependent_actions import (
@@ -33,7 +35,7 @@ from hashell.stack.crmd.transition.double_promotion_prevention import (
     unsafe_promotions,
 )
 from hashell.stack.crmd.transition.graph import Action, Transition
-from hashell.stack.crmd.transition.in_flight_actions import InFlightTable, InheritedOperation
+from hashell.stack.crmd.transition.in_flight_actions import FencingRequest, InFlightTable, InheritedOperation
 from hashell.stack.crmd.transition.postponed_stop_actions import find_failed_resources, find_premature_stops
 
 
@@ -52,7 +54,8 @@ class Interlocks:
     """Determines which actions of a transition must be held back because of joining nodes.
 
     An action may have to wait for a node that has not finished joining, or for an operation that was already running
-    when its node joined. After a loss of quorum, stops wait for the lost nodes to rejoin.
+    when its node joined. After a loss of quorum, stops wait for the lost nodes to rejoin. Fencing waits for a node that
+    an earlier request has probably just rebooted.
     """
 
     def __init__(self, context: Context, in_flight: InFlightTable) -> None:
@@ -98,6 +101,11 @@ class Interlocks:
     def dropout_deadline(self) -> float | None:
         """When the stops that are held back for a network dropout are due, or None if there are none."""
         return next((hold.period.deadline for hold in self.current if hold.reason is WaitReason.DROPOUT), None)
+
+    def list_deadlines(self) -> list[float]:
+        """Return the times at which held actions are released without a further event."""
+        timed = (hold for hold in self.current if hold.reason in (WaitReason.DROPOUT, WaitReason.REBOOT))
+        return [*(hold.period.deadline for hold in timed), *(row.period.deadline for row in self.list_inherited())]
 
     def list_inherited(self) -> list[InheritedOperation]:
         """Return the unfinished operations that were already running when their node joined this DC.
@@ -161,7 +169,22 @@ class Interlocks:
         if dropout := self._hold_for_dropout(graph):
             self.current.append(dropout)
             held += [(action, "quorum to return within dropout-tolerance") for action in dropout.actions]
+        for reboot in self._hold_for_reboots(graph):
+            self.current.append(reboot)
+            held += [(action, "the node to return from an earlier fencing") for action in reboot.actions]
         return held
+
+    def _hold_for_reboots(self, graph: Transition) -> Iterator[Hold]:
+        """Yield the fencing actions that wait because their target is probably booting after an earlier fencing.
+
+        The target stays unclean meanwhile, so its resources are recovered only once it has rejoined or been fenced.
+        """
+        requests = [request for request in self._in_flight[FencingRequest].values() if request.task == "reboot"]
+        for action in graph.actions.values():
+            if action.removes_node and action.fencing == "reboot" and (peer := self._ctx.peers.get(action.node)):
+                deadline = estimate_return(peer, (each.period.since for each in requests if each.node == action.node))
+                if deadline > self._ctx.now:
+                    yield Hold(WaitReason.REBOOT, Expiry.FENCE, Period(peer.left, deadline), peer.name, [action])
 
     def _hold_for_dropout(self, graph: Transition) -> Hold | None:
         """Return the actions that wait for quorum to return, or None if there are none.

@@ -111,15 +111,12 @@ class TransitionEngine:
         """Return the seconds until the DC must rerun the scheduler even if no event occurs.
 
         This is normally the cluster recheck interval or the transition's `recheck-by` time. It is shorter if a slow
-        remote connection, or an operation that began before its node joined this DC, times out first, or if
-        `dropout-tolerance` ends first.
+        remote connection times out first, or if held actions are due earlier.
         """
         interval = self.ctx.options.recheck_interval
         due = self.graph.recheck_by - self.ctx.epoch if self.graph.recheck_by else interval
-        timeouts = [row.period.deadline - self.ctx.now for row in self.holds.list_inherited()]
+        timeouts = [max(0.0, deadline - self.ctx.now) for deadline in self.holds.list_deadlines()]
         timeouts += (max(1.0, deadline - self.ctx.now) for deadline in self.slow_remotes.list_deadlines())
-        if (tolerated_until := self.holds.dropout_deadline) is not None:
-            timeouts.append(max(0.0, tolerated_until - self.ctx.now))
         return min((max(1.0, min(due, interval)) if interval else 86400.0, *timeouts))
 
     def handle_join_offered(self) -> None:

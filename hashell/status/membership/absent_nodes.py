@@ -20,6 +20,11 @@ _CAUSES = {
         "corosync status",
         "; allow that traffic in both directions, and check the links with {}",
     ),
+    "joined": (
+        "{node} was outside the membership, but joined while this command ran",
+        "status",
+        "; this report predates that, and {} shows the current state",
+    ),
     "failed": (
         "{node} is up, but its cluster service has failed{detail}",
         "cluster start {node}",
@@ -39,7 +44,7 @@ class Absence:
 
     `cause` is "key" for a different authentication key, or "config" for different Corosync settings. It is "rejected"
     if the node's packets are refused, "blocked" if they do not arrive, or "failed" if its cluster service failed. It is
-    "" if the reason is unknown.
+    "joined" if the node joined during the diagnosis, and "" if the reason is unknown.
     """
 
     node: str

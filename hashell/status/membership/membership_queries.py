@@ -140,6 +140,19 @@ async def _read_membership(settings: NodeSettings) -> Membership:
     return build_membership(config, stats, has_enough_votes=is_enough)
 
 
+async def wait_for_member(settings: NodeSettings, node: str, timeout: float) -> bool:
+    """Return whether a configured node is a member or becomes one within `timeout` seconds.
+
+    The result is False if no membership daemon answers.
+    """
+    with contextlib.suppress(IpcError, CorosyncError, TimeoutError, OSError):
+        async with asyncio.timeout(timeout):
+            while any(each.node == node for each in (await _read_membership(settings)).absent):
+                await asyncio.sleep(0.2)
+            return True
+    return False
+
+
 async def cancel_wait_for_all(settings: NodeSettings) -> None:
     """Cancel Corosync's wait_for_all, so that the partition can gain quorum without the missing nodes.
 

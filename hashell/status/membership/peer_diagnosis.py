@@ -6,6 +6,7 @@ by a firewall.
 
 from __future__ import annotations
 
+import asyncio
 import os
 from pathlib import Path
 from shlex import quote
@@ -17,11 +18,14 @@ from hashell.model.diagnostics import HashellError, printable
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.status.membership.absent_nodes import Absence, Membership
+from hashell.status.membership.membership_queries import wait_for_member
 
 #: Seconds. A node without power delays `status` by this much.
 _TIMEOUT = 2.0
 #: A daemon that has run for fewer seconds may still be joining.
 _JOIN_SECONDS = 10
+#: Seconds by which the membership may trail SSH when the network returns.
+_MERGE_SECONDS = 2.0
 #: Prints one line each: the daemon's age, the key's digest, the unit's last error; then corosync.conf.
 _SCRIPT = """
 echo $(ps -e -o etimes= -o comm= | awk '$2 ~ /^(corosync$|hashelld-member)/ {{print $1; exit}}')
@@ -64,7 +68,11 @@ def inspect_absent_nodes(source: Source, membership: Membership, timeout: float 
             output = host.run("sh -s", script.encode()).stdout.decode(errors="replace")
         except HashellError:
             return known[host.name]
-        return diagnose(known[host.name], output, conf, own_digest)
+        found = diagnose(known[host.name], output, conf, own_digest)
+        # SSH may have waited out a dropout, so only an absence that outlasts the login points to blocked traffic.
+        if found.cause == "blocked" and asyncio.run(wait_for_member(source.settings, host.name, _MERGE_SECONDS)):
+            return Absence(host.name, "joined")
+        return found
 
     hosts = [Host(name, source.settings, seconds=timeout) for name in known]
     return replace(membership, absent=tuple(map_hosts(hosts, inspect)))

@@ -372,6 +372,11 @@ class LiveCluster(Cluster):
         async with self._fencer() as fencer:
             try:
                 outcome = await fencer.fence(node, action, timeout, tolerance=max(0, tolerance))
+                if outcome.no_device and not outcome.reason:
+                    from hashell.client.fencing.unusable_devices import NoUsableDevice, explain_unusable_devices
+
+                    cause, hint = explain_unusable_devices(await self.cib(), node)
+                    raise HashellError(NoUsableDevice(what=f"fencing {node}", reason=cause, hint=hint))
                 ok, reason = outcome.ok, outcome.why
             except IpcError as error:
                 if error.errno != errno.ENOTCONN:

@@ -11,10 +11,13 @@ from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 
+from lxml import etree
+
 from hashell.client.cluster_backend_interface import Cluster
 from hashell.client.cluster_selection import LiveSource
 from hashell.client.diagnostics import NeedsLiveCluster, failed
 from hashell.client.fencing.devices import fencing_of_nodes
+from hashell.client.fencing.unusable_devices import explain_unusable_devices
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.values.durations import milliseconds
@@ -62,15 +65,36 @@ async def plan_unblock(cluster: Cluster, *, is_confirmed: bool = False) -> Unblo
     for peer in membership.absent:
         if peer.is_running:
             message = f"cannot unblock: {peer.describe()[0]}, and it may be running resources"
-            raise failed(message, f"repair the connection, or power {peer.node} off", reason="node-active")
+            repair = f"repair the connection, or power {peer.node} off"
+            raise failed(message, "see `status`" if peer.cause == "joined" else repair, reason="node-active")
     voters = await voters_of(source)
     nodes = tuple(peer.node for peer in membership.absent if peer.node not in voters)
-    # A watchdog proves nothing here: a peer that has quorum keeps feeding it.
-    fenceable = {each.node for each in fencing_of_nodes(await cluster.cib()) if each.is_safe and not each.watchdog}
-    if not is_confirmed and (names := " ".join(node for node in nodes if node not in fenceable)):
-        message = f"cannot unblock: {names} has no fence device, or relies on watchdog fencing"
-        raise failed(message, _CONFIRM.format(names), reason="no-fence-device")
+    if not is_confirmed:
+        require_fence_devices(await cluster.cib(), nodes)
     return UnblockPlan(source, nodes, is_confirmed)
+
+
+def require_fence_devices(root: etree._Element, nodes: tuple[str, ...]) -> None:
+    """Raise HashellError with the causes unless the CIB provides fencing that proves each of the nodes to be down."""
+    fencing = {each.node: each for each in fencing_of_nodes(root)}
+    causes, remedies = [], []
+    for node in nodes:
+        if node not in fencing:
+            causes.append(f"{node} is not in the CIB, so its fence devices are unknown")
+        elif fencing[node].watchdog:  # a peer that has quorum keeps feeding it
+            causes.append(f"fencing of {node} may rely on its watchdog, which does not prove that it is down")
+        elif not fencing[node].is_safe:
+            cause, remedy = explain_unusable_devices(root, node)
+            causes.append(f"{node} cannot be fenced, because {cause}")
+            remedies.append(remedy)
+    if causes:
+        raise failed(f"cannot unblock: {'; '.join(causes)}", _advise(remedies, nodes), reason="no-fence-device")
+
+
+def _advise(remedies: list[str], nodes: tuple[str, ...]) -> str:
+    """Return a hint with the remedies for fencing, and manual confirmation of the nodes as the alternative."""
+    repair, confirm = "; ".join(dict.fromkeys(remedies)), _CONFIRM.format(" ".join(nodes))
+    return f"{repair}; or {confirm}" if repair else confirm
 
 
 async def unblock(cluster: Cluster, plan: UnblockPlan, report: Callable[[str], None]) -> None:
@@ -118,7 +142,7 @@ async def _fence(cluster: Cluster, node: str) -> None:
         await cluster.fence(node, action, (milliseconds(query.option("stonith-timeout")) or 0) / 1000 or _TIMEOUT)
     except HashellError as error:
         message = f"{error.diagnostics[0].text()}; nothing was started"
-        raise failed(message, _CONFIRM.format(node), reason="fencing-failed") from None
+        raise failed(message, _advise([error.diagnostics[0].remedy()], (node,)), reason="fencing-failed") from None
 
 
 async def _wait_until(

@@ -112,7 +112,7 @@ REASONS: dict[str, dict[str, str]] = {
         "timed-out": "The operation did not finish in time",
     },
     "Fencing": {
-        "no-fence-device": "No fence device is configured",
+        "no-fence-device": "No usable fence device is configured",
         "fencing-failed": "The node could not be fenced",
         "fencing-result-unknown": "The fencer was lost before it reported the result",
         "no-watchdog": "The host has no usable watchdog",

@@ -124,6 +124,26 @@ class Loss:
                 total, since, where = total + step.after - since, step.after, step.who
         return total
 
+    def find_stops_after_dropout(self) -> list[Step]:
+        """Return the stops of resources that stayed on a lost but unfenced node until after quorum was lost.
+
+        Their downtime still counts from the loss of the node: the logs do not show whether clients could reach them.
+        """
+        isolated: set[str] = set()
+        seen: set[str] = set()
+        stops, was_quorum_lost = [], False
+        for step in self.steps:
+            was_quorum_lost |= step.event is Stage.NO_QUORUM
+            if step.event is Stage.FORMED:
+                isolated.update(step.about.split(NAME_SEPARATOR))
+            elif step.event in (Stage.FENCED, Stage.CONFIRMED):
+                isolated.discard(step.about)
+            elif step.event in (*_UP, Stage.STOPPED) and step.about not in seen:
+                seen.add(step.about)
+                if step.event is Stage.STOPPED and was_quorum_lost and step.who in isolated:
+                    stops.append(step)
+        return stops
+
     def find_quorum_loss(self) -> Step | None:
         """Return the failover timeline step at which the cluster lost quorum.
 

@@ -97,10 +97,25 @@ def _describe_quorum_loss(loss: Loss) -> str:
     return f"{text} and returned after {loss.quorum_returned:.2f} s{effect}"
 
 
+def _describe_late_stops(loss: Loss, up: Sequence[Step]) -> str:
+    """Explain that the downtime includes time before the resources were stopped, or return "" if it does not."""
+    recovered = {step.about for step in up}
+    stops = [step for step in loss.find_stops_after_dropout() if step.about in recovered]
+    if not stops:
+        return ""
+    names = _join_names([step.about for step in stops])
+    return (
+        f"downtime counts from the loss of contact; {names} stopped only after {stops[0].after:.2f} s"
+        f"{' or later' if len(stops) > 1 else ''}, but clients may have been cut off before that"
+    )
+
+
 def _lines(loss: Loss, resources: Collection[str]) -> list[str]:
     up = loss.taken_over(resources)
     end = up[-1].after if up else 0.0
     lines = [_headline(loss, up), ""]
+    if late := _describe_late_stops(loss, up):
+        lines.insert(1, late)
     if quorum := _describe_quorum_loss(loss):
         lines.insert(1, quorum)
     if loss.cause:

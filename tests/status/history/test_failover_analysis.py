@@ -309,6 +309,19 @@ def test_a_dropout_is_not_reported_as_tolerated_if_a_log_is_missing() -> None:
     assert "were lost" in _summarize_dropout(without="node3")[0]
 
 
+@pytest.mark.parametrize("node", NAMES.nodes.values())
+@pytest.mark.parametrize("returned", ["45:06", "45:12"])
+def test_downtime_of_a_long_dropout_is_distinguished_from_the_stop(node: str, returned: str) -> None:
+    whole = [("40:00", f"node{n}", "A new membership (1.9) was formed. Members joined: 3") for n in (1, 2, 3)]
+    split = [(returned if at == "45:02" else at, who, text) for at, who, text in _split("1", "2", "3")]
+    stop = ("45:07", node, f"result of a_stop_0 on {node}: rc=0 status=0")
+    start = ("45:14", node, f"result of a_start_0 on {node}: rc=0 status=0")
+    loss = only(_said(*whole, *split, stop, start))
+    headline, note = render_timeline(loss, "text").splitlines()[:2]
+    assert headline.startswith("a was down for 14.30 s") and "a stopped only after 7.30 s" in note
+    assert "stopped only" not in render_timeline(loss, "text", ["other"])
+
+
 def test_what_each_of_them_did_is_told() -> None:
     whole = [("40:00", f"node{n}", "A new membership (1.9) was formed. Members joined: 3") for n in (1, 2, 3)]
     for first, second in (("node1", "node2"), ("node2", "node1"), ("node3", "node1")):

@@ -152,6 +152,36 @@ def test_a_node_that_boots_faster_than_its_device_acts_is_fenced_once(layout, bo
     assert stage.cluster.judge.fencings == {stage.victim.name: 1} and not stage.scenario.amiss()
 
 
+def test_a_boot_that_outlasts_the_wait_lengthens_the_next_wait() -> None:
+    stage = Stage(ClusterScenario(1, rounds=0))
+    crash_and_outrun_the_device(stage)
+    stage.cluster.power.boot_time = (25.0, 25.0)
+    stage.net.run(110.0)
+    assert stage.cluster.judge.fencings == {stage.victim.name: 2} and not stage.scenario.amiss()
+
+
+def test_a_loss_well_after_a_late_result_is_fenced_at_once() -> None:
+    stage = Stage(ClusterScenario(1, rounds=0))
+    stage.cluster.power.untold = []
+    stage.fail_stop()
+    stage.serves_again(boot=5.0)
+    stage.cluster.power.tell()
+    stage.net.run(10.0)
+    stage.victim.power_off()
+    assert stage.net.run_until(lambda: stage.cluster.judge.fencings[stage.victim.name] == 2, 6.0)
+
+
+def test_manual_fencing_ends_the_wait_for_a_reboot() -> None:
+    stage = Stage(ClusterScenario(1, rounds=0))
+    crash_and_outrun_the_device(stage, boot=20.0)
+    stage.cluster.power.wrecks.append(stage.victim)
+    assert stage.net.run_until(lambda: not stage.victim.up, 20)
+    stage.cluster.power.delay = 0.0
+    stage.net.run(4.0)
+    stage.cluster.fence(stage.victim, stage.others[0])
+    assert stage.net.run_until(lambda: bool(stage.cluster.holders("a")), 5.0)
+
+
 def test_a_node_that_does_not_return_from_a_late_reboot_is_fenced_before_its_resources_move() -> None:
     stage = Stage(ClusterScenario(1, rounds=0))
     crash_and_outrun_the_device(stage)

@@ -24,6 +24,7 @@ from dataclasses import replace
 from lxml import etree
 
 from hashell.model.cib.feature_set import TRANSACTIONS, feature_set_in_patch, is_feature_set_at_least
+from hashell.model.node_loss_timeouts import RingTiming
 from hashell.model.operation import Operation
 from hashell.model.operation.failure_records import find_new_failures, read_failure
 from hashell.model.values.scalars import integer_of
@@ -158,6 +159,10 @@ class Controller(StateMachine):
         self.ctx.peers.set_node_list(nodes)
         self._shorten_wait()
         return self._finish()
+
+    def set_timing(self, timing: RingTiming) -> None:
+        """Record the membership protocol's current timeouts."""
+        self.ctx.loss_detection = timing.detection
 
     def quorum(self, quorate: bool, ring_id: str, members: Sequence[Member], now: float) -> list[Effect]:
         """Handle a membership update from the quorum service. An empty first update is ignored."""

@@ -42,6 +42,7 @@ from hashell.stack.wire.access import permission_rules as access
 from hashell.stack.wire.access.permission_rules import Verdict
 from hashell.stack.wire.access.request_authorization import Gate
 from hashell.stack.wire.cib.permissions import AclChecker
+from hashell.stack.wire.corosync.membership_timeouts import TimingTracker
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.lrmd.alerts import Alerter
 from hashell.stack.wire.lrmd.client import LrmdError
@@ -105,7 +106,8 @@ class ControllerDaemon(Daemon[Controller]):
         self.attributes = self.own(AttributesConnection(settings))
         self.own(alerter)
         self.leases = self.own(LeaseConnection(settings, self._make_callback(lambda core: core.lease)))
-        self.join("crmd", on_quorum=self._quorum, auto_reap=False)
+        self._timing = self.own(TimingTracker(settings))
+        self.join("crmd", on_quorum=self._quorum, auto_reap=False, before_joining=self._timing.connect)
         self.actions |= self._build_connection_handlers()
         self.actions |= {
             fx.InvokeScheduler: lambda asked: (unhurried if asked.unhurried else scheduler).invoke(
@@ -173,7 +175,7 @@ class ControllerDaemon(Daemon[Controller]):
         await self.cib_manager.connect(_CONNECT_WAIT)
         await self.executor.connect(_CONNECT_WAIT)
         await self.link.connect()
-        self._pulse.set_token_timeout(await self.link.token_timeout())
+        self._pulse.set_token_timeout(self._timing.current.token)
         self.perform(self.core.start(self.now(), await self.executor.registered()))
         if self.settings.leaves:
             self.core.startup.inherit()
@@ -215,7 +217,7 @@ class ControllerDaemon(Daemon[Controller]):
         cores = os.cpu_count() or 1
         while True:
             await asyncio.sleep(_LOAD_PERIOD)
-            self._pulse.set_token_timeout(await self.link.token_timeout())  # it can change at run time
+            self._pulse.set_token_timeout(self._timing.current.token)  # it can change at run time
             options = self.core.ctx.options
             mode = int(load_mode(os.getloadavg()[0], 0.0, cores, options.load_threshold))
             self.perform(self.core.load(mode, options.node_action_limit or 2 * cores, self.now()))
@@ -281,6 +283,7 @@ class ControllerDaemon(Daemon[Controller]):
 
     def _quorum(self, quorate: bool, ring_id: int, members: list[int]) -> None:
         names = [(node_id, self.link.peers.name_of(node_id) or f"node{node_id}") for node_id in members]
+        self.core.set_timing(self._timing.current)
         self.perform(self.core.quorum(quorate, str(ring_id), names, self.now()))
         self.leases.read(node_id for node_id in self.link.nodes if node_id not in members)
 

@@ -75,6 +75,7 @@ class Context:
         self.had_quorum = False
         self.quorum_grace = QuorumGrace()
         self.ring_id = ""
+        self.loss_detection = 0.0  # the most seconds until the membership reports a lost node
         self.silent: frozenset[int] = frozenset()  # lost nodes whose fencing lease has expired
         self.leases = False  # the membership daemon grants fencing leases
         self.questions = SchedulerInputPreparer()

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.model.exit_codes import ExitCode
+from hashell.model.node_loss_timeouts import RingTiming
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent_data_types import AgentId
 from hashell.stack.crmd import state_machine_outputs as fx
@@ -154,6 +155,9 @@ class ControllerProcess(Process):
 
     def _quorum(self, quorate: bool, ring: int, members: tuple[int, ...]) -> None:
         names = [(node_id, self.link.peers.name_of(node_id)) for node_id in members]
+        if self.node.ring_is_up:
+            totem = self.world.net.node(self.node.id).timing
+            self.core.set_timing(RingTiming(totem.token, totem.consensus, totem.hold))
         self.perform(self.core.quorum(quorate, str(ring), names, self.now()))
         self.leases.read(frozenset(self.world.nodes) - set(members))
 

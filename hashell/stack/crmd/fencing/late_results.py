@@ -7,7 +7,6 @@ docs/reference/daemons.md 5.4.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from typing import NamedTuple
 
 from lxml import etree
@@ -21,10 +20,6 @@ from hashell.stack.wire.stonithd.messages import ASKED_SINCE, BACK_SINCE, CAME_S
 _SKEW = 2.0
 # Maximum rounding error of the fencer's timestamp, in seconds.
 _ROUNDED = 1.0
-# Seconds after a reboot within which the node's loss is noticed, with token timeouts of up to 30 s.
-_LOSS_DETECTION = 70.0
-# Seconds by which a boot may take longer than the previous one.
-_BOOT_MARGIN = 10.0
 
 
 class FencingTiming(NamedTuple):
@@ -60,18 +55,3 @@ class FencingTiming(NamedTuple):
             return False
         margin = _ROUNDED if isinstance(node, RemoteNode) else -_SKEW
         return max(began, node.came if node else 0.0) >= self.back_since + margin
-
-
-def estimate_return(peer: Peer, pending: Iterable[float]) -> float:
-    """Return the time by which a lost node should be back if a late reboot caused its loss, or 0 if none can have.
-
-    A node that boots faster than its fence device acts rejoins first and is then rebooted. Fencing it for that loss
-    would repeat the sequence indefinitely. `pending` holds the times of the unanswered requests to reboot the node.
-    """
-    is_recent = peer.left < peer.reboot_confirmed + _LOSS_DETECTION
-    confirmed = peer.reboot_requested if is_recent and peer.came < peer.reboot_confirmed else 0.0
-    requested = max((confirmed, *pending))
-    has_booted = 0 < requested <= peer.came and (not peer.mark or peer.mark != peer.former_mark)
-    if peer.online or not has_booted:
-        return 0.0
-    return peer.left + (peer.came - requested) + _BOOT_MARGIN

@@ -52,6 +52,7 @@ class Peer:
     when_online: int = 0
     came: float = 0.0  # when its controller last appeared as a new process, even if it has left since
     left: float = 0.0  # when its controller last left
+    absence: float = 0.0  # seconds for which its controller was gone before it last returned
     reboot_requested: float = 0.0  # when this controller requested the node's last successful reboot
     reboot_confirmed: float = 0.0  # when the fencer reported that reboot
     mark: str = ""  # the identifier that this process sent
@@ -201,6 +202,7 @@ class PeerTable:
                 if online:
                     peer.make = peer.feature_set = ""
                     peer.fell = False
+                    peer.absence = now - peer.left if peer.left else 0.0
                 else:
                     peer.left = now
                 if online and not (peer.came and peer.node_id in resumed):
@@ -223,7 +225,7 @@ def update_peer_from_message(peer: Peer, message: etree._Element, now: float) ->
         peer.make, peer.feature_set = message.get(MAKE) or THEIRS, message.get("version", "")
     if message.get("crm_task") in MARKED and (mark := message.get(MARK)):
         if peer.mark not in ("", mark):
-            peer.came = now
+            peer.came, peer.absence = now, 0.0
         peer.mark = mark
 
 

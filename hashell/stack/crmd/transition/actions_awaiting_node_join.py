@@ -19,7 +19,6 @@ from hashell.model.operation.timeouts import Timeouts
 from hashell.model.quorum_loss_tolerance import find_tolerant_resources
 from hashell.model.values.dates import from_epoch
 from hashell.model.values.ids import base_name
-from hashell.stack.crmd.fencing.late_results import estimate_return
 from hashell.stack.crmd.shared_controller_state import Context, Period
 from hashell.stack.crmd.transition.actions_held_on_quorum_loss import find_postponable_actions
 from hashell.stack.crmd.transition.dependent_actions import (
@@ -34,6 +33,7 @@ from hashell.stack.crmd.transition.double_promotion_prevention import (
     probe_first,
     unsafe_promotions,
 )
+from hashell.stack.crmd.transition.fencing_loop_prevention import estimate_return
 from hashell.stack.crmd.transition.graph import Action, Transition
 from hashell.stack.crmd.transition.in_flight_actions import FencingRequest, InFlightTable, InheritedOperation
 from hashell.stack.crmd.transition.postponed_stop_actions import find_failed_resources, find_premature_stops
@@ -182,7 +182,8 @@ class Interlocks:
         requests = [request for request in self._in_flight[FencingRequest].values() if request.task == "reboot"]
         for action in graph.actions.values():
             if action.removes_node and action.fencing == "reboot" and (peer := self._ctx.peers.get(action.node)):
-                deadline = estimate_return(peer, (each.period.since for each in requests if each.node == action.node))
+                pending = (request.period.since for request in requests if request.node == action.node)
+                deadline = estimate_return(peer, pending, self._ctx.loss_detection)
                 if deadline > self._ctx.now:
                     yield Hold(WaitReason.REBOOT, Expiry.FENCE, Period(peer.left, deadline), peer.name, [action])
 

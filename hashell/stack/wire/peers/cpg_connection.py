@@ -106,10 +106,6 @@ class ClusterLink:
     def connected(self) -> bool:
         return self._up
 
-    async def token_timeout(self) -> float:
-        """Return the runtime token timeout in seconds, or 0 if it is unavailable."""
-        return await self._list.token_timeout() if self._list else 0.0
-
     # -- connecting ---------------------------------------------------------------------------------------
 
     async def connect(self, unless: asyncio.Event | None = None) -> bool:

@@ -11,7 +11,6 @@ from typing import ClassVar
 
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.model.values.scalars import integer
 from hashell.settings import NodeSettings
 from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.wire.corosync import cmap
@@ -61,13 +60,6 @@ class NodeList:
         await self._cmap.connect()
         await self._cmap.track("nodelist.", _ALL)
         return await read_nodes(self._cmap), str(await self._cmap.get("totem.cluster_name") or "")
-
-    async def token_timeout(self) -> float:
-        """Return the runtime token timeout in seconds, or 0 if it is unavailable."""
-        try:
-            return integer(str(await self._cmap.get("runtime.config.totem.token"))) / 1000
-        except (IpcError, CorosyncError, CodecError, TimeoutError):
-            return 0.0
 
     async def close(self) -> None:
         await self._tasks.cancel()

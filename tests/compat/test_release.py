@@ -20,7 +20,11 @@ from hashell.shell.command_options import FORM
 from tests.hashellcommand import CIB, Result
 from tests.status.clusters import cluster
 
-RELEASES = {"1.0.0": "18083fb83af5cd20f9341619ed841d2b2401cc20", "1.1.0": "ba27750bc9022542abbf2b4302fd610d6dcf87b3"}
+RELEASES = {
+    "1.0.0": "18083fb83af5cd20f9341619ed841d2b2401cc20",
+    "1.1.0": "ba27750bc9022542abbf2b4302fd610d6dcf87b3",
+    "1.2.0": "c6de33d69433003bf5b8a0f4317ec8ff468987ff",
+}
 REPO = Path(__file__).resolve().parents[2]
 
 ON_FILE = """\

@@ -8,7 +8,7 @@ from typing import Any
 
 from hashell.model.values.dates import format_local_time
 from hashell.status.dashboard.recent_fencing import describe_failure
-from hashell.status.history.failover_analysis import NAME_SEPARATOR, RING, Loss, Stage, Step
+from hashell.status.history.failover_model import NAME_SEPARATOR, RING, Loss, Stage, Step
 
 _WIDTH = 24  # width in columns of the time axis, which ends when the last resource is up
 

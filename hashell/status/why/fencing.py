@@ -9,7 +9,8 @@ from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.values.dates import format_local_time
 from hashell.model.values.ids import base_name
-from hashell.status.history.failover_analysis import NAME_SEPARATOR, Loss, Stage, fencing_seconds, find_losses
+from hashell.status.history.failover_analysis import fencing_seconds, find_losses
+from hashell.status.history.failover_model import NAME_SEPARATOR, Loss, Stage
 from hashell.status.history.history_files import read_input
 from hashell.status.history.node_and_resource_names import Names
 from hashell.status.simulation.resource_impact_text import format_name_list

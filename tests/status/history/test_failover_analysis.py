@@ -12,7 +12,8 @@ import pytest
 
 from hashell.model.values.dates import format_local_time
 from hashell.status.history.cluster_events import merge_cluster_events
-from hashell.status.history.failover_analysis import Loss, Stage, find_losses
+from hashell.status.history.failover_analysis import find_losses
+from hashell.status.history.failover_model import Loss, Stage
 from hashell.status.history.failover_timeline import render_timeline
 from hashell.status.history.log_parser import Clock, LogLine, read_lines
 from hashell.status.history.node_and_resource_names import Names

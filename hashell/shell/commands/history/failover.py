@@ -6,7 +6,8 @@ from hashell.client.diagnostics import failed
 from hashell.model.cib.node_kinds import remote_nodes
 from hashell.shell.commands.history_logs import describe_period, resolve_log_names, session_records
 from hashell.shell.session import Session
-from hashell.status.history.failover_analysis import Loss, find_losses
+from hashell.status.history.failover_analysis import find_losses
+from hashell.status.history.failover_model import Loss
 from hashell.status.history.failover_timeline import render_timeline
 from hashell.status.history.history_files import Records, read_input
 from hashell.status.history.node_and_resource_names import Names

@@ -1,0 +1,148 @@
+"""Data classes for a past failover: its steps, and the downtime that follows from them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from enum import StrEnum
+
+from hashell.lightclass import dataclass, field
+from hashell.model.cluster_log_events import Event
+
+RING = "ring"  # the actor shown for cluster-wide steps
+NAME_SEPARATOR = ", "  #: between the names of several nodes
+
+
+class Stage(StrEnum):
+    """The stages of a failover, as `history failover` names them."""
+
+    LAST = "last-token"
+    MISSED = "missed"
+    FORMED = "new-ring"
+    SILENT = "silent"
+    TOLD = "told"
+    NO_QUORUM = "quorum-lost"
+    DC = "elected"
+    ORDERED = "standing-orders"
+    DECIDED = "decided"
+    STARTED = "started"
+    PROMOTED = "promoted"
+    STOPPED = "stopped"
+    FAILED = "failed"
+    CONDEMNED = "fencing-asked"
+    FENCED = "fenced"
+    NOT_FENCED = "fencing-failed"
+    SPARED = "fencing-dropped"
+    CONFIRMED = "confirmed-off"
+    BACK = "back"
+
+
+UP_STAGES = (Stage.STARTED, Stage.PROMOTED)
+
+
+@dataclass(frozen=True, slots=True)
+class Step:
+    """One event in a failover timeline.
+
+    `after` is the seconds since the first lost node was last seen. `about` names the affected resources or nodes.
+    """
+
+    after: float
+    who: str
+    event: Stage
+    about: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Loss:
+    """An outage in which one or more nodes left the cluster uncleanly in quick succession.
+
+    `when` is the time at which the first lost node was last seen, in epoch seconds. `unheard` lists the surviving or
+    rejoined nodes whose logs were not available for the analysis.
+    """
+
+    nodes: tuple[str, ...]
+    when: float
+    steps: tuple[Step, ...]
+    unheard: tuple[str, ...] = ()
+    homes: Mapping[str, str] = field(default_factory=dict)  # the lost node that each resource ran on, if known
+    cause: Event | None = None  #: the failed operation for which one of the nodes was fenced
+    quorum_returned: float | None = None  #: seconds after `when`, if quorum was lost and has returned
+    is_tolerated: bool = False  #: all nodes' logs show that they rejoined, and nothing was stopped, started or fenced
+
+    def find_last_seen_time(self, node: str) -> float:
+        """Return when a lost node was last seen, in epoch seconds."""
+        signs = (step for step in self.steps if step.event in (Stage.LAST, Stage.FORMED))
+        return self.when + next((step.after for step in signs if node in step.about.split(NAME_SEPARATOR)), 0.0)
+
+    def taken_over(self, resources: Collection[str] = ()) -> list[Step]:
+        """Return the failover steps that started or promoted a resource, optionally only for `resources`.
+
+        Steps on nodes that were themselves lost later are omitted.
+        """
+        gone = {
+            name: step.after
+            for step in self.steps
+            if step.event is Stage.FORMED
+            for name in step.about.split(NAME_SEPARATOR)
+        }
+        up = [step for step in self.steps if step.event in UP_STAGES]
+        up = [step for step in up if step.after > gone.get(step.who, 0.0) or step.who not in gone]
+        return [step for step in up if not resources or step.about in resources]
+
+    def downtime(self, resource: str) -> float:
+        """Return the total downtime in seconds of a resource that failed over one or more times."""
+        up = (step.who for step in self.steps if step.event in (*UP_STAGES, Stage.STOPPED) and step.about == resource)
+        # A resource that restarted on its original node was down since that node was lost.
+        total, since, where = 0.0, 0.0, self.homes.get(resource) or next(up, "")
+        for step in self.steps:
+            if (
+                step.event in (Stage.LAST, Stage.FORMED)
+                and where in step.about.split(NAME_SEPARATOR)
+                or step.event is Stage.STOPPED
+                and (step.about, step.who) == (resource, where)
+            ):
+                since, where = step.after, ""
+            elif step.event in UP_STAGES and step.about == resource:
+                total, since, where = total + step.after - since, step.after, step.who
+        return total
+
+    def find_stops_after_dropout(self) -> list[Step]:
+        """Return the stops of resources that stayed on a lost but unfenced node until after quorum was lost.
+
+        Their downtime still counts from the loss of the node: the logs do not show whether clients could reach them.
+        """
+        isolated: set[str] = set()
+        seen: set[str] = set()
+        stops, was_quorum_lost = [], False
+        for step in self.steps:
+            was_quorum_lost |= step.event is Stage.NO_QUORUM
+            if step.event is Stage.FORMED:
+                isolated.update(step.about.split(NAME_SEPARATOR))
+            elif step.event in (Stage.FENCED, Stage.CONFIRMED):
+                isolated.discard(step.about)
+            elif step.event in (*UP_STAGES, Stage.STOPPED) and step.about not in seen:
+                seen.add(step.about)
+                if step.event is Stage.STOPPED and was_quorum_lost and step.who in isolated:
+                    stops.append(step)
+        return stops
+
+    def find_quorum_loss(self) -> Step | None:
+        """Return the failover timeline step at which the cluster lost quorum.
+
+        Return None if quorum was never lost, or if a resource was started or promoted afterwards.
+        """
+        last = next((step for step in reversed(self.steps) if step.event in (*UP_STAGES, Stage.NO_QUORUM)), None)
+        return last if last is not None and last.event is Stage.NO_QUORUM else None
+
+    def list_confirmation_methods(self) -> list[str]:
+        """Return how the cluster made sure that the lost nodes had stopped serving: "lease", "fencing" or both.
+
+        "lease" means that the fencing leases of all lost nodes expired, and "fencing" that all were fenced. The list is
+        empty if neither is true.
+        """
+        silent = {
+            name for step in self.steps if step.event is Stage.SILENT for name in step.about.split(NAME_SEPARATOR)
+        }
+        fenced = {step.about for step in self.steps if step.event is Stage.FENCED}
+        found = {"lease": silent, "fencing": fenced}
+        return [name for name, nodes in found.items() if set(self.nodes) <= nodes]

@@ -1,0 +1,136 @@
+"""Converts the log lines of a failover into the steps of its timeline."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+
+from hashell.model.cluster_log_events import EventId
+from hashell.status.history.failover_model import NAME_SEPARATOR, RING, UP_STAGES, Stage, Step
+from hashell.status.history.log_parser import LogLine
+from hashell.status.history.membership_changes import CLOCK_TOLERANCE, LONGEST_FAILOVER, read_joined, read_ring
+from hashell.status.history.node_and_resource_names import Names
+
+#: The stage that an event marks, and the field that names its subject.
+_RING_STAGES = {
+    EventId.LEASE_EXPIRED: (Stage.SILENT, "node_ids"),
+    EventId.MEMBERSHIP_FORMED: (Stage.BACK, "joined"),
+    EventId.SYNCHRONIZED: (Stage.TOLD, ""),
+}
+_NODE_STAGES = {
+    EventId.QUORUM_LOST: (Stage.NO_QUORUM, ""),
+    EventId.DC_ELECTED: (Stage.DC, ""),
+    EventId.FAILOVER_STARTED: (Stage.ORDERED, "resources"),
+    EventId.TRANSITION_STARTED: (Stage.DECIDED, ""),
+    EventId.FENCING_REQUESTED: (Stage.CONDEMNED, "node"),
+    EventId.FENCING_SUCCEEDED: (Stage.FENCED, "node"),
+    EventId.FENCING_CANCELLED: (Stage.SPARED, "node"),
+    EventId.FENCING_CONFIRMED: (Stage.CONFIRMED, "node"),
+    EventId.FENCING_FAILED: (Stage.NOT_FENCED, "node"),
+}
+_OPERATION_STAGES = {
+    ("start", "ok"): Stage.STARTED,
+    ("promote", "ok"): Stage.PROMOTED,
+    ("stop", "ok"): Stage.STOPPED,
+    ("start", "failed"): Stage.FAILED,
+    ("promote", "failed"): Stage.FAILED,
+}
+#: All nodes log these, and the first one counts.
+_ONCE = (
+    Stage.SILENT, Stage.TOLD, Stage.BACK, Stage.NO_QUORUM, Stage.FENCED, Stage.NOT_FENCED, Stage.CONFIRMED,
+    Stage.SPARED,
+)  # fmt: skip
+
+
+def drop_unrelated_steps(steps: list[Step], names: Names) -> list[Step]:
+    """Return a failover timeline without the resource starts and stops that the failover did not cause.
+
+    A start is removed if it was already in progress. The start of a clone instance is also removed if it does not
+    replace a lost instance. A stop is removed if the timeline has no start of the same resource.
+    """
+    decided = next((step.after for step in steps if step.event is Stage.DECIDED), -math.inf) + CLOCK_TOLERANCE
+    ordered = {name for step in steps if step.event is Stage.ORDERED for name in step.about.split(NAME_SEPARATOR)}
+    lost = {name: s.after for s in reversed(steps) if s.event is Stage.FORMED for name in s.about.split(NAME_SEPARATOR)}
+
+    def is_other(step: Step) -> bool:
+        if step.event is Stage.STARTED and step.about in names.copied and step.after > lost.get(step.who, math.inf):
+            return True
+        there = step.about in names.running.get(step.who, ()) and step.about not in ordered
+        return step.event is Stage.STARTED and there and (step.after < decided or step.about in names.copied)
+
+    steps = [step for step in steps if not is_other(step)]
+    up = {step.about for step in steps if step.event is Stage.STARTED} - names.copied
+    return [step for step in steps if step.event is not Stage.STOPPED or step.about in up]
+
+
+def read_steps_after_rejoin(
+    lines: list[LogLine],
+    moments: list[tuple[float, LogLine]],
+    loss: tuple[str, float, float],
+    begin: float,
+    known: list[Step],
+    names: Names,
+) -> list[Step]:
+    """Return failover timeline entries for resources that recovered only on the lost node, after it rejoined.
+
+    These starts and promotions appear only in that node's own log. `loss` is (node name, time of the loss, time at
+    which recovery ended).
+    """
+    node, lost, rest = loss
+    back = (
+        (when, read_ring(line)) for when, line in moments if when >= lost and node in names.of_ids(read_joined(line))
+    )
+    since, ring = next(back, (math.inf, ""))
+    own = [line for line in lines if line.node == node]
+    formed = next((line.when for line in own if ring and read_ring(line) == ring), since)
+    ahead = formed - since if abs(formed - since) > CLOCK_TOLERANCE else 0.0
+    had: dict[str, bool] = {}
+    steps: dict[tuple[Stage, str], Step] = {}
+    elsewhere = {step.about for step in known if step.event in UP_STAGES and step.after > lost - begin}
+    elsewhere |= {
+        name for when, line in moments if when >= since and line.node != node for name, _ in read_start_or_stop(line)
+    }
+    for line in own:
+        when = line.when - ahead
+        if when < lost:
+            had.update((name, task == "start") for name, task in read_start_or_stop(line))
+        elif since <= when < lost + LONGEST_FAILOVER and (step := _step(line, when - begin, set(), names)) is not None:
+            is_its = step.event is Stage.PROMOTED or (step.event is Stage.STARTED and step.about not in names.copied)
+            if is_its and step.about not in elsewhere and (when <= rest or had.get(step.about)):
+                steps.setdefault((step.event, step.about), step)
+    return list(steps.values())
+
+
+def read_start_or_stop(line: LogLine) -> list[tuple[str, str]]:
+    """Return [(resource, action)] if a log line reports the result of a resource start or stop, else []."""
+    result = line.match(EventId.OPERATION_RESULT)
+    return [(result["resource"], result["action"])] if result and result["action"] in ("start", "stop") else []
+
+
+def read_steps(moments: list[tuple[float, LogLine]], begin: float, lost: set[str], names: Names) -> Iterator[Step]:
+    """Yield the failover steps between one membership change and the next."""
+    seen: set[tuple[Stage, str]] = set()
+    for when, line in moments:
+        step = _step(line, when - begin, lost, names)
+        if step is None or (step.event in _ONCE and (step.event, step.about) in seen):
+            continue
+        if step.event is not Stage.TOLD or (Stage.SILENT, "") not in seen:
+            yield step
+        seen |= {(step.event, step.about), (step.event, "")}
+        if step.event is Stage.CONDEMNED:
+            seen.discard((Stage.NOT_FENCED, step.about))
+
+
+def _step(line: LogLine, after: float, lost: set[str], names: Names) -> Step | None:
+    event = line.event
+    if event is None or event["actions"] == "0" or event["action"] == "on":
+        return None
+    if event.id in _RING_STAGES:
+        stage, subject = _RING_STAGES[event.id]
+        about = NAME_SEPARATOR.join(name for name in names.of_ids(event[subject]) if name in lost)
+        return Step(after, RING, stage, about) if about or not subject else None
+    if event.id in _NODE_STAGES:
+        stage, subject = _NODE_STAGES[event.id]
+        return Step(after, event["executor"] or line.node, stage, NAME_SEPARATOR.join(event[subject].split()))
+    reached = _OPERATION_STAGES.get((event["action"], event["outcome"]))
+    return Step(after, line.node, reached, event.subject) if reached and event.subject not in names.devices else None

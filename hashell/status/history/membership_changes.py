@@ -1,0 +1,166 @@
+"""Finds the logged membership changes that lost nodes, and determines which side of a split was cut off."""
+
+from __future__ import annotations
+
+import math
+
+from hashell.lightclass import dataclass, field
+from hashell.model.cluster_log_events import EventId
+from hashell.model.values.scalars import integer
+from hashell.status.history.log_parser import LogLine
+from hashell.status.history.node_and_resource_names import Names
+
+# Clock skew in seconds above which a node's timestamps are corrected.
+CLOCK_TOLERANCE = 0.1
+# Maximum seconds from token loss to the new membership.
+FORMING_SECONDS = 60.0
+# Maximum seconds until a controller is notified of a new membership.
+NOTIFY_SECONDS = 1.0
+# Maximum duration of a failover in seconds; later events are unrelated.
+LONGEST_FAILOVER = 600.0
+QUORUM_EVENTS = (EventId.QUORUM_GAINED, EventId.QUORUM_LOST)
+
+
+def read_ring(line: LogLine) -> str:
+    return line.field(EventId.MEMBERSHIP_FORMED, "ring")
+
+
+def read_joined(line: LogLine) -> str:
+    return line.field(EventId.MEMBERSHIP_FORMED, "joined")
+
+
+def read_fenced(line: LogLine) -> str:
+    """Return the node that a line reports as fenced, by a device or by manual confirmation."""
+    event = line.match(EventId.FENCING_SUCCEEDED, EventId.FENCING_CONFIRMED)
+    return event["node"] if event and event["action"] != "on" else ""
+
+
+@dataclass
+class Ring:
+    """A membership formed after nodes failed without sending a leave message."""
+
+    name: str
+    ids: str  # the ids of the failed nodes
+    before: str  # the ring id of the previous membership; "" if unknown
+    formed: dict[str, float] = field(default_factory=dict)  # formation time by each member's clock
+    quorate: bool = True  # as last logged by a member
+
+    @property
+    def when(self) -> float:
+        """The time at which this membership formed: the median of the times that its members logged."""
+        return sorted(self.formed.values())[(len(self.formed) - 1) // 2]
+
+
+def find_rings(lines: list[LogLine], names: Names) -> list[Ring]:
+    """Return the memberships that the surviving nodes formed after each node loss, oldest first."""
+    seen = sorted(_rings(lines, {*names.voters.values()}), key=lambda ring: ring.when)
+
+    def is_own_view(ring: Ring) -> bool:
+        return any(_is_isolated_side(ring, other, lines, names) for other in seen) or _was_isolated(ring, lines)
+
+    rings = [ring for ring in seen if _is_total_split(ring, seen, names) or not is_own_view(ring)]
+    return [ring for ring in rings if _is_logged_by_full_node(ring, lines, names)]
+
+
+def _is_isolated_side(ring: Ring, other: Ring, lines: list[LogLine], names: Names) -> bool:
+    """Return whether the partition `ring` was cut off from the partition `other` by a network split.
+
+    After a split, each side logs the other as lost. The smaller side counts as the one that was cut off. If both have
+    the same size, it is the side that was fenced.
+    """
+    if abs(ring.when - other.when) >= FORMING_SECONDS or not set(ring.formed) <= set(names.of_ids(other.ids)):
+        return False
+    first, second = sorted((ring.when, other.when))
+    if any(first < line.when < second - NOTIFY_SECONDS and read_joined(line) for line in lines):
+        return False  # the partitions merged in between
+    if len(other.formed) != len(ring.formed) or not set(other.formed) <= set(names.of_ids(ring.ids)):
+        return len(other.formed) > len(ring.formed)
+    if more := len(ring.ids.split()) - len(other.ids.split()):  # a voter's log may be missing
+        return more > 0
+    after = (line for line in lines if 0 < line.when - other.when < LONGEST_FAILOVER)
+    fenced = (down for line in after if (down := read_fenced(line)))
+    return next(fenced, "") in ring.formed
+
+
+def _is_logged_by_full_node(ring: Ring, lines: list[LogLine], names: Names) -> bool:
+    """Return whether the logs confirm a node loss, which normally takes the log of a node that runs resources.
+
+    The log of a quorum-only node (voter) is accepted if no other surviving node's log is available.
+    """
+    if ring.formed.keys() - names.voters.values():
+        return True
+    stayed = {*names.nodes.values()}.difference(names.of_ids(ring.ids))
+    return bool(stayed) and not any(line.node in stayed for line in lines)
+
+
+def _is_total_split(ring: Ring, rings: list[Ring], names: Names) -> bool:
+    """Return whether the logged membership `ring` arose from a network split in which no partition kept quorum.
+
+    `rings` holds the memberships that all nodes logged. A switch failure is the typical cause of such a split.
+    """
+    parts = [part for part in rings if part.before == ring.before and abs(part.when - ring.when) < FORMING_SECONDS]
+    parts = [part for part in parts if part.formed.keys() - names.voters.values()]  # voters do not log quorum
+    everybody = {*ring.formed, *names.of_ids(ring.ids)}
+    unheard = everybody.difference(*(part.formed for part in parts))
+    return 2 * len(unheard) < len(everybody) and not any(part.quorate for part in parts)
+
+
+def _was_isolated(ring: Ring, lines: list[LogLine]) -> bool:
+    """Return whether a node's log shows that the node itself was cut off, rather than that its peers failed.
+
+    The pattern is that several peers leave at once, quorum is lost, and then all those peers rejoin. A node that was
+    paused also counts. It sees its peers leave and rejoin in a single membership change, without losing quorum.
+    """
+    lost, quorate = set(ring.ids.split()), True
+    for line in lines if len(lost) > 1 else ():
+        if line.when >= ring.formed.get(line.node, math.inf):
+            if back := read_joined(line):
+                return (not quorate or read_ring(line) == ring.name) and lost <= set(back.split())
+            quorate = quorate and not line.match(EventId.QUORUM_LOST)
+    return False
+
+
+def _rings(lines: list[LogLine], voters: set[str]) -> list[Ring]:
+    latest: dict[str, tuple[str, float, str]] = {}
+    found: dict[str, Ring] = {}
+    for line in lines:
+        if formed := read_ring(line):
+            latest[line.node] = formed, line.when, latest.get(line.node, ("",))[0]
+        elif (gone := line.field(EventId.MEMBERS_FAILED, "node_ids")) and line.node in latest:
+            name, when, before = latest[line.node]
+            found.setdefault(name, Ring(name, gone, before)).formed.setdefault(line.node, when)
+        elif line.node in latest and latest[line.node][0] in found and (said := line.match(*QUORUM_EVENTS)):
+            found[latest[line.node][0]].quorate = said.id is EventId.QUORUM_GAINED
+    for line in lines if voters else ():
+        # A node that joins just as another fails does not log the failure, but may be the only full node left.
+        ring = found.get(formed) if (formed := read_ring(line)) else None
+        if ring is not None and ring.formed.keys() <= voters and abs(line.when - ring.when) < FORMING_SECONDS:
+            ring.formed.setdefault(line.node, line.when)
+    return list(found.values())
+
+
+def align_member_logs(lines: list[LogLine], rings: list[Ring]) -> list[tuple[float, LogLine]]:
+    """Return the surviving nodes' log lines from the time of an outage, corrected for clock skew."""
+    ahead: dict[str, float] = {}
+    for ring in rings:
+        for node, when in ring.formed.items():
+            ahead.setdefault(node, when - ring.when if abs(when - ring.when) > CLOCK_TOLERANCE else 0.0)
+    moments = [(line.when - ahead[line.node], line) for line in lines if line.node in ahead]
+    first, last = rings[0].when - FORMING_SECONDS, rings[-1].when + LONGEST_FAILOVER
+    return sorted((moment for moment in moments if first <= moment[0] <= last), key=lambda moment: moment[0])
+
+
+def find_token_loss(moments: list[tuple[float, LogLine]], ring: Ring) -> tuple[float, float]:
+    """Return the times at which the lost nodes were last seen and at which the Totem token timed out.
+
+    The second time is 0 if no timeout was logged.
+    """
+    begin, missed = ring.when, 0.0
+    for when, line in moments:
+        if when > ring.when:
+            break
+        if line.node in ring.formed and (formed := read_ring(line)) and formed != ring.name:
+            begin, missed = ring.when, 0.0  # earlier timeouts belong to that membership change
+        elif not missed and (lost := line.match(EventId.TOKEN_LOST)):
+            begin, missed = when - integer(lost["elapsed_ms"]) / 1000, when
+    return begin, missed

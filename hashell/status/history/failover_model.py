@@ -50,6 +50,7 @@ class Step:
     who: str
     event: Stage
     about: str = ""
+    is_outdated: bool = False  #: a fencing whose target rejoined and was lost again after the request
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,6 +144,6 @@ class Loss:
         silent = {
             name for step in self.steps if step.event is Stage.SILENT for name in step.about.split(NAME_SEPARATOR)
         }
-        fenced = {step.about for step in self.steps if step.event is Stage.FENCED}
+        fenced = {step.about for step in self.steps if step.event is Stage.FENCED and not step.is_outdated}
         found = {"lease": silent, "fencing": fenced}
         return [name for name, nodes in found.items() if set(self.nodes) <= nodes]

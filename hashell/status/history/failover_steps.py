@@ -4,11 +4,19 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator
+from typing import NamedTuple
 
+from hashell.lightclass import replace
 from hashell.model.cluster_log_events import EventId
 from hashell.status.history.failover_model import NAME_SEPARATOR, RING, UP_STAGES, Stage, Step
 from hashell.status.history.log_parser import LogLine
-from hashell.status.history.membership_changes import CLOCK_TOLERANCE, LONGEST_FAILOVER, read_joined, read_ring
+from hashell.status.history.membership_changes import (
+    CLOCK_TOLERANCE,
+    LONGEST_FAILOVER,
+    NOTIFY_SECONDS,
+    read_joined,
+    read_ring,
+)
 from hashell.status.history.node_and_resource_names import Names
 
 #: The stage that an event marks, and the field that names its subject.
@@ -42,6 +50,37 @@ _ONCE = (
 )  # fmt: skip
 
 
+class NodeLoss(NamedTuple):
+    """One loss of one node during an outage. Times are epoch seconds, or infinity for events that did not occur."""
+
+    node: str
+    lost: float
+    recovery_end: float
+    lost_again: float
+
+
+def mark_outdated_fencing(steps: list[Step]) -> list[Step]:
+    """Return a timeline in which each fencing is marked if its target rejoined and was lost again after the request.
+
+    Such a fencing does not prove that the node is down, because the device may have acted before the node rejoined.
+    """
+    pending: dict[str, Stage] = {}  # the last event of each node with an unanswered request
+    marked = []
+    for step in steps:
+        is_outdated = step.event is Stage.FENCED and pending.get(step.about) is Stage.FORMED
+        marked.append(replace(step, is_outdated=is_outdated))
+        for node in step.about.split(NAME_SEPARATOR):
+            if step.event in (Stage.FENCED, Stage.NOT_FENCED, Stage.SPARED, Stage.CONFIRMED):
+                pending.pop(node, None)
+            elif (
+                step.event is Stage.CONDEMNED
+                or (step.event is Stage.BACK and node in pending)
+                or (step.event is Stage.FORMED and pending.get(node) is Stage.BACK)
+            ):
+                pending[node] = step.event
+    return marked
+
+
 def drop_unrelated_steps(steps: list[Step], names: Names) -> list[Step]:
     """Return a failover timeline without the resource starts and stops that the failover did not cause.
 
@@ -66,17 +105,17 @@ def drop_unrelated_steps(steps: list[Step], names: Names) -> list[Step]:
 def read_steps_after_rejoin(
     lines: list[LogLine],
     moments: list[tuple[float, LogLine]],
-    loss: tuple[str, float, float],
+    loss: NodeLoss,
     begin: float,
     known: list[Step],
     names: Names,
 ) -> list[Step]:
     """Return failover timeline entries for resources that recovered only on the lost node, after it rejoined.
 
-    These starts and promotions appear only in that node's own log. `loss` is (node name, time of the loss, time at
-    which recovery ended).
+    These starts and promotions appear only in that node's own log.
     """
-    node, lost, rest = loss
+    node, lost, rest, lost_again = loss
+    until = min(lost_again, lost + LONGEST_FAILOVER)
     back = (
         (when, read_ring(line)) for when, line in moments if when >= lost and node in names.of_ids(read_joined(line))
     )
@@ -86,15 +125,18 @@ def read_steps_after_rejoin(
     ahead = formed - since if abs(formed - since) > CLOCK_TOLERANCE else 0.0
     had: dict[str, bool] = {}
     steps: dict[tuple[Stage, str], Step] = {}
-    elsewhere = {step.about for step in known if step.event in UP_STAGES and step.after > lost - begin}
+    elsewhere = {step.about for step in known if step.event in UP_STAGES and lost < begin + step.after < lost_again}
     elsewhere |= {
-        name for when, line in moments if when >= since and line.node != node for name, _ in read_start_or_stop(line)
+        name
+        for when, line in moments
+        if since <= when < lost_again and line.node != node
+        for name, _ in read_start_or_stop(line)
     }
     for line in own:
         when = line.when - ahead
         if when < lost:
             had.update((name, task == "start") for name, task in read_start_or_stop(line))
-        elif since <= when < lost + LONGEST_FAILOVER and (step := _step(line, when - begin, set(), names)) is not None:
+        elif since <= when < until and (step := _step(line, when - begin, set(), names)) is not None:
             is_its = step.event is Stage.PROMOTED or (step.event is Stage.STARTED and step.about not in names.copied)
             if is_its and step.about not in elsewhere and (when <= rest or had.get(step.about)):
                 steps.setdefault((step.event, step.about), step)
@@ -110,8 +152,15 @@ def read_start_or_stop(line: LogLine) -> list[tuple[str, str]]:
 def read_steps(moments: list[tuple[float, LogLine]], begin: float, lost: set[str], names: Names) -> Iterator[Step]:
     """Yield the failover steps between one membership change and the next."""
     seen: set[tuple[Stage, str]] = set()
+    fenced: dict[str, tuple[str, float]] = {}  # by target: the node that first logged its fencing, and when
     for when, line in moments:
         step = _step(line, when - begin, lost, names)
+        if step is not None and step.event is Stage.FENCED:
+            # A later report in the same log is another fencing. Merged requests are reported together.
+            reporter, reported = fenced.setdefault(step.about, (line.node, when))
+            if line.node == reporter and when > reported + NOTIFY_SECONDS:
+                fenced[step.about] = reporter, when
+                seen.discard((Stage.FENCED, step.about))
         if step is None or (step.event in _ONCE and (step.event, step.about) in seen):
             continue
         if step.event is not Stage.TOLD or (Stage.SILENT, "") not in seen:

@@ -114,6 +114,8 @@ def _lines(loss: Loss, resources: Collection[str]) -> list[str]:
     up = loss.taken_over(resources)
     end = up[-1].after if up else 0.0
     lines = [_headline(loss, up), ""]
+    if outdated := sorted({step.about for step in loss.steps if step.is_outdated}):
+        lines.insert(1, f"fencing requested before {_join_names(outdated)} rejoined does not confirm the later loss")
     if late := _describe_late_stops(loss, up):
         lines.insert(1, late)
     if quorum := _describe_quorum_loss(loss):
@@ -131,7 +133,8 @@ def _lines(loss: Loss, resources: Collection[str]) -> list[str]:
 
 def _text(step: Step) -> str:
     names = step.about.split(NAME_SEPARATOR)
-    return _TEXTS[step.event].format(about=_join_names(names), be="are" if len(names) > 1 else "is")
+    template = "outdated fencing of {about} ends" if step.is_outdated else _TEXTS[step.event]
+    return template.format(about=_join_names(names), be="are" if len(names) > 1 else "is")
 
 
 def _join_names(names: Sequence[str]) -> str:

@@ -557,3 +557,50 @@ def test_recovery_is_reported_if_the_node_rejoins_before_the_dc_reacts(target: s
     loss = only(lines("".join(f"2026-12-23 17:45:{at} {node} daemon[5] NOTICE: {text}\n" for at, node, text in events)))
     assert [(step.who, step.about) for step in loss.taken_over()] == [(target, "web-ip")]
     assert loss.downtime("web-ip") == pytest.approx(4, abs=0.01)
+
+
+FENCED = "reboot of node2 by node1 for crmd.5@node1 succeeded"
+REQUESTED = "requesting fencing (reboot) of node2"
+
+
+def lose_twice(*later: tuple[str, str, str]) -> Loss:
+    """Return an outage in which node2 rejoins, runs web for 3 s and is then rebooted by a slow fence device."""
+    events = [
+        ("10,000", "13", "A new membership (1.a) was formed. Members left: 2"),
+        ("10,001", "13", "Failed to receive the leave message. failed: 2"),
+        ("10,100", "1", "transition 9 with 8 actions (/x/pe-warn-21.bz2)"),
+        ("10,200", "1", REQUESTED),
+        ("14,000", "13", "A new membership (1.b) was formed. Members joined: 2"),
+        ("15,000", "2", "result of web_start_0 on node2: rc=0 status=0"),
+        ("18,000", "13", "A new membership (1.c) was formed. Members left: 2"),
+        ("18,001", "13", "Failed to receive the leave message. failed: 2"),
+        ("18,100", "13", FENCED),
+        ("18,200", "1", "transition 10 with 8 actions (/x/pe-warn-22.bz2)"),
+        *later,
+    ]
+    log = (f"2026-12-23 17:45:{at} node{n} daemon[5] NOTICE: {text}\n" for at, nodes, text in events for n in nodes)
+    return only(lines("".join(log)))
+
+
+@pytest.mark.parametrize("request_lines", [[("30,000", "1", REQUESTED)], []], ids=["by the DC", "by a user"])
+def test_each_fencing_is_shown_once(request_lines: list[tuple[str, str, str]]) -> None:
+    loss = lose_twice(*request_lines, ("35,000", "1", FENCED), ("35,010", "1", FENCED), ("37,000", "3", FENCED))
+    data = json.loads(render_timeline(loss, "json"))
+    assert [step["seconds"] for step in data["steps"] if step["event"] == "fenced"] == [8.1, 25]
+    assert data["confirmed"] == ["fencing"]
+    assert "25.000 s  node1  node2 is fenced" in render_timeline(loss, "text")
+
+
+def test_fencing_requested_before_a_rejoin_does_not_confirm_the_next_loss() -> None:
+    text = render_timeline(lose_twice(), "text")
+    assert "outdated fencing of node2" in text and "is fenced" not in text and "confirmed by" not in text
+
+
+@pytest.mark.parametrize("target", "12")
+def test_downtime_excludes_the_time_between_two_losses_of_a_node(target: str) -> None:
+    loss = lose_twice(
+        ("29,000", "13", "A new membership (1.d) was formed. Members joined: 2"),
+        ("30,000", target, f"result of web_start_0 on node{target}: rc=0 status=0"),
+    )
+    assert loss.downtime("web") == pytest.approx(5 + 12)
+    assert [step.who for step in loss.taken_over()] == [f"node{target}"]

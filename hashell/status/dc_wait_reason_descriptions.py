@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 from hashell.model.dc_wait_reasons import Expiry, Wait, WaitReason
@@ -11,6 +11,8 @@ from hashell.status.time_formats import format_span
 #: Shorter waits, in seconds, are part of every transition.
 _NOTICEABLE = 5.0
 _ABNORMAL = (WaitReason.DROPOUT, WaitReason.QUORUM_GRACE, WaitReason.REBOOT)
+
+FENCING_POSTPONED = "its fencing is postponed, as it is probably booting"
 
 _EVENTS: Final[Mapping[str, str]] = {
     WaitReason.ACTION: "{operation} to finish on {nodes}",
@@ -54,6 +56,11 @@ def is_overdue(wait: Wait) -> bool:
     return wait.expiry == Expiry.ALERT and wait.remaining <= 0
 
 
+def find_rebooting_nodes(waits: Iterable[Wait]) -> set[str]:
+    """Return the lost nodes whose fencing the DC postpones because they are probably booting."""
+    return {node for wait in waits if wait.reason == WaitReason.REBOOT for node in wait.nodes}
+
+
 def describe_wait(wait: Wait) -> str:
     """Describe which event the DC is waiting for, and what happens when the deadline passes."""
     template = _EVENTS.get(wait.reason, "{reason}")
@@ -63,4 +70,5 @@ def describe_wait(wait: Wait) -> str:
     if is_overdue(wait):
         return f"the DC is still waiting for {event}"
     consequence = _CONSEQUENCES.get(wait.expiry, "the wait expires")
-    return f"the DC is waiting for {event} ({consequence} in {format_span(max(1.0, wait.remaining))})"
+    condition = " unless it rejoins" if wait.reason == WaitReason.REBOOT else ""
+    return f"the DC is waiting for {event} ({consequence} in {format_span(max(1.0, wait.remaining))}{condition})"

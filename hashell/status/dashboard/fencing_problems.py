@@ -11,6 +11,7 @@ from hashell.model.values.ids import base_name
 from hashell.status.dashboard.failed_operation_messages import group_failure_problems
 from hashell.status.dashboard.problem_dataclass import Problem, abbreviate_names
 from hashell.status.dashboard.status_model import Board
+from hashell.status.dc_wait_reason_descriptions import FENCING_POSTPONED, find_rebooting_nodes
 
 _WHERE = "; {} shows the constraints that ban the device from the other nodes"
 RING = "; {} shows whether the nodes reach each other"
@@ -95,26 +96,34 @@ def report_pending_fencing(board: Board) -> Iterator[Problem]:
         faulty = {name: lack for name, lack in board.unfenced if lack.cause and name in unclean}
         yield from (_describe_cause(lack, names) for lack, names in group_by_gap(faulty).items())
         return
+    lacks_quorum = not board.have_quorum and board.no_quorum != "ignore"
+    postponed = find_rebooting_nodes(board.waits).difference(pending)
     for name in dict.fromkeys((*unclean, *pending)):
         event, condition = pending.get(name), "if this persists, "
-        if not board.have_quorum and board.no_quorum != "ignore":
+        lack = dict(board.unfenced).get(name)
+        has_failed = name in last and last[name].state == "failed"
+        is_postponed = name in postponed and lack is None and not has_failed
+        if lacks_quorum:
             what = "the cluster does not fence it without quorum"
         elif event is not None:
             what = f"fencing of {name} is pending, requested by {event.client or 'unknown'}@{event.origin}"
-        elif name in last and last[name].state == "failed":
+        elif has_failed:
             what, condition = "its fencing failed", ""
+        elif is_postponed:
+            what = FENCING_POSTPONED
         else:
             what = "it is waiting to be fenced"
         ended = next((each for each in newest_first if each.target == name and each.state != "pending"), None)
         if ended is not None and ended.state == "failed" and ended.reason:
             what += f" (last attempt: {ended.reason})"
         state = f"{name} is UNCLEAN and may still be running resources: " if name in unclean else ""
-        lack = dict(board.unfenced).get(name)
         bare = lack is not None and not lack.device
         if lack is not None and bare:
             cause = lack.cause or "no fencing device covers it"
             what, condition = f"{what}, {'as' if board.have_quorum else 'and'} {cause}", ""
         remedy, advice = f"node clearstate {name}", f"; {condition}make sure that it is powered off, then run {{}}"
+        if is_postponed:
+            remedy, advice = f"node fence {name}", "; {} fences it now"
         if name not in unclean:  # there is no unclean state to clear
             remedy, advice = f"history node {name}", "; its fence device may still power-cycle it: {} shows why"
         if not (board.have_quorum and board.dc):  # the other partition may be healthy
@@ -122,7 +131,9 @@ def report_pending_fencing(board: Board) -> Iterator[Problem]:
         if board.no_device and board.have_quorum:  # even manual confirmation would not allow recovery
             what, remedy, advice = "there is no fencing device", "help Fencing", "; {} explains how to set one up"
         if lack is not None and lack.device and not lack.barred:
-            what, remedy, advice = f"{what}, as {lack}", f"resource start {lack.device}", "; {} lets fencing proceed"
+            what += f"; in addition, its fence device {lack}" if lacks_quorum else f", as {lack}"
+            remedy = f"resource start {lack.device}"
+            advice = "; {} re-enables the device" if lacks_quorum else "; {} lets fencing proceed"
         elif lack is not None and lack.barred and board.have_quorum:
             what, remedy = f"it cannot be fenced, as {lack}", f"resource constraints {lack.device}"
             confirm = f"; or make sure that {name} is powered off, then run `node clearstate {name}`"
@@ -139,6 +150,8 @@ def report_pending_fencing(board: Board) -> Iterator[Problem]:
         if board.maintenance and board.have_quorum and event is None and not bare:
             what = "it is not fenced and its resources are not recovered, as the cluster is in maintenance"
             remedy, advice = "maintenance off", "; {} ends maintenance"
+        if (has_failed or lack is not None) and event is None and _can_unblock(board):
+            advice += f"; if you have verified that {name} is powered off, run `cluster unblock --confirm-down`"
         yield Problem(
             state + what + _describe_waiting(board, name, lost=name in unclean) + _describe_recovered(board, name),
             remedy,
@@ -148,6 +161,11 @@ def report_pending_fencing(board: Board) -> Iterator[Problem]:
             name,
             event.when if event else 0,
         )
+
+
+def _can_unblock(board: Board) -> bool:
+    """Return whether only wait_for_all withholds quorum, and no missing node is known to be running."""
+    return board.membership.waits_for_all and not any(peer.is_running for peer in board.membership.absent)
 
 
 def _find_failed_devices(board: Board) -> dict[str, tuple[str, str]]:

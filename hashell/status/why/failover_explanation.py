@@ -12,35 +12,43 @@ from hashell.status.why.explanation_model import Answer, Cause
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
+    from hashell.stack.pengine.data_model import Resource
     from hashell.status.membership.fencing_lease_status import LeaseView
 
 
 def takeover_answers(cib: _Element, name: str, lease: LeaseView) -> list[Answer]:
     """Explain how the resource would fail over if its node were lost, and how to make that faster.
 
-    The list has at most one item, and is empty if quorum is already lost.
+    The list has at most one item, and is empty if quorum or the resource's node is already lost.
     """
     found = takeovers(cib, lease.silent)
     above = [each.get("id", "") for each in cib.iterfind("configuration/resources/group") if _has(each, name)]
     takeover = next((found[id] for id in (name, *above) if id in found), None)
     if takeover is None or (cib.get("have-quorum") == "0" and not lease.under(cib).spare):
         return []
-    if said := _explain_no_failover(cib, takeover.resource, spare=lease.spare):
+    survival = FaultSimulator(cib, 0, host_now())
+    top = next((top for top in survival.usual.resources if top.id == takeover.resource), None)
+    if top is not None and _awaits_recovery(top):
+        return []
+    if top is not None and (said := _explain_no_failover(survival, top, spare=lease.spare)):
         return [Answer(question="node-lost", text=f"{takeover.resource} {said}")]
     causes = (Cause(kind="clone", text=takeover.advice()),) if takeover.advice() else ()
     return [Answer(question="node-lost", text=f"{takeover.resource} {takeover.text(lease.under(cib))}", causes=causes)]
 
 
-def _explain_no_failover(cib: _Element, name: str, *, spare: bool) -> str:
+def _awaits_recovery(top: Resource) -> bool:
+    """Return whether a resource, or one of its members, is active only on unclean nodes."""
+    return any(leaf.active_nodes and all(node.unclean for node in leaf.active_nodes) for leaf in top.leaves())
+
+
+def _explain_no_failover(survival: FaultSimulator, top: Resource, *, spare: bool) -> str:
     """Return why a resource would stay down after its node is lost and fenced, or "" if no reason is found.
 
     One reason is that the resource is unmanaged. With `spare`, a simulation also checks whether another node could run
     it. Only top-level resources placed on a single node are examined.
     """
-    survival = FaultSimulator(cib, 0, host_now())
-    top = next((top for top in survival.usual.resources if top.id == name), None)
-    nodes = {node for leaf in top.leaves() if (node := current_or_planned_node(leaf))} if top is not None else set()
-    if top is None or len(nodes) != 1:
+    nodes = {node for leaf in top.leaves() if (node := current_or_planned_node(leaf))}
+    if len(nodes) != 1:
         return ""
     if not any(leaf.managed for leaf in top.leaves()):
         return "is not started elsewhere when its node is lost, as long as it is unmanaged"

@@ -19,7 +19,6 @@ def mark_excluded_nodes(explanation: Explanation, excluded: Collection[str]) -> 
         if cause.kind == "offline" and cause.node in excluded:
             cause = replace(cause, text=f"{cause.node} is running but outside the membership")
         remedy = "corosync status" if cause.remedy in futile else cause.remedy
-        return replace(cause, remedy=remedy, because=tuple(map(correct, cause.because)))
+        return replace(cause, remedy=remedy)
 
-    answers = (replace(answer, causes=tuple(map(correct, answer.causes))) for answer in explanation.answers)
-    return replace(explanation, answers=tuple(answers))
+    return explanation.map_causes(correct)

@@ -9,12 +9,20 @@ from lxml import etree
 from hashell.lightclass import replace
 from hashell.model.dc_wait_reasons import Wait, WaitReason
 from hashell.model.values.ids import base_name
-from hashell.status.dc_wait_reason_descriptions import describe_wait, is_noticeable, is_overdue
+from hashell.status.dc_wait_reason_descriptions import (
+    FENCING_POSTPONED,
+    describe_wait,
+    find_rebooting_nodes,
+    is_noticeable,
+    is_overdue,
+)
 from hashell.status.why.explanation_model import Answer, Cause, Explanation
+from hashell.status.why.unavailable_nodes import BEING_FENCED
 
 
 def add_waits(explanation: Explanation, cib: etree._Element, waits: Sequence[Wait]) -> Explanation:
     """Prepend to a resource's or node's explanation the related events that the DC is still waiting for."""
+    explanation = _mark_postponed_fencing(explanation, find_rebooting_nodes(waits))
     if name := explanation.resource:
         ids = _ids_within(cib, base_name(name))
         text = f"actions of {name} are held back"
@@ -26,6 +34,18 @@ def add_waits(explanation: Explanation, cib: etree._Element, waits: Sequence[Wai
         return explanation
     answer = Answer(question="waits", text=text, causes=tuple(map(_to_cause, found)))
     return replace(explanation, answers=(answer, *explanation.answers))
+
+
+def _mark_postponed_fencing(explanation: Explanation, rebooting: set[str]) -> Explanation:
+    """Correct an explanation for nodes whose fencing the scheduler has planned but the DC postpones."""
+
+    def correct(cause: Cause) -> Cause:
+        if cause.node not in rebooting or BEING_FENCED not in cause.text:
+            return cause
+        text = cause.text.replace(BEING_FENCED, FENCING_POSTPONED)
+        return replace(cause, text=text, remedy=f"node fence {cause.node}")
+
+    return explanation.map_causes(correct)
 
 
 def _ids_within(cib: etree._Element, id: str) -> set[str]:

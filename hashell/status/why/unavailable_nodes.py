@@ -14,6 +14,8 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.data_model import Node
     from hashell.status.why.scheduler_decisions import SchedulerDecisions
 
+BEING_FENCED = "it is being fenced (`status` shows any fencing failure)"
+
 
 def node_causes(case: SchedulerDecisions, node: Node) -> list[Cause]:
     """Return the reasons why the node cannot run resources, most severe first."""
@@ -86,9 +88,7 @@ def _unclean(case: SchedulerDecisions, node: Node) -> Cause:
         return Cause(kind="unclean", node=node.name, text=f"{said}; it cannot be fenced: {lack}", remedy=remedy)
     bare = lack is not None and not lack.device
     if fencing is not None and not fencing.optional and fencing.runnable and not bare:
-        return Cause(
-            kind="unclean", node=node.name, text=f"{said}; it is being fenced (`status` shows any fencing failure)"
-        )
+        return Cause(kind="unclean", node=node.name, text=f"{said}; {BEING_FENCED}")
     if not case.ws.fencing_enabled:
         why, id = "; it cannot be fenced: fencing is disabled", case.option("stonith-enabled")
     elif not case.ws.have_fencing:

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from hashell.model.dc_wait_reasons import Expiry, Wait, WaitReason
 from hashell.model.text.xml_format import parse
+from hashell.status.membership.fencing_lease_status import LeaseView
+from hashell.status.why import explain
 from hashell.status.why.resource_explanation import CauseTracer
 from hashell.status.why.unavailable_nodes import node_causes
 from tests.stack.pengine.cibs import cib, options, primitive, ran, state
@@ -32,3 +35,20 @@ def test_only_who_has_quorum_is_to_declare_a_node_dead(listed: str, quorum: str,
     case = CauseTracer(root)
     (cause,) = node_causes(case, next(node for node in case.ws.nodes if node.name == "n1"))
     assert said in cause.text and cause.remedy == remedy
+
+
+def explain_web(*, online: bool = False, **daemon_state: object) -> str:
+    states = state(1, ran("web"), online=online) + state(2, ran("power"))
+    text = cib(primitive("web") + DEVICE.format("n1"), states=states, config=options(stonith_enabled="true"))
+    return "\n".join(explain(parse(text), "web", **daemon_state))
+
+
+def test_postponed_fencing_is_not_reported_as_in_progress() -> None:
+    text = explain_web(waits=[Wait(WaitReason.REBOOT, Expiry.FENCE, 2, 10, ("n1",), resources=("web",))])
+    assert "fenced in 10 s unless it rejoins" in text and "node fence n1" in text and "being fenced" not in text
+    assert "being fenced" in explain_web(waits=[Wait(WaitReason.REBOOT, Expiry.FENCE, 2, 10, ("n3",))])
+
+
+@pytest.mark.parametrize("online", [True, False])
+def test_the_loss_of_a_node_is_predicted_only_before_it_happens(online: bool) -> None:
+    assert ("when its node is lost" in explain_web(online=online, lease=LeaseView("none", spare=False))) == online

@@ -1,0 +1,49 @@
+"""The causes and remedies that `status` shows for an unclean node."""
+
+from __future__ import annotations
+
+import pytest
+
+from hashell.client.fencing.history import FencingEvent
+from hashell.client.fencing.unfenceable_nodes import FencingGap
+from hashell.model.dc_wait_reasons import Expiry, Wait, WaitReason
+from hashell.status.dashboard.fencing_problems import report_pending_fencing
+from hashell.status.dashboard.status_model import Board, NodeView
+from hashell.status.membership.absent_nodes import Absence, Membership
+
+NODES = (NodeView("a", "1", "online"), NodeView("b", "2", "UNCLEAN"))
+FAILED = (FencingEvent("b", "reboot", "failed", "a", "a", "hashell.1", 100),)
+ALONE = Membership((Absence("b"),), waits_for_all=True)
+
+
+def describe(**state: object) -> str:
+    (problem,) = report_pending_fencing(Board(dc="a", nodes=NODES, **state))
+    return problem.text
+
+
+def test_the_remedy_for_postponed_fencing_is_to_fence_unless_that_has_failed() -> None:
+    waits = (Wait(WaitReason.REBOOT, Expiry.FENCE, 2, 10, ("b",)),)
+    text = describe(have_quorum=True, waits=waits)
+    assert "postponed" in text and "`node fence b`" in text and "clearstate" not in text
+    assert "clearstate" in describe(have_quorum=True, waits=waits, fencing=FAILED)
+
+
+def test_missing_quorum_and_a_disabled_device_are_separate_causes() -> None:
+    text = describe(have_quorum=False, membership=ALONE, unfenced=(("b", FencingGap("power")),))
+    assert "without quorum; in addition, its fence device power is stopped; `resource start power` re-enables" in text
+
+
+@pytest.mark.parametrize(
+    ("membership", "fencing", "is_suggested"),
+    [
+        (ALONE, FAILED, True),
+        (ALONE, (), False),
+        (Membership((Absence("b"),)), FAILED, False),
+        (Membership((Absence("b", "blocked"),), waits_for_all=True), FAILED, False),
+    ],
+    ids=["fencing failed", "fencing untried", "too few votes", "peer is running"],
+)
+def test_confirm_down_is_the_last_resort(
+    membership: Membership, fencing: tuple[FencingEvent, ...], is_suggested: bool
+) -> None:
+    assert ("--confirm-down" in describe(have_quorum=False, membership=membership, fencing=fencing)) == is_suggested

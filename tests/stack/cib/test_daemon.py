@@ -324,3 +324,22 @@ async def test_a_client_without_history_sees_a_change_that_overtakes_its_first_q
     monkeypatch.setattr(watcher, "query", query_then_change)
     assert (await watcher.subscribe()).find("status/node_state") is not None
     await watcher.close()
+
+
+@pytest.mark.parametrize("with_history", [True, False])
+async def test_the_local_copy_has_the_changes_that_are_read_together_with_it(stack, monkeypatch, with_history):
+    """A busy client reads the reply to its query and later notifications in one burst. No further change follows."""
+    client, watcher = await connected(stack), await connected(stack, "watcher", with_history=with_history)
+    burst: list[etree._Element] = []
+    with monkeypatch.context() as busy:
+        busy.setattr(watcher._ipc, "_on_event", burst.append)
+        subscribing = asyncio.create_task(watcher.subscribe())
+        await until(lambda: bool(burst))
+        for name in "ab":
+            await client.create("resources", parse(DUMMY.format(name)))
+        await until(lambda: any(event.xpath(".//primitive[@id='b']") for event in burst))
+    for event in burst:
+        watcher._ipc._on_event(event)
+    assert (await subscribing).xpath("//primitive/@id") == ["a", "b"]
+    for one in (watcher, client):
+        await one.close()

@@ -9,6 +9,7 @@ import asyncio
 import errno
 import itertools
 import logging
+from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
@@ -26,6 +27,8 @@ from hashell.stack.wire.pacemaker.client import PacemakerClient
 
 #: Seconds a call waits for its answer.
 CALL_TIMEOUT = 120.0
+# Notifications queued while the local copy loads. If the copy lacks more changes than this, it is loaded again.
+_MAX_BACKLOG = 32
 
 log = logging.getLogger(__name__)
 
@@ -84,7 +87,7 @@ class CibClient:
         self.client_id = ""
         self.cib: etree._Element | None = None  #: the local copy while subscribed; read it, do not change it
         self._on_diff, self._on_lost = on_diff, on_lost
-        self._missed: list[etree._Element] = []  # the last patchset that arrived while the copy was loading
+        self._backlog: deque[tuple[etree._Element, etree._Element]] = deque(maxlen=_MAX_BACKLOG)
         self._calls = itertools.count(2)
         self._waiting: dict[int, OnReply] = {}
         self._refreshing: asyncio.Task[None] | None = None
@@ -243,23 +246,30 @@ class CibClient:
     # -- following -------------------------------------------------------------------------------------------
 
     async def _read_all(self) -> None:
-        self.cib = None
-        cib = await (self.query() if self._with_history else self._query_without_history())
-        root = move_to_new_document(cib)
-        if self.cib is None:
-            self.cib = root
+        """Load the local copy of the CIB, including the changes that are notified while it loads.
 
-    async def _query_without_history(self) -> etree._Element:
-        """Read the CIB without its operation history, repeating the query if a change overtook the reply.
-
-        Such a client gets few notifications, so it cannot rely on the next one to reveal the missed change.
+        Notifications can be read together with the reply, before this coroutine resumes. If they were dropped, the copy
+        would stay outdated until the next change, which may never come.
         """
-        while True:
-            self._missed.clear()
-            cib = await self.query()
-            if not any(_targets_newer_version(patch, CibVersion.of(cib)) for patch in self._missed):
+        self.cib = None
+        while self.cib is None:
+            self._backlog.clear()
+            cib = move_to_new_document(await self.query())
+            if not self._with_history:
                 remove_history(cib)
-                return cib
+            if self.cib is None and self._apply_backlog(cib):
+                self.cib = cib
+        self._backlog.clear()
+
+    def _apply_backlog(self, cib: etree._Element) -> bool:
+        """Apply the queued changes that a newly loaded CIB lacks, and return whether all of them applied."""
+        for notification, patch in self._backlog:
+            if _targets_newer_version(patch, CibVersion.of(cib)) and self._apply_patch(cib, notification, patch):
+                return False
+        return True
+
+    def _apply_patch(self, cib: etree._Element, notification: etree._Element, patch: etree._Element) -> int:
+        return patchset.apply(cib, patch) if self._with_history else apply_without_history(cib, notification, patch)
 
     def _event(self, element: etree._Element) -> None:
         if element.tag == "notify" or element.get("t") == "cib_notify":
@@ -275,10 +285,10 @@ class CibClient:
         if patch is None or element.get("cib_rc", "0") != "0":
             return
         if self.cib is None:
-            self._missed = [patch]
+            self._backlog.append((element, patch))
             return
         version = CibVersion.of(self.cib)
-        rc = patchset.apply(self.cib, patch) if self._with_history else apply_without_history(self.cib, element, patch)
+        rc = self._apply_patch(self.cib, element, patch)
         if rc == Rc.OLD_DATA and not _targets_newer_version(patch, version):
             return
         if rc:

@@ -102,7 +102,7 @@ def test_attributes_of_a_node_that_is_there_come_back_after_a_late_deletion(calm
     cluster, node = calm.cluster, calm.cluster.nodes[number]
     cluster.set_attribute(node, node)
     calm.net.run(1.0)
-    deletion = messages.command("cib_delete", section=values_path(node.name), options=CallOption.XPATH)
+    deletion = messages.command("cib_delete", section=values_path(node.name, str(node.id)), options=CallOption.XPATH)
     cluster.ask_cib(number % 3 + 1, deletion)
     assert calm.net.run_until(lambda: bool(attributes_differ(cluster)), 1.0)
     calm.net.run(1.0)
@@ -120,6 +120,23 @@ def test_attributes_outlive_their_manager_and_that_of_the_cib_together(calm: Clu
     calm.net.run(15.0)
     assert node.processes["attrd"].core.table.get(MARK).text(node.name) == before
     assert not attributes_differ(cluster)
+
+
+def test_an_attribute_set_before_the_first_join_outlives_its_manager() -> None:
+    calm = ClusterScenario(1, rounds=0)
+    calm.run()
+    cluster, node = calm.cluster, calm.cluster.nodes[2]
+    cluster.judge.touch(*calm.net.members)
+    for each in cluster.nodes.values():
+        each.power_off()
+    node.boot()
+    calm.net.run(1.0)
+    cluster.tell_attribute(node, node, MARK, "early")
+    cib = node.processes["cib"].core
+    assert calm.net.run_until(lambda: bool(cib.document.xpath("//node_state[not(@uname)]//nvpair")), 1.0)
+    node.kill("attrd")
+    calm.net.run(10.0)
+    assert [each.text(node.name) for each in node.processes["attrd"].core.table if each.name == MARK] == ["early"]
 
 
 def test_old_attributes_go_that_come_with_the_cib_of_another_node(calm: ClusterScenario) -> None:

@@ -23,7 +23,8 @@ from hashell.stack.wire.cib.messages import command, transaction
 class CibWrites:
     """Writes the attribute manager's in-memory node attributes to the CIB while connected to it."""
 
-    def __init__(self, table: AttributeTable) -> None:
+    def __init__(self, table: AttributeTable, node_id: str) -> None:
+        self._node_id = node_id
         self._table = table
         self._connected = False
         self._names: dict[int, str] = {}  # attribute of each pending write, by call id
@@ -89,7 +90,7 @@ class CibWrites:
         self._last += 1
         spared = self._table.names_of(host)
         self._spared[self._last] = host, spared
-        path, options = leftovers_path(host, spared), CallOption.XPATH | CallOption.MULTIPLE
+        path, options = leftovers_path(host, self._node_id, spared), CallOption.XPATH | CallOption.MULTIPLE
         return [AskCib(self._last, "cib_delete", path, None, options)]
 
     def may_have_deleted_new_value(self, number: int, rc: int) -> bool:
@@ -109,7 +110,7 @@ class CibWrites:
         """Query this node's transient attributes in the CIB."""
         self._last += 1
         self._look = self._last
-        return AskCib(self._last, "cib_query", values_path(host), None, CallOption.XPATH)
+        return AskCib(self._last, "cib_query", values_path(host, self._node_id), None, CallOption.XPATH)
 
     def asked_for_values(self, number: int) -> bool:
         return number == self._look

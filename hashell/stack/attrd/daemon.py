@@ -91,7 +91,8 @@ class AttrdDaemon(Daemon[AttrdCore]):
 
     async def _recover_or_clear_attributes(self) -> None:
         """Recover this node's attributes from the CIB if only this daemon restarted; otherwise delete them."""
-        path, core = restart_recovery.values_path(self.link.name), self.core
+        core = self.core
+        path = restart_recovery.values_path(core.node, core.node_id)
         core.table.complete, tries = not self.settings.resumes, restart_recovery.TRIES
         while True:
             client = CibClient(self.settings, "pacemaker-attrd")

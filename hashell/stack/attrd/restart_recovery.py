@@ -28,15 +28,18 @@ TRIES, PAUSE = 20, 0.1
 SECOND_LOOK, LAST_LOOK = 2.0, 60.0  #: seconds after it has joined
 
 
-def values_path(host: str) -> str:
-    """Return the XPath of a node's transient attributes."""
-    return f"//node_state[@uname='{host}']/transient_attributes"
+def values_path(host: str, node_id: str) -> str:
+    """Return the XPath of a node's transient attributes.
+
+    Until the node first joins a DC, its `<node_state>` comes from the attribute writer and has an id but no name.
+    """
+    return f"//node_state[@uname='{host}' or (not(@uname) and @id='{node_id}')]/transient_attributes"
 
 
-def leftovers_path(host: str, names: Iterable[str]) -> str:
+def leftovers_path(host: str, node_id: str, names: Iterable[str]) -> str:
     """Return an XPath that selects a node's transient attributes in the CIB, except the named ones."""
     spared = xpath_literal("|".join(("", *names, "")))  # thousands of predicates are more than an XPath can have
-    return f"{values_path(host)}/*/nvpair[not(contains({spared}, concat('|', @name, '|')))]"
+    return f"{values_path(host, node_id)}/*/nvpair[not(contains({spared}, concat('|', @name, '|')))]"
 
 
 def recover_values(table: AttributeTable, host: str, node_id: str, found: etree._Element) -> list[Attribute]:

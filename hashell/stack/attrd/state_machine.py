@@ -72,7 +72,7 @@ class AttrdCore:
         self.stopping = False  # while shutting down, only election messages are handled
         self.election = Election(node_id, node, "attrd", self._reference)
         self._cpu = cpu
-        self._writes = CibWrites(self.table)
+        self._writes = CibWrites(self.table, node_id)
         self._waitlist = Waitlist()
         self._lists_under_way = 0
         self._changed_meanwhile: dict[tuple[str, str], None] = {}

@@ -57,7 +57,7 @@ class AttributeManager(Process):
 
     def _ask_for_former_life(self, cib: Connection) -> None:
         op = "cib_query" if self._resumes else "cib_delete"
-        path = restart_recovery.values_path(self.node.name)
+        path = restart_recovery.values_path(self.core.node, self.core.node_id)
         cib.send(messages.command(op, section=path, options=CallOption.XPATH, call_id=_FORMER_LIFE))
 
     def _begin(self, found: etree._Element | None) -> None:

@@ -92,7 +92,7 @@ class Network:
         return self.nodes[name]
 
     def join(self, name: str) -> Node:
-        self.perform("cib_delete", restart_recovery.values_path(name), None, 2)
+        self.perform("cib_delete", restart_recovery.values_path(name, name[1:]), None, 2)
         node = self.nodes[name] = Node(self, name, name[1:])
         self.members()
         node.run(node.core.start(self.now))
@@ -103,7 +103,7 @@ class Network:
     def restart(self, name: str) -> Node:
         """Its manager dies, and a new one reads the CIB before what is on its way has been delivered."""
         node = Node(self, name, name[1:])
-        found = query(self.cib, restart_recovery.values_path(name), CallOption.XPATH)[1]
+        found = query(self.cib, restart_recovery.values_path(name, name[1:]), CallOption.XPATH)[1]
         restart_recovery.recover_values(node.core.table, name, node.node_id, found)
         del self.nodes[name]
         self.settle()

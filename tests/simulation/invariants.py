@@ -18,6 +18,7 @@ from hashell.stack.crmd.state_machine_outputs import ExecuteOperation, InvokeSch
 from hashell.stack.crmd.wait_reasons import check_waits
 from hashell.stack.state_machine_outputs import AskCib, Effect, SendPeer
 from hashell.stack.wire.access.permission_rules import SHUTDOWN
+from hashell.stack.wire.attrd.messages import FEATURE_SET_ATTRIBUTE
 from hashell.stack.wire.pacemaker.envelope import payload
 
 if TYPE_CHECKING:
@@ -69,14 +70,17 @@ class ControllerInvariants:
         return next((node for node in self._process.world.nodes.values() if node.name == name), None)
 
     def _current_attributes(self) -> dict[str, str]:
-        node = self._process.node
-        manager = node.processes.get("attrd")
-        table = manager.core.table if manager is not None and manager.ready else ()
-        return {each.name: text for each in table if not each.private and (text := each.text(node.name)) is not None}
+        manager = self._process.node.processes.get("attrd")
+        return manager.read_own_values() if manager is not None and manager.ready else {}
+
+    def _is_in_transit(self, name: str, text: str) -> bool:
+        """Return whether a value awaits its first write, which is asynchronous except for the join's own marker."""
+        return name != FEATURE_SET_ATTRIBUTE and (name, text) not in self._process.node.processes["attrd"].published
 
     def _record_join(self, dc: str) -> None:
         resources = self._process.core.lrm.state.resources
-        self._dc, self._attributes = dc, self._current_attributes()
+        values = self._current_attributes().items()
+        self._dc, self._attributes = dc, {name: text for name, text in values if not self._is_in_transit(name, text)}
         self._attributes.pop(SHUTDOWN, None)  # the controller owns it, and a crashed one's request must be deleted
         self._results = {id: resource.last for id, resource in resources.items() if resource.last is not None}
 

@@ -30,7 +30,7 @@ def check_on_dc(stage: Stage, effect: Effect) -> None:
     ControllerInvariants(stage.n3.processes["crmd"]).check_turn([effect])
 
 
-@pytest.mark.parametrize("lost", [".", "lrm", "transient_attributes"])
+@pytest.mark.parametrize("lost", [".", "lrm", "transient_attributes", f".//nvpair[@name='master-{REPLICATED}']"])
 def test_status_missing_from_the_scheduler_input(stage: Stage, lost: str) -> None:
     cib = copy_tree(stage.n3.processes["cib"].core.document)
     invocation = InvokeScheduler(stage.n3.processes["crmd"].core.scheduling._awaited, cib)
@@ -52,6 +52,25 @@ def test_an_attribute_that_was_deleted_and_set_again_may_still_be_in_transit(sta
         check_on_dc(stage, InvokeScheduler(stage.n3.processes["crmd"].core.scheduling._awaited, cib))
 
     assert Copy(delete_and_restore).result()[1] == ""
+
+
+def test_an_attribute_is_expected_only_once_it_has_been_written(stage: Stage) -> None:
+    def join_before_and_after_the_write() -> None:
+        controller = stage.n1.processes["crmd"]
+        cib = copy_tree(stage.n3.processes["cib"].core.document)
+        for node in stage.cluster.nodes.values():
+            node.processes["cib"].freeze(1.0)
+        controller.perform([AttrdUpdate("n1", (("pingd", "1"),))])
+        stage.net.run(0.5)
+        assert "pingd" in stage.n1.processes["attrd"].read_own_values()
+        controller.invariants._record_join("n3")
+        check_on_dc(stage, InvokeScheduler(stage.n3.processes["crmd"].core.scheduling._awaited, cib))
+        stage.net.run(1.0)
+        controller.invariants._record_join("n3")
+        with pytest.raises(Violation, match="pingd"):
+            check_on_dc(stage, InvokeScheduler(stage.n3.processes["crmd"].core.scheduling._awaited, cib))
+
+    assert Copy(join_before_and_after_the_write).result()[1] == ""
 
 
 def test_the_shutdown_request_of_a_crashed_controller_is_not_expected(stage: Stage) -> None:

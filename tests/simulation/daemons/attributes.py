@@ -27,9 +27,15 @@ class AttributeManager(Process):
         self._resumes = node.supervisor.resumes(self.name)
         self._tries = restart_recovery.TRIES
         self._cib: Connection | None = None
-        self._asked: dict[int, None] = {}
+        self._asked: dict[int, list[tuple[int, str, str]]] = {}  #: node id, name and value that each request writes
+        self.published: set[tuple[str, str]] = set()  #: this node's current values that have been in a CIB
+
+    def read_own_values(self) -> dict[str, str]:
+        public = (each for each in self.core.table if not each.private)
+        return {each.name: text for each in public if (text := each.text(self.node.name)) is not None}
 
     def perform(self, effects: Iterable[Effect]) -> None:
+        self.published &= self.read_own_values().items()
         if controller := self.node.processes.get("crmd"):
             controller.invariants.forget_changed_attributes()
         super().perform(effects)
@@ -63,6 +69,7 @@ class AttributeManager(Process):
     def _begin(self, found: etree._Element | None) -> None:
         if self._resumes and found is not None:
             restart_recovery.recover_values(self.core.table, self.core.node, self.core.node_id, found)
+            self.published.update(self.read_own_values().items())
         self.link.join()
         self.ready = True
         self.perform(self.core.start(self.now()))
@@ -83,7 +90,12 @@ class AttributeManager(Process):
         self.perform(self.core.cib_connected(self.now()))
 
     def _ask(self, asked: AskCib) -> None:
-        self._asked[asked.call_id] = None
+        states = () if asked.element is None else asked.element.iter("node_state")
+        self._asked[asked.call_id] = [
+            (integer_of(state, "id"), pair.get("name"), pair.get("value"))
+            for state in states
+            for pair in state.iter("nvpair")
+        ]
         if self._cib is None:
             self.world.at(0.0, lambda: self.take(self._fail))
             return
@@ -103,7 +115,10 @@ class AttributeManager(Process):
             return
         call, rc, output = integer_of(element, "cib_callid"), integer_of(element, "cib_rc"), messages.output_of(element)
         if self.ready:
-            self._asked.pop(call - _FORMER_LIFE, None)
+            for node_id, name, value in self._asked.pop(call - _FORMER_LIFE, ()):
+                node = self.world.nodes.get(node_id)
+                if not rc and node is not None and (owner := node.processes.get("attrd")):
+                    owner.published.add((name, value))
             self.perform(self.core.cib_reply(call - _FORMER_LIFE, rc, output, self.now()))
         elif call == _FORMER_LIFE:
             self._tries -= 1

@@ -17,7 +17,6 @@ from tests.simulation.cluster_scenario import (
     ClusterScenario,
     choose_layout,
 )
-from tests.simulation.node import Node
 from tests.simulation.sites import JOB
 
 
@@ -74,26 +73,6 @@ def test_an_unfenced_host_returns_without_harm_to_the_remote_node(
         assert remote.started == started
 
     assert Copy(isolate_and_return).result()[1] == ""
-
-
-def test_a_displaced_host_whose_cib_wins_the_merge_does_not_get_the_remote_node_fenced(monkeypatch) -> None:
-    """The host returns before the majority has raised its term, and with more status updates."""
-    monkeypatch.setattr(Node, "cpu_time", lambda node, _process: (node.id, 0))
-    scenario = start(WITH_REMOTE)
-    cluster, remote, net = scenario.cluster, scenario.cluster.remote, scenario.net
-    former, started = remote.sockets[0].node, remote.started
-    assert not former.processes["crmd"].core.ctx.is_dc
-    cluster.power.failing, cluster.slow, remote.shares_network = 1.0, 0.0, False
-    cluster.judge.touch(former.id)
-    net.partition(tuple(id for id in cluster.nodes if id != former.id))
-    assert net.run_until(lambda: former.processes["crmd"].core.hosting.connection(remote.name).displaced, 5.0)
-    former.processes["cib"].core.document.set("num_updates", "9000")
-    net.heal()
-    net.run(1.0)
-    scenario.peace()
-    assert remote.started == started
-    remote.crash_job()
-    assert net.run_until(lambda: JOB in remote.active, 15.0), "the new host monitors the resource"
 
 
 def test_fencing_a_healthy_remote_node_is_a_violation(with_remote: ClusterScenario) -> None:

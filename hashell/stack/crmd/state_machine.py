@@ -29,7 +29,6 @@ from hashell.stack.crmd.fencing.watchdog import MissingWatchdogReporter
 from hashell.stack.crmd.join.client import Joiner
 from hashell.stack.crmd.join.dc_side import DcJoin
 from hashell.stack.crmd.membership.peers import JoinPhase
-from hashell.stack.crmd.membership.remote_nodes import read_connection_hosts
 from hashell.stack.crmd.messages import Router
 from hashell.stack.crmd.node_state import NodeStates
 from hashell.stack.crmd.remote.remote_node_manager import RemoteNodeManager
@@ -286,8 +285,7 @@ class StateMachine:
 
     def _join_answer(self, message: Any) -> None:
         if message.get("crm_task") == "join_ack_nack":
-            hosts = read_connection_hosts(message)
-            self.hosting.restore_histories(hosts, partial(self._continue_join, message, self.joiner.offers))
+            self.hosting.restore_histories(partial(self._continue_join, message, self.joiner.offers))
 
     def _continue_join(self, message: etree._Element, offers: int) -> None:
         if offers != self.joiner.offers or self.ctx.state not in (State.PEN, State.INT, State.FIN):

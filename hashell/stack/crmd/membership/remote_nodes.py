@@ -161,12 +161,6 @@ class RemoteNodes:
                 self.heard(name, now, here=here, host=host, place=entry.get(PLACE) or "")
 
 
-def read_connection_hosts(join_reply: etree._Element) -> dict[str, str]:
-    """Map each remote node that the DC's join reply lists as online to its connection host."""
-    online = join_reply.iterfind(f"nodes/node[@node_state='{MEMBER}']")
-    return {entry.get("id", ""): entry.get("connection_host", "") for entry in online}
-
-
 def _has_active_resources(cib: etree._Element, node: str) -> bool:
     """Return whether the node's history shows an active resource, such as an unmanaged one left at shutdown."""
     found = nodes_matching(cib, f"//node_state[@uname={xpath_literal(node)}]/lrm/lrm_resources/lrm_resource")

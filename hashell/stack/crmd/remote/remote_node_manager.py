@@ -279,12 +279,12 @@ class RemoteNodeManager:
         if known is not None and not known.here and (heir := self._following.pop(known.name.lower(), "")):
             self._own.forget_failures(heir)
 
-    def restore_histories(self, hosts: Mapping[str, str], then: Callable[[], None]) -> None:
-        """Make the CIB's history of connected remote nodes match this node's records, then call `then`.
+    def restore_histories(self, then: Callable[[], None]) -> None:
+        """Write connected remote nodes' missing operation history back to the CIB, then call `then`.
 
         The CIB can lose that history when cluster nodes join the DC. Disconnected remote nodes need no repair, because
         they are probed when they reconnect. This node also forgets the remote connections that another cluster node has
-        taken over. `hosts` maps the online remote nodes to their connection hosts, according to the DC.
+        taken over.
         """
 
         def held() -> list[RemoteExecutor]:
@@ -292,15 +292,11 @@ class RemoteNodeManager:
 
         def compare(rc: int, known: etree._Element | None) -> None:
             states = {state.get("id"): state for state in known} if known is not None else {}
-            self._forget_superseded_connections(states, hosts)
+            self._forget_superseded_connections(states)
             missing = (executor.missing_in(states.get(executor.node_id)) for executor in (() if rc else held()))
             status = etree.Element("status")
             status.extend(state for state in missing if state is not None)
-            owned = (self._executor(name) for name, each in self.connections.items() if each.is_established)
-            stale = [path for executor in owned for path in executor.find_stale_history(states.get(executor.node_id))]
-            for path in stale:
-                self.ctx.cib("cib_delete", path, None, CallOption.XPATH)
-            if len(status) or stale:  # the reply also confirms the deletions
+            if len(status):
                 self.ctx.cib("cib_modify", "status", status, CallOption.CAN_CREATE, lambda _rc, _output: then())
             else:
                 then()
@@ -335,24 +331,18 @@ class RemoteNodeManager:
         path = f"/cib/status/node_state/lrm/lrm_resources/lrm_resource[@id={xpath_literal(connection.name)}]"
         self.ctx.cib("cib_query", path, None, CallOption.XPATH, read)
 
-    def _forget_superseded_connections(
-        self, states: Mapping[str | None, etree._Element], hosts: Mapping[str, str]
-    ) -> None:
+    def _forget_superseded_connections(self, states: Mapping[str | None, etree._Element]) -> None:
         """Close and forget this node's connections to remote nodes that another cluster node has reconnected to.
 
         Such an old connection has failed or soon will. The scheduler would mistake its failure for a failure of the new
         connection, and would fence a healthy remote node. `states` maps node ids to `<node_state>` elements.
         """
-        others = {peer.name: states.get(str(peer.node_id)) for peer in self.ctx.peers.active()}
-        others.pop(self.ctx.name, None)
-        histories = [each for state in others.values() if state is not None for each in state.iter("lrm_resource")]
+        others = [states.get(str(peer.node_id)) for peer in self.ctx.peers.active() if peer.name != self.ctx.name]
         candidates = {each.name: each for each in self._list_broken_connections()}
         candidates |= {each.name: each for each in self.connections.values() if each.is_established}
-        for name, connection in candidates.items():
-            recorded = [history for history in histories if history.get("id") == name]
-            # If this node's CIB won the merge, it lacks the other node's start until that node has joined.
-            is_announced = connection.displaced and hosts.get(name) in others and not any(map(has_failed, recorded))
-            if is_announced or any(_supersedes(history, connection) for history in recorded):
+        for history in (each for state in others if state is not None for each in state.iter("lrm_resource")):
+            name = history.get("id", "")
+            if name in candidates and _supersedes(history, candidates[name]):
                 self.ctx.log(
                     "notice", f"discarding the connection to remote node {name}: another node has connected to it"
                 )
@@ -360,7 +350,7 @@ class RemoteNodeManager:
                     self._own.stop_monitoring(name)
                 self._own.state.forget(name)
                 self.executors.pop(name.lower(), None)  # its pending operations must not be recorded as failed
-                connection.abandon()
+                candidates.pop(name).abandon()
 
     def _delete(self, name: str, what: str) -> None:
         path = f"//node_state[@uname={xpath_literal(name)}]/{what}"

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from hashell.model.cib.document import CallOption
+from hashell.stack.crmd.transition.in_flight_actions import FencingRequest
+from hashell.stack.wire.cib import messages
 from tests.simulation.cluster import Cluster
 from tests.simulation.node import Node
 
@@ -82,6 +85,40 @@ def elect_with_alternating_pauses(cluster: Cluster) -> None:
             cluster.violated(f"{[each.node.name for each in candidates]} are DC at once")
 
 
+def _runs_fence_device(node: Node) -> bool:
+    device = node.processes["crmd"].core.lrm.state.resources.get("power")
+    return device is not None and device.active
+
+
+def hang_before_earlier_fencing_is_reported(cluster: Cluster) -> None:
+    """A fenced node returns, starts a resource and hangs. The device reports the reboot after the DC's second request.
+
+    That result must not answer the second request, because the resource is still active. The DC sends the request only
+    after waiting for the node to boot, and `loss_before_the_answer` does not withhold the result for that long.
+    """
+    dc, *others = sorted(cluster.nodes.values(), key=lambda node: not node.processes["crmd"].core.ctx.is_dc)
+    # If the device had to move, its start would wait for the withheld result and hold up the DC.
+    lost = next(node for node in others if not _runs_fence_device(node))
+    requests = dc.processes["crmd"].core.te.in_flight[FencingRequest]
+    cluster.slow = 0.0
+    cluster.judge.touch(*cluster.net.members)
+    cluster.configure(dc.id, "constraints", f'<rsc_location id="prefer-a" rsc="a" node="{lost.name}" score="20000"/>')
+    cluster.net.run(3.0)
+    cluster.power.untold = []
+    lost.power_off()
+    if not cluster.net.run_until(lambda: "a" in lost.machine.active, 25.0):
+        cluster.violated(f"{lost.name} does not start a after its reboot")
+    cluster.net.run(1.0)
+    lost.freeze(45.0)
+    if not cluster.net.run_until(lambda: len(requests) == 2, 35.0):
+        cluster.violated(f"the DC does not request a second fencing of {lost.name}")
+    cluster.net.run(1.0)
+    cluster.power.tell()
+    cluster.net.run(5.0)
+    # In later rounds, the constraint would move the resource away from nodes that have had no trouble.
+    cluster.ask_cib(dc.id, messages.command("cib_delete", section="//*[@id='prefer-a']", options=CallOption.XPATH))
+
+
 RACES = {
     race.__name__: race
     for race in (
@@ -90,5 +127,6 @@ RACES = {
         lose_node_with_outdated_plan,
         read_cib_around_slow_fencing,
         elect_with_alternating_pauses,
+        hang_before_earlier_fencing_is_reported,
     )
 }

@@ -224,7 +224,7 @@ FAULTS = (
         "Fencer._fence",
         "self._can_merge(twin, op)",
         "True",
-        "loss_before_the_answer",
+        "hang_before_earlier_fencing_is_reported",
     ),
     Fault(
         "lost-fencer-awaited",
@@ -240,7 +240,7 @@ FAULTS = (
         "covers_current_loss",
         "and drive.life == ring.life(drive.op)",
         "",
-        "loss_before_the_answer",
+        "hang_before_earlier_fencing_is_reported",
     ),
     # The executor
     Fault(

@@ -24,6 +24,12 @@ def return_with_late_lease_report(cluster: Cluster) -> None:
     controller.leases.delay = 0.0
 
 
+def _delete_preferences(cluster: Cluster, dc: Node) -> None:
+    """Delete a race's constraints, which in later rounds would move resources off nodes that have had no trouble."""
+    path, options = "//rsc_location[starts-with(@id, 'prefer-')]", CallOption.XPATH | CallOption.MULTIPLE
+    cluster.ask_cib(dc.id, messages.command("cib_delete", section=path, options=options))
+
+
 def _plan_failover(cluster: Cluster, dc: Node, lost: Node, successor: Node) -> None:
     """Move the virtual IP to `lost`, and wait for a failover plan that gives it to `successor`."""
     cluster.slow = 0.0
@@ -45,6 +51,7 @@ def schedule_before_planned_start_is_recorded(cluster: Cluster) -> None:
     dc.processes["schedulerd"].freeze(0.3)
     cluster.set_standby(successor, True, dc.id)
     cluster.net.run(4.0)
+    _delete_preferences(cluster, dc)
 
 
 def lose_node_with_outdated_plan(cluster: Cluster) -> None:
@@ -58,6 +65,7 @@ def lose_node_with_outdated_plan(cluster: Cluster) -> None:
     lost.power_off()
     cluster.net.run(5.0)
     cluster.judge.spared = None
+    _delete_preferences(cluster, dc)
 
 
 def read_cib_around_slow_fencing(cluster: Cluster) -> None:
@@ -115,8 +123,7 @@ def hang_before_earlier_fencing_is_reported(cluster: Cluster) -> None:
     cluster.net.run(1.0)
     cluster.power.tell()
     cluster.net.run(5.0)
-    # In later rounds, the constraint would move the resource away from nodes that have had no trouble.
-    cluster.ask_cib(dc.id, messages.command("cib_delete", section="//*[@id='prefer-a']", options=CallOption.XPATH))
+    _delete_preferences(cluster, dc)
 
 
 RACES = {

@@ -197,6 +197,23 @@ def test_a_node_that_does_not_return_from_a_late_reboot_is_fenced_before_its_res
     assert stage.cluster.judge.fencings == {stage.victim.name: 2}
 
 
+@pytest.mark.parametrize("policy", ["stop", "fence"])
+def test_a_revoked_ticket_ends_the_wait_for_a_reboot(policy: str) -> None:
+    stage = Stage(ClusterScenario(1, rounds=0))
+    cluster, fencings = stage.cluster, stage.cluster.judge.fencings
+    cluster.ledger.set_ticket(stage.dc, "T", granted=True)
+    stage.net.run(1.0)
+    cluster.configure(stage.dc.id, "constraints", f'<rsc_ticket id="t" rsc="a" ticket="T" loss-policy="{policy}"/>')
+    crash_and_outrun_the_device(stage, boot=20.0)
+    cluster.power.wrecks.append(stage.victim)
+    assert stage.net.run_until(lambda: not stage.victim.up, 20)
+    cluster.power.delay = 0.0
+    stage.net.run(6.0)
+    assert fencings[stage.victim.name] == 1, "a granted ticket does not end the wait"
+    cluster.ledger.set_ticket(stage.dc, "T", granted=False)
+    assert stage.net.run_until(lambda: fencings[stage.victim.name] == 2, 4.0)
+
+
 def test_a_loss_after_the_return_from_a_late_reboot_is_fenced_at_once() -> None:
     stage = Stage(ClusterScenario(1, rounds=0))
     crash_and_outrun_the_device(stage)

@@ -17,6 +17,7 @@ from tests.simulation.cluster_scenario import (
     ClusterScenario,
     choose_layout,
 )
+from tests.simulation.node import Node
 from tests.simulation.sites import JOB
 
 
@@ -130,3 +131,32 @@ def test_a_remote_node_that_reboots_unnoticed_before_a_migration_is_probed(with_
         assert cluster.net.run_until(lambda: JOB in remote.active, 15.0)
 
     assert Copy(reboot_and_migrate).result()[1] == ""
+
+
+@pytest.mark.parametrize("has_noticed", [True, False], ids=["displaced", "half_open"])
+@pytest.mark.parametrize("becomes_dc", [True, False], ids=["as_dc", "as_member"])
+def test_a_former_host_whose_cib_wins_the_merge_leaves_the_remote_node_running_and_monitored(
+    with_remote: ClusterScenario, becomes_dc: bool, has_noticed: bool
+) -> None:
+    """The host returns before the majority has raised its term, and with more status updates."""
+
+    def return_early() -> None:
+        cluster, remote, net = with_remote.cluster, with_remote.cluster.remote, with_remote.net
+        former, started = remote.sockets[0].node, remote.started
+        Node.cpu_time = lambda node, _process: (5 if (node is former) == becomes_dc else 1, node.id)  # only in the copy
+        cluster.power.failing, cluster.slow, remote.shares_network = 1.0, 0.0, not has_noticed
+        cluster.judge.touch(former.id)
+        net.partition(tuple(id for id in cluster.nodes if id != former.id))
+        connection = former.processes["crmd"].core.hosting.connection(remote.name)
+        assert net.run_until(lambda: connection.displaced if has_noticed else len(remote.sockets) == 2, 5.0)
+        assert connection.displaced == has_noticed
+        former.processes["cib"].core.document.set("num_updates", "9000")
+        net.heal()
+        net.run(6.0)
+        assert former.processes["crmd"].core.ctx.is_dc == becomes_dc
+        with_remote.peace()
+        assert remote.started == started
+        remote.crash_job()
+        assert net.run_until(lambda: JOB in remote.active, 15.0), "the new host monitors the resource"
+
+    assert Copy(return_early).result()[1] == ""

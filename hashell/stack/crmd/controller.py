@@ -48,6 +48,7 @@ from hashell.stack.crmd.membership.peers import JoinPhase
 from hashell.stack.crmd.messages import HOLD_TIMER
 from hashell.stack.crmd.remote.connection import TIMER as REMOTE_TIMER
 from hashell.stack.crmd.remote.connection import Connection
+from hashell.stack.crmd.remote.join_reconciliation import RECONCILIATION_TIMER
 from hashell.stack.crmd.scheduler_client.invocation import RETRY_TIMER
 from hashell.stack.crmd.shared_controller_state import CIB_TIMER, CibCallback
 from hashell.stack.crmd.state_machine import SHUTDOWN_REQUEST_TIMER, StateMachine
@@ -442,6 +443,7 @@ class Controller(StateMachine):
             PENDING_MONITORS_TIMER: self.lrm.pending_monitors.write_overdue,
             CIB_TIMER: self._expire_cib_requests,
             JOIN_RETRY_TIMER: self.join.again,
+            RECONCILIATION_TIMER: self.hosting.reconciler.read_status,
             RECORD_TIMER: self.fencing.write_again,
             RETRY_TIMER: self.scheduling.retry,
             LEASE_RECOVERY_TIMER: self.lease_recovery.end_lease_wait,

@@ -285,11 +285,11 @@ class StateMachine:
 
     def _join_answer(self, message: Any) -> None:
         if message.get("crm_task") == "join_ack_nack":
-            self.hosting.restore_histories(partial(self._continue_join, message, self.joiner.offers))
+            self.hosting.reconciler.reconcile(partial(self._continue_join, message, self.joiner.offers))
 
     def _continue_join(self, message: etree._Element, offers: int) -> None:
         if offers != self.joiner.offers or self.ctx.state not in (State.PEN, State.INT, State.FIN):
-            return  # another round or an election has begun while the CIB was written
+            return  # another round or an election has begun while the remote connections were reconciled
         if self.startup.leaves:
             self.router.inheritance.take_over(
                 lambda: self._request_shutdown(None), lambda: self.lease_recovery.handle_join_reply(message)

@@ -73,6 +73,11 @@ class Peer:
         return self.member and self.online
 
     @property
+    def appeared(self) -> float:
+        """When its controller last came online, whether as a new process or after a partition."""
+        return max(self.came, self.left + self.absence)
+
+    @property
     def is_state_unknown(self) -> bool:
         """Whether the node is absent and its controller was never heard from, so its resources are unknown."""
         return not self.member and not self.online and not self.expected

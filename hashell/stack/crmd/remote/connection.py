@@ -17,6 +17,7 @@ from hashell.model.cib.node_kinds import address_in
 from hashell.model.operation import Operation
 from hashell.model.values.scalars import integer
 from hashell.stack.crmd.executor.history import CONTAINER
+from hashell.stack.crmd.remote.keepalive_tracking import KeepaliveTracker
 from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.state_machine_outputs import (
     CancelOperation,
@@ -150,6 +151,7 @@ class Connection:
         self._may_move = False  #: another cluster node is about to connect
         self.displaced = False  #: another client connected to the node since the last start, outside a migration
         self.known_starts: frozenset[str] | None = None  #: transition keys of its starts in the CIB when it connected
+        self.keepalives = KeepaliveTracker()
         self.leaves = False  # the remote node requested shutdown
         self._pause = 0.0  # seconds until the next port check; 0 until a check has failed
         self._former = False  # uses the node's previous address until the resources there have stopped
@@ -326,7 +328,7 @@ class Connection:
                 f"probing its resources again",
             )
             taken_over = False
-        self.phase, self._may_move = Phase.UP, False
+        self.phase, self._may_move, self.keepalives = Phase.UP, False, KeepaliveTracker(self.ctx.now)
         self.since = known.came if taken_over and known is not None else self.ctx.now
         moved = self._former or taken_over
         self._home.came(self, uptime, start_state, moved=moved)
@@ -508,7 +510,17 @@ class Connection:
         monitor.awaited, monitor.began = True, self.ctx.now
         seconds = monitor.asked.operation.timeout_ms / 1000 or _ATTEMPT
         self.ctx.emit(SetTimer(self._timer(str(monitor.asked.token)), seconds))
+        self._send_keepalive()
+
+    def _send_keepalive(self) -> None:
+        self.keepalives.record_request(self.ctx.now)
         self.ctx.emit(PokeRemote(self.name))
+
+    def verify(self, since: float, then: Callable[[], None]) -> None:
+        """Call `then` once a keepalive shows that no other host had connected to the remote node at time `since`."""
+        self.keepalives.await_reply(since, then)
+        if not self.keepalives.has_request_since(since):
+            self._send_keepalive()
 
     def handle_keepalive_reply(self) -> None:
         """Handle a remote node's keepalive reply by completing the monitor operations that were waiting for it."""
@@ -527,6 +539,7 @@ class Connection:
             if self._current is not None and self._current.token == token:
                 self._end(OcfCode.OK)  # a recurring monitor reports only its first success
         self._advance()
+        self.keepalives.record_reply()
 
     # -- time ------------------------------------------------------------------------------------------------
 

@@ -6,15 +6,16 @@ failed. See docs/reference/remote.md 2.3 and 5.6.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from lxml import etree
 
 from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.cib.document import copy_tree
 from hashell.model.operation import Operation, OperationResult
-from hashell.model.operation.history import record
+from hashell.model.operation.history import is_failure, record
 from hashell.model.query.agent_class_and_type import is_fence_agent
+from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent_data_types import AgentId
 from hashell.stack.crmd.executor.history import ExecutorState, Resource, agent_of
@@ -118,6 +119,27 @@ class RemoteExecutor(NodeExecutor):
                 resources.append(resource.element())
                 resources[-1].extend(records)
         return state if len(resources) else None
+
+    def find_stale_history(self, known: etree._Element | None) -> Iterator[str]:
+        """Yield the XPaths of the resources and monitors in the `<node_state>` that this connection does not track.
+
+        A merge can restore the history that was erased when this node connected. The scheduler would then neither probe
+        nor monitor those resources. A resource with a failed stop is kept, because it must still cause fencing.
+        """
+        running = {op.key for op in self.state.running.values()}
+        resources = f"//node_state[@id={xpath_literal(self.node_id)}]/lrm/lrm_resources"
+        for history in known.iter("lrm_resource") if known is not None else ():
+            path = f"{resources}/lrm_resource[@id={xpath_literal(history.get('id', ''))}]"
+            resource = self.state.resources.get(history.get("id", ""))
+            if resource is None:
+                if not any(is_failure(entry) and entry.get("operation") == "stop" for entry in history):
+                    yield path
+                continue
+            for entry in history.iterchildren("lrm_rsc_op"):
+                id = entry.get("id", "")
+                is_monitor = integer_of(entry, "interval") and id == entry.get("operation_key")
+                if is_monitor and id not in running and id not in resource.written:
+                    yield f"{path}/lrm_rsc_op[@id={xpath_literal(id)}]"
 
     def order(self, effect: ExecutorEffect, agent: AgentId) -> None:
         if self.connected:

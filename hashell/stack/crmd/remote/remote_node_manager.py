@@ -13,7 +13,7 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption, Rc
 from hashell.model.operation import Operation, OperationResult
-from hashell.model.operation.history import has_failed, was_active
+from hashell.model.operation.history import was_active
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_devices
 from hashell.model.text.xml_format import xpath_literal
@@ -24,6 +24,7 @@ from hashell.stack.crmd.executor.resource_operation_runner import NodeExecutor
 from hashell.stack.crmd.membership.remote_nodes import DOUBLE, FENCING_NOTICE_DELAY, PLACE, TASK
 from hashell.stack.crmd.remote.connection import TIMER, CibPresence, Connection, Phase
 from hashell.stack.crmd.remote.executor import RemoteExecutor
+from hashell.stack.crmd.remote.join_reconciliation import JoinReconciler
 from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.state_machine_outputs import (
     AnswerRemoteStop,
@@ -56,6 +57,7 @@ class RemoteNodeManager:
         self.ctx = context
         self.connections: dict[str, Connection] = {}
         self.executors: dict[str, RemoteExecutor] = {}
+        self.reconciler = JoinReconciler(context, own, self.connections, self.executors)
         self._own = own
         self._integrated = integrated
         self._calls = 0  # call ids of connection operations
@@ -90,7 +92,7 @@ class RemoteNodeManager:
         """Bring a remote node online after its connection resource started on, or migrated to, this node."""
         executor = self._executor(connection.name)
         executor.begin()
-        self._record_known_starts(connection)
+        self.reconciler.record_known_starts(connection)
         self._released.pop(connection.name.lower(), None)
         self._ask_for_maintenance(connection.name)
         if not connection.is_guest and self.ctx.options.have_watchdog and self.ctx.options.watchdog_timeout:
@@ -279,79 +281,6 @@ class RemoteNodeManager:
         if known is not None and not known.here and (heir := self._following.pop(known.name.lower(), "")):
             self._own.forget_failures(heir)
 
-    def restore_histories(self, then: Callable[[], None]) -> None:
-        """Write connected remote nodes' missing operation history back to the CIB, then call `then`.
-
-        The CIB can lose that history when cluster nodes join the DC. Disconnected remote nodes need no repair, because
-        they are probed when they reconnect. This node also forgets the remote connections that another cluster node has
-        taken over.
-        """
-
-        def held() -> list[RemoteExecutor]:
-            return [self._executor(name) for name, each in self.connections.items() if each.phase is Phase.UP]
-
-        def compare(rc: int, known: etree._Element | None) -> None:
-            states = {state.get("id"): state for state in known} if known is not None else {}
-            self._forget_superseded_connections(states)
-            missing = (executor.missing_in(states.get(executor.node_id)) for executor in (() if rc else held()))
-            status = etree.Element("status")
-            status.extend(state for state in missing if state is not None)
-            if len(status):
-                self.ctx.cib("cib_modify", "status", status, CallOption.CAN_CREATE, lambda _rc, _output: then())
-            else:
-                then()
-
-        if held() or self._list_broken_connections():
-            self.ctx.cib("cib_query", "status", None, 0, compare)
-        else:
-            then()
-
-    def _list_broken_connections(self) -> list[Connection]:
-        """Return this node's remote connections that failed after being established, and may still cause fencing."""
-        found = []
-        for connection in self.connections.values():
-            resource = self._own.state.resources.get(connection.name)
-            if connection.phase is not Phase.DOWN or resource is None or resource.failed is None:
-                continue
-            if resource.failed.action in ("monitor", "asyncmon") and (resource.active or connection.displaced):
-                found.append(connection)
-        return found
-
-    def _record_known_starts(self, connection: Connection) -> None:
-        """Remember which start operations the CIB currently lists for a remote connection resource.
-
-        If a different start appears later, it shows that another cluster node has connected to the remote node since.
-        """
-
-        def read(rc: int, found: etree._Element | None) -> None:
-            if rc in (Rc.OK, Rc.ENXIO):
-                connection.known_starts = _find_starts(found) if found is not None else frozenset()
-
-        connection.known_starts = None
-        path = f"/cib/status/node_state/lrm/lrm_resources/lrm_resource[@id={xpath_literal(connection.name)}]"
-        self.ctx.cib("cib_query", path, None, CallOption.XPATH, read)
-
-    def _forget_superseded_connections(self, states: Mapping[str | None, etree._Element]) -> None:
-        """Close and forget this node's connections to remote nodes that another cluster node has reconnected to.
-
-        Such an old connection has failed or soon will. The scheduler would mistake its failure for a failure of the new
-        connection, and would fence a healthy remote node. `states` maps node ids to `<node_state>` elements.
-        """
-        others = [states.get(str(peer.node_id)) for peer in self.ctx.peers.active() if peer.name != self.ctx.name]
-        candidates = {each.name: each for each in self._list_broken_connections()}
-        candidates |= {each.name: each for each in self.connections.values() if each.is_established}
-        for history in (each for state in others if state is not None for each in state.iter("lrm_resource")):
-            name = history.get("id", "")
-            if name in candidates and _supersedes(history, candidates[name]):
-                self.ctx.log(
-                    "notice", f"discarding the connection to remote node {name}: another node has connected to it"
-                )
-                if name in self._own.state.resources:
-                    self._own.stop_monitoring(name)
-                self._own.state.forget(name)
-                self.executors.pop(name.lower(), None)  # its pending operations must not be recorded as failed
-                candidates.pop(name).abandon()
-
     def _delete(self, name: str, what: str) -> None:
         path = f"//node_state[@uname={xpath_literal(name)}]/{what}"
         self.ctx.cib("cib_delete", path, None, CallOption.XPATH | CallOption.MULTIPLE)
@@ -460,24 +389,3 @@ class RemoteNodeManager:
         node, _, what = name.removeprefix(TIMER).rpartition(":")
         if connection := self.connection(node):
             connection.timer(what)
-
-
-def _find_starts(history: etree._Element) -> frozenset[str]:
-    """Return the transition keys of the `start` and `migrate_from` operations in a resource's history.
-
-    Comparing these keys reveals a new start of a remote connection without relying on the nodes' clocks.
-    """
-    starts = (entry for entry in history.iter("lrm_rsc_op") if entry.get("operation") in ("start", "migrate_from"))
-    return frozenset(entry.get("transition-key", "") for entry in starts)
-
-
-def _supersedes(history: etree._Element, connection: Connection) -> bool:
-    """Return whether another cluster node has a healthy, newer connection to the same remote node.
-
-    `history` is the other node's `<lrm_resource>` for the connection resource. A running state alone proves nothing,
-    because it may be left over from an earlier connection. The other connection counts as newer if the remote node
-    reported a takeover, or if its start was not yet in the CIB when this node connected. Timestamps are not compared,
-    because the nodes' clocks may differ.
-    """
-    known = frozenset() if connection.displaced else connection.known_starts
-    return known is not None and bool(_find_starts(history) - known) and was_active(history) and not has_failed(history)

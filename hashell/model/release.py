@@ -1,6 +1,6 @@
 """The version, date and CRM feature set of this release. Package builds read them from here."""
 
-VERSION = "1.2.1"
+VERSION = "1.2.2"
 #: For the man pages and the changelogs of packages.
 RELEASED = "2026-12-30"
 # Identifies hashell in a DC's version and messages.

@@ -24,6 +24,7 @@ RELEASES = {
     "1.0.0": "18083fb83af5cd20f9341619ed841d2b2401cc20",
     "1.1.0": "ba27750bc9022542abbf2b4302fd610d6dcf87b3",
     "1.2.0": "c6de33d69433003bf5b8a0f4317ec8ff468987ff",
+    "1.2.1": "b9080aa4ce055038f52598808728313055c1055f",
 }
 REPO = Path(__file__).resolve().parents[2]
 

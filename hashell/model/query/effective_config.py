@@ -60,9 +60,13 @@ class CibQuery:
                 pending.extend(rule.iterchildren("rule"))
         return list(found)
 
+    def resource_sets(self, constraint: _Element) -> list[_Element]:
+        """Return a constraint's resource sets, with `id-ref` resolved."""
+        return list(self._references.children(constraint, "resource_set"))
+
     def set_members(self, constraint: _Element) -> list[str]:
         """Return the ids in all resource sets of a constraint."""
-        sets = self._references.children(constraint, "resource_set")
+        sets = self.resource_sets(constraint)
         return [ref.get("id", "") for each in sets for ref in each.iterchildren("resource_ref")]
 
     def template(self, resource: _Element) -> _Element | None:

@@ -33,7 +33,7 @@ from hashell.stack.crmd.transition.double_promotion_prevention import (
     probe_first,
     unsafe_promotions,
 )
-from hashell.stack.crmd.transition.fencing_loop_prevention import estimate_return, find_ticket_releases, releases_ticket
+from hashell.stack.crmd.transition.fencing_loop_prevention import estimate_return, is_releasing_ticket
 from hashell.stack.crmd.transition.graph import Action, Transition
 from hashell.stack.crmd.transition.in_flight_actions import FencingRequest, InFlightTable, InheritedOperation
 from hashell.stack.crmd.transition.postponed_stop_actions import find_failed_resources, find_premature_stops
@@ -67,7 +67,7 @@ class Interlocks:
         self._pending_nodes: list[PendingNode] = []
         self._failed: set[tuple[str, str]] = set()
         self._tolerant: frozenset[str] = frozenset()  # resources that may keep running during the present dropout
-        self._ticket_releases: frozenset[tuple[str, str]] = frozenset()
+        self._is_releasing_ticket = False
 
     def read(self, cib: etree._Element) -> None:
         """Read from the scheduler input the facts that decide which actions of the transition must wait.
@@ -91,7 +91,7 @@ class Interlocks:
         configuration = cib.find("configuration") if self._is_in_dropout() else None
         self._tolerant = frozenset() if configuration is None else find_tolerant_resources(configuration)
         self._failed = find_failed_resources(cib) if self._pending_nodes or found or self._tolerant else set()
-        self._ticket_releases = find_ticket_releases(cib)
+        self._is_releasing_ticket = is_releasing_ticket(cib)
 
     def _is_in_dropout(self) -> bool:
         """Return whether quorum was lost within `dropout-tolerance`, and not just because nodes were shut down."""
@@ -182,7 +182,7 @@ class Interlocks:
         The target stays unclean meanwhile, so its resources are recovered only once it has rejoined or been fenced.
         Nothing waits while this site gives up a ticket, because another site acquires it regardless.
         """
-        if releases_ticket(graph, self._ticket_releases):
+        if self._is_releasing_ticket:
             return
         requests = [request for request in self._in_flight[FencingRequest].values() if request.task == "reboot"]
         for action in graph.actions.values():

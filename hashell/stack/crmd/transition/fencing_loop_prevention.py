@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Iterable, Iterator
 
 from lxml import etree
 
 from hashell.model.fencing_lease_policy.resource_dependency_chains import Chains
+from hashell.model.operation.history import may_be_promoted, was_active
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
 from hashell.stack.crmd.membership.peers import Peer
-from hashell.stack.crmd.transition.graph import Transition
 
 # Seconds by which a device may report a power cycle before it takes effect.
 _DEVICE_LAG = 5.0
@@ -38,30 +38,35 @@ def estimate_return(peer: Peer, pending: Iterable[float], detection: float) -> f
     return peer.left + boot + _BOOT_MARGIN
 
 
-def find_ticket_releases(cib: etree._Element) -> frozenset[tuple[str, str]]:
-    """Return the (resource, task) pairs that must complete because a ticket is revoked or in standby.
-
-    A constraint on the promoted role leaves replicas running, unless it has `loss-policy=stop`.
-    """
+def is_releasing_ticket(cib: etree._Element) -> bool:
+    """Return whether a resource may still be active or promoted although its ticket is revoked or in standby."""
     states = cib.iterfind("status/tickets/ticket_state")
     held = {state.get("id") for state in states if is_true(state.get("granted")) and not is_true(state.get("standby"))}
     lost = [each for each in cib.iterfind("configuration/constraints/rsc_ticket") if each.get("ticket") not in held]
     configuration = cib.find("configuration")
     if not lost or configuration is None:
-        return frozenset()
-    chains, releases = Chains(configuration), set[tuple[str, str]]()
-    for constraint in lost:
-        roles = [each.get("role") for each in constraint.iterchildren("resource_set")] or [constraint.get("rsc-role")]
-        is_promoted = all((role or "").lower() in ("promoted", "master") for role in roles)
-        task = "demote" if is_promoted and constraint.get("loss-policy", "").lower() != "stop" else "stop"
-        for name in (constraint.get("rsc"), *chains.query.set_members(constraint)):
-            releases.update((resource, task) for resource in chains.named(name))
-    return frozenset(releases)
+        return False
+    chains = Chains(configuration)
+    dependents = {pair for constraint in lost for pair in _list_dependents(chains, constraint)}
+    for history in cib.iterfind("status/node_state/lrm/lrm_resources/lrm_resource"):
+        name = base_name(history.get("id", ""))
+        # A bundle's containers are named BUNDLE-RUNTIME-NUMBER.
+        for resource in chains.named(name) or chains.named(name.rsplit("-", 2)[0]):
+            if (resource, False) in dependents and was_active(history):
+                return True
+            if (resource, True) in dependents and may_be_promoted(history):
+                return True
+    return False
 
 
-def releases_ticket(graph: Transition, releases: Collection[tuple[str, str]]) -> bool:
-    """Return whether a transition has one of the actions in `releases`, including those that fencing implies."""
-    return bool(releases) and any(
-        (base_name(action.key.removesuffix(f"_{action.task}_0")), action.task) in releases
-        for action in graph.actions.values()
-    )
+def _list_dependents(chains: Chains, constraint: etree._Element) -> Iterator[tuple[str, bool]]:
+    """Yield each resource that must give up a lost ticket, and whether it may keep running unpromoted."""
+    policy = constraint.get("loss-policy", "").lower()
+    if policy == "freeze":
+        return
+    members = [(constraint.get("rsc"), constraint.get("rsc-role", ""))]
+    for resource_set in chains.query.resource_sets(constraint):
+        members += [(member.get("id"), resource_set.get("role", "")) for member in resource_set.iter("resource_ref")]
+    for name, role in members:
+        may_stay = role.lower() in ("promoted", "master") and policy != "stop"
+        yield from ((resource, may_stay) for resource in chains.named(name))

@@ -6,6 +6,7 @@ from collections import Counter
 
 import pytest
 
+from hashell.stack.crmd.state_machine_tables import State
 from tests.simulation.breeding import Copy
 from tests.simulation.cluster import Layout
 from tests.simulation.cluster_scenario import (
@@ -151,9 +152,18 @@ def test_a_former_host_whose_cib_wins_the_merge_leaves_the_remote_node_running_a
         assert net.run_until(lambda: connection.displaced if has_noticed else len(remote.sockets) == 2, 5.0)
         assert connection.displaced == has_noticed
         former.processes["cib"].core.document.set("num_updates", "9000")
+        remote.is_reachable_from = lambda node: has_noticed or node is not former
         net.heal()
+        controller = former.processes["crmd"].core
+        if becomes_dc:  # the successor's start and the report of the takeover arrive after the DC's join reply
+            assert net.run_until(lambda: controller.state is State.FIN and controller.ctx.peers.all_here(), 5.0)
+            remote.sockets[-1].node.processes["crmd"].freeze(1.0)
+            net.run(0.2)
+        del remote.is_reachable_from
         net.run(6.0)
-        assert former.processes["crmd"].core.ctx.is_dc == becomes_dc
+        assert controller.ctx.is_dc == becomes_dc
+        assert all(op.target != remote.name for op in former.processes["stonithd"].core.history.ops.values())
+        assert not any(f"orders {JOB}_stop" in line for line in cluster.log)
         with_remote.peace()
         assert remote.started == started
         remote.crash_job()

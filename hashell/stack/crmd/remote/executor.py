@@ -124,21 +124,21 @@ class RemoteExecutor(NodeExecutor):
         """Yield the XPaths of the resources and monitors in the `<node_state>` that this connection does not track.
 
         A merge can restore the history that was erased when this node connected. The scheduler would then neither probe
-        nor monitor those resources. A resource with a failed stop is kept, because it must still cause fencing.
+        nor monitor those resources. After a failed stop only the monitors count, because it must still cause fencing.
         """
         running = {op.key for op in self.state.running.values()}
         resources = f"//node_state[@id={xpath_literal(self.node_id)}]/lrm/lrm_resources"
         for history in known.iter("lrm_resource") if known is not None else ():
             path = f"{resources}/lrm_resource[@id={xpath_literal(history.get('id', ''))}]"
             resource = self.state.resources.get(history.get("id", ""))
-            if resource is None:
-                if not any(is_failure(entry) and entry.get("operation") == "stop" for entry in history):
-                    yield path
+            if resource is None and not any(is_failure(each) and each.get("operation") == "stop" for each in history):
+                yield path
                 continue
+            written = resource.written if resource is not None else {}
             for entry in history.iterchildren("lrm_rsc_op"):
                 id = entry.get("id", "")
                 is_monitor = integer_of(entry, "interval") and id == entry.get("operation_key")
-                if is_monitor and id not in running and id not in resource.written:
+                if is_monitor and id not in running and id not in written:
                     yield f"{path}/lrm_rsc_op[@id={xpath_literal(id)}]"
 
     def order(self, effect: ExecutorEffect, agent: AgentId) -> None:

@@ -60,8 +60,11 @@ def test_a_failed_stop_that_the_host_never_saw_is_kept() -> None:
     add_stopped_resource(world)
     world.fence_time = 1000.0
     add_history(world, "old", "old_last_failure_0", operation="stop", operation_key="old_stop_0", rc_code="1")
+    key = "old_monitor_7000"
+    add_history(world, "old", key, operation="monitor", operation_key=key, interval="7000")
     start_join(world)
     world.run_until(lambda: any("r1" in host.fencing for host in world.hosts.values()), 5.0)
+    assert key not in records(world, "r1", "old")
 
 
 def test_a_half_open_connection_deletes_nothing_until_the_remote_node_answers() -> None:

@@ -139,16 +139,18 @@ class Mixture:
             for sender in self.hosts:
                 for order in (HOME / "nodes" / str(sender.number) / "upper" / DIARIES.lstrip("/")).glob("order.*"):
                     if is_on(sender.number):
-                        self._reboot(Host(int(order.name[-1])))
+                        target = Host(int(order.name[-1]))
+                        self._switch_off(target)
+                        # Pacemaker shuts down for good if it has booted before its fencing is reported.
                         (sender.root / DIARIES.lstrip("/") / order.name).unlink(missing_ok=True)
+                        self.boot(target)
 
-    def _reboot(self, host: Host) -> None:
+    def _switch_off(self, host: Host) -> None:
         self.fenced.append(host.name)
         if (HOME / "nodes" / str(host.number)).exists():
             if is_on(host.number):
                 self.power_loss(host)
             peerlab.peerlab("heal", str(host.number))
-        self.boot(host)
 
     # --- states
 

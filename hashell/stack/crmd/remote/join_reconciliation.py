@@ -95,11 +95,17 @@ class JoinReconciler:
         for connection in unverified:
             connection.verify(self._began, partial(self._handle_verified, connection))
         # If this node's CIB won the merge, a successor's start is missing from it until the successor has joined.
-        awaits_successor = any(map(self._may_be_superseded, self._list_broken()))
-        if (unverified or awaits_successor) and self._ctx.now < self._deadline:
+        in_doubt = [*unverified, *filter(self._may_be_superseded, self._list_broken())]
+        if in_doubt and self._ctx.now < self._deadline:
             self._ctx.emit(SetTimer(RECONCILIATION_TIMER, _POLL_INTERVAL))
-        else:
-            self._restore_histories(states, self._finish())
+            return
+        for connection in in_doubt:
+            self._ctx.log(
+                "notice",
+                f"completing the join after waiting {_TIMEOUT:g} s for remote node {connection.name} to answer "
+                f"or for another node to report a connection to it",
+            )
+        self._restore_histories(states, self._finish())
 
     def _finish(self) -> Callable[[], None]:
         """End the reconciliation and return the callback that continues the join."""

@@ -486,7 +486,7 @@ class CibCore:
                 element.get(messages.LIFTED_FOR, ""), outcome.rc, self.document
             )
         if outcome.rc == Rc.OLD_DATA:
-            effects += self._correct_stale_sender(request)
+            effects += self._correct_stale_sender(element, request)
         if ours:
             effects += self._answer_change(element, request, outcome, before)
         return effects
@@ -646,10 +646,11 @@ class CibCore:
         self._is_provisional, self._adoption_digests = False, None
         return [self._write()]
 
-    def _correct_stale_sender(self, request: CibRequest) -> list[Effect]:
-        """Send the local CIB to a peer that distributed a CIB with a lower `admin_epoch`.
+    def _correct_stale_sender(self, element: etree._Element, request: CibRequest) -> list[Effect]:
+        """Send out the local CIB after rejecting a peer's copy, because a DC may be about to act on that copy.
 
-        A DC may be about to act on the outdated copy.
+        A copy with a lower `admin_epoch` is corrected at its sender. If status updates have put the local CIB ahead of
+        the copy that a join chose, all nodes receive it, which makes the DC repeat the join.
         """
         sender = request.source
         if (
@@ -659,9 +660,15 @@ class CibCore:
             or self._is_us(sender)
         ):
             return []
-        if CibVersion.of(request.data).admin_epoch >= CibVersion.of(self.document).admin_epoch:
+        theirs, ours = CibVersion.of(request.data), CibVersion.of(self.document)
+        if theirs.admin_epoch < ours.admin_epoch:
+            return [self._transfers.begin(messages.resync_request(sender), sender, sender)]
+        # An unannounced copy is outdated by any change in transit. On the DC, the controller repeats the sync itself.
+        is_join = element.get("cib_clientname") in CONTROLLER_NAMES and element.get(messages.COPY_NUMBER) is not None
+        if not is_join or self.primary or self.meetings.behind or theirs[:2] != ours[:2] or theirs >= ours:
             return []
-        return [self._transfers.begin(messages.resync_request(sender), sender, sender)]
+        text = f"the local CIB ({ours}) has overtaken the copy from {sender} ({theirs}); distributing the local CIB"
+        return [LogLine("notice", text), self._transfers.begin(messages.resync_request(self.node), self.node, None)]
 
     # -- consistency -----------------------------------------------------------------------------------------
 

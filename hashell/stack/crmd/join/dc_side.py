@@ -199,6 +199,11 @@ class DcJoin:
         self._forget_best()
         if self.ctx.state is not State.FIN:
             return
+        if rc == _OLD_DATA and source.lower() != self.ctx.name.lower():
+            # Status updates since the join requests have put the local CIB ahead, so the nodes' copies now differ.
+            self.ctx.log("notice", f"join round {self.join_id}: distributing the local CIB, which overtook {source}'s")
+            self.finalize()
+            return
         spread_by, self._spreads = self._spreads, ""
         if spread_by and self.ctx.peers.count(JoinPhase.CONFIRMED):
             # Only the nodes joining in this round upload their histories, and those of the others were overwritten.

@@ -32,6 +32,9 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
     """
     cib, source, is_live = context.cib().root, context.cluster().source, not context.is_file
     if is_live and not is_partial(cib) and cib.find("status/node_state[@in_ccm]") is None:
+        membership = context.run(read_membership(source))
+        if membership.waits_for_all:
+            raise failed(membership.describe_wait(), "`status` shows how to proceed", reason="cluster-starting")
         raise failed(STARTING, "try again when `status` shows a DC", reason="cluster-starting")
     excluded = _warn_of_absences(context, names, thorough) if is_live else ()
     if thorough and isinstance(source, LiveSource) and not source.settings.embedded:

@@ -15,7 +15,7 @@ from hashell.status.dc_wait_reason_descriptions import FENCING_POSTPONED, find_r
 
 _WHERE = "; {} shows the constraints that ban the device from the other nodes"
 RING = "; {} shows whether the nodes reach each other"
-STARTING = "no node has joined yet: the cluster is starting and will fence nodes that do not join in time"
+STARTING = "no node has joined yet: the cluster is starting; with quorum, it fences nodes that do not join in time"
 
 
 def report_fencing_disabled(board: Board) -> Problem:

@@ -21,7 +21,7 @@ from hashell.model.values.ids import base_name
 from hashell.status.dashboard.informational_notices import explain_pending_nodes
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.status_model import Board
-from hashell.status.fencing_reasons import FencingReasons, diagnose_fencing
+from hashell.status.fencing_reasons import FencingReasons, diagnose_fencing, select_new_fencing
 
 _POLL_SECONDS = 0.2
 #: How long an idle cluster may take to begin an expected action, such as a promotion that waits for an agent's score.
@@ -170,13 +170,15 @@ def _refuse_new_fencing(context: Context, before: Board, after: Board) -> None:
     """Raise HashellError if a failure during the command caused a node to be fenced.
 
     For example, a failed stop that led to fencing is an error, even though the resource ends up stopped. Fencing
-    without a preceding failure, such as the fencing of a node that never joined, is ignored.
+    without a preceding failure, such as the fencing of a node that never joined, is ignored. So is fencing that
+    was due before the command.
     """
-    known = {(event.target, event.state, event.when) for event in before.fencing}
-    new = [event for event in after.fencing if (event.target, event.state, event.when) not in known]
-    told = context.run(FencingReasons(context.cluster()).told(new)) if new else ()
+    # Until a DC is elected, every node is unclean.
+    unclean = [node.name for node in before.nodes if node.state == "UNCLEAN" and before.dc]
+    new = select_new_fencing(before.fencing, after.fencing, unclean)
+    told = context.run(FencingReasons(context.cluster()).told(new, after.fencing)) if new else ()
     blamed = [event for event in told if event.reason]
-    if found := diagnose_fencing("the cluster has settled", blamed):
+    if found := diagnose_fencing("unexpected fencing", blamed):
         raise HashellError(*found)
 
 

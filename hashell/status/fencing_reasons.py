@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import AsyncIterator, Collection, Iterable
+from collections.abc import AsyncIterator, Collection, Iterable, Sequence
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
@@ -16,7 +16,7 @@ from hashell.client.diagnostics import failed
 from hashell.lightclass import replace
 from hashell.model.agent_result_codes import describe_agent_result
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.model.operation.failure_records import read_reason
+from hashell.model.operation.failure_records import read_failure, read_reason
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of
 from hashell.stack.pengine.enums import OnFail
@@ -47,25 +47,33 @@ class FencingReasons:
         self._cluster = cluster
         self._known: dict[tuple[str, int], str] = {}  # by node and completion time (0 while pending)
 
-    async def told(self, events: Iterable[FencingEvent]) -> tuple[FencingEvent, ...]:
+    async def told(
+        self, events: Sequence[FencingEvent], history: Sequence[FencingEvent] = ()
+    ) -> tuple[FencingEvent, ...]:
         """Return the fencing events, filling in a missing reason where a resource failure caused the fencing.
 
-        Other events, such as the fencing of a lost node, are returned unchanged.
+        Other events, such as the fencing of a lost node, are returned unchanged. `history` is the complete fencing
+        history, if `events` is only a part of it.
         """
-        return tuple([event if event.reason else replace(event, reason=await self._reason(event)) for event in events])
+        history = history or events
+        return tuple(
+            [each if each.reason else replace(each, reason=await self._reason(each, history)) for each in events]
+        )
 
-    async def _reason(self, event: FencingEvent) -> str:
+    async def _reason(self, event: FencingEvent, history: Sequence[FencingEvent]) -> str:
         key = event.target, 0 if event.state == "pending" else event.when
         if key not in self._known:
             begun = self._known.pop((event.target, 0), "")
-            self._known[key] = begun or await self._failure(event)
+            self._known[key] = begun or await self._failure(event, history)
         return self._known[key]
 
-    async def _failure(self, event: FencingEvent) -> str:
+    async def _failure(self, event: FencingEvent, history: Sequence[FencingEvent]) -> str:
+        previous = _find_previous_fencing(event, history)
         near = [
             (resource, entry)
             for (node, resource), (when, entry) in self._cluster.failures.items()
             if node == event.target and (not event.when or abs(event.when - when) <= _CAUSE_WINDOW)
+            if _date_failure(entry, when) > previous
         ]
         if not near or not event.by_cluster:
             return ""
@@ -76,6 +84,26 @@ class FencingReasons:
         resource, entry = found
         result = describe_agent_result(integer_of(entry, "rc-code"), integer_of(entry, "op-status"))
         return failure_text(entry.get("operation", ""), resource, event.target, result, read_reason(entry))
+
+
+def _find_previous_fencing(event: FencingEvent, history: Iterable[FencingEvent]) -> float:
+    """Return when the target of `event` was last fenced before it, or 0. That fencing resolved all older failures."""
+    ends = (
+        each.moment
+        for each in history
+        if each.target == event.target and each.state == "success" and each.action != "on"
+    )
+    return max((end for end in ends if event.state == "pending" or end < event.moment), default=0.0)
+
+
+def _date_failure(entry: etree._Element, seen: float) -> float:
+    """Return the latest time at which an operation can have failed, given when this client saw its history entry.
+
+    Nodes write old results to the CIB again, for example when they rejoin, so `seen` can be much later.
+    """
+    if not integer_of(entry, "last-rc-change"):
+        return seen
+    return min(seen, read_failure(entry, "").when + 1)  # the entry has whole seconds
 
 
 def _fencing_failure(
@@ -99,7 +127,7 @@ class FencingWatch:
     def __init__(self, cluster: Cluster, before: Iterable[FencingEvent], cib: etree._Element) -> None:
         self._cib = cib
         self._cluster, self._reasons, self._began = cluster, FencingReasons(cluster), time.time()
-        self._known = {_identity(event) for event in before}
+        self._before = tuple(before)
 
     @classmethod
     async def begin(cls, cluster: Cluster) -> FencingWatch:
@@ -117,18 +145,19 @@ class FencingWatch:
         """Return diagnostics for the nodes that were fenced unexpectedly since watching began.
 
         `what` describes the operation in progress, and becomes the start of the message. `wanted` lists the nodes that
-        the caller fences on purpose. They are ignored, as are nodes that were already unclean when watching began.
+        the caller fences on purpose. They are ignored, as are nodes whose fencing was due when watching began.
         """
+        history = await ask_fencing_history(self._cluster)
         new = [
             event
-            for event in await ask_fencing_history(self._cluster)
-            if _identity(event) not in self._known and event.target not in wanted
+            for event in select_new_fencing(self._before, history)
+            if event.target not in wanted
             if not event.when or event.when > self._began - _CAUSE_WINDOW  # the initial query may have timed out
         ]
         if new:
-            waited = {node.name for node in read_status(self._cib, self._began).nodes if node.unclean}
-            new = [event for event in new if event.target not in waited]
-        return diagnose_fencing(what, await self._reasons.told(new))
+            unclean = {node.name for node in read_status(self._cib, self._began).nodes if node.unclean}
+            new = select_new_fencing(self._before, new, unclean)
+        return diagnose_fencing(what, await self._reasons.told(new, history))
 
 
 @asynccontextmanager
@@ -147,6 +176,19 @@ async def fail_on_fencing(cluster: Cluster, what: str, wanted: Collection[str] =
         raise HashellError(*error.diagnostics, *await watch.found(what, wanted)) from None
     if found := await watch.found(what, wanted):
         raise HashellError(*found)
+
+
+def select_new_fencing(
+    before: Sequence[FencingEvent], after: Iterable[FencingEvent], unclean: Collection[str] = ()
+) -> list[FencingEvent]:
+    """Return the fencing events that a command may have caused, given the history before and after it.
+
+    Fencing that was already due is left out, even if it ended during the command: it was pending in `before`, or its
+    target is among the nodes that were `unclean` then.
+    """
+    known = {_identity(event) for event in before}
+    due = {*unclean, *(event.target for event in before if event.state == "pending")}
+    return [event for event in after if _identity(event) not in known and event.target not in due]
 
 
 def _identity(event: FencingEvent) -> tuple[str, str, int]:

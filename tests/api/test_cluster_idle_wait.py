@@ -101,3 +101,19 @@ def test_fencing_caused_by_the_change_fails(state: str, ended: int) -> None:
     assert wait(after, after, failures=failures) == ExitCode.OK, "an earlier command caused it"
     with pytest.raises(HashellError, match="stop of db failed on node2 .* fenced as a result"):
         wait(fine, after, failures=failures)
+
+
+@pytest.mark.parametrize("attempt", ["pending", "failed"])
+def test_fencing_that_was_due_before_the_command_is_not_its_error(attempt: str) -> None:
+    fine = board_of(cluster())
+    ended = FencingEvent("node2", "reboot", "success", "node1", "node1", "crmd", int(NOW) + 2)
+    before = replace(fine, fencing=(replace(ended, state=attempt, when=0 if attempt == "pending" else int(NOW) - 5),))
+    if attempt == "failed":
+        nodes = tuple(replace(node, state="UNCLEAN") if node.name == "node2" else node for node in fine.nodes)
+        before = replace(before, nodes=nodes)
+    stop = f'<lrm_rsc_op operation="stop" rc-code="1" op-status="8" last-rc-change="{int(NOW) - 47}"/>'
+    failures = {("node2", "db"): (NOW + 1, etree.fromstring(stop))}  # written to the CIB again during the command
+    after = replace(fine, fencing=(ended,))
+    assert wait(before, after, failures=failures) == ExitCode.OK
+    with pytest.raises(HashellError, match="unexpected fencing: stop of db failed"):
+        wait(fine, after, failures=failures)

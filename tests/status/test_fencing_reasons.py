@@ -73,3 +73,15 @@ async def test_no_failure_is_the_reason_where_the_cluster_did_not_have_its_node_
     asked.failures["node2", "www"] = time.time(), etree.fromstring(STOP.replace("stop", operation))
     (event,) = await FencingReasons(asked).told([replace(fenced("node2"), client=client)])
     assert not event.reason
+
+
+@pytest.mark.parametrize("state", ["pending", "success"])
+@pytest.mark.parametrize(("failed_ago", "seen_ago", "is_blamed"), [(47, 47, False), (47, 1, False), (3, 1, True)])
+async def test_a_failure_from_before_the_previous_fencing_is_not_the_reason(
+    state: str, failed_ago: int, seen_ago: int, is_blamed: bool
+) -> None:
+    asked, entry = fencer(), etree.fromstring(STOP)
+    entry.set("last-rc-change", str(int(time.time()) - failed_ago))
+    asked.failures["node2", "www"] = time.time() - seen_ago, entry
+    _, latest = await FencingReasons(asked).told([fenced("node2", ago=40), fenced("node2", state)])
+    assert bool(latest.reason) == is_blamed

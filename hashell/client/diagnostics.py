@@ -96,6 +96,12 @@ class Refused(Diagnostic):
     says = "{what} was refused: {reason}"
 
 
+class FencingFailed(Refused):
+    """The fencer accepted a request to fence a node, but did not succeed."""
+
+    says = "{what} failed: {reason}"
+
+
 class Conflict(Diagnostic):
     """Another client changed the configuration after it was read."""
 

@@ -27,6 +27,7 @@ from hashell.client.cluster_selection import LiveSource, embedded_dir, embedded_
 from hashell.client.diagnostics import (
     CibInvalid,
     Conflict,
+    FencingFailed,
     NoAnswer,
     NotAllowed,
     NotConnected,
@@ -384,7 +385,7 @@ class LiveCluster(Cluster):
                 event = await wait_for_fencing_result(self.settings, node, _CLIENT, since)
                 ok, reason = event.state == "success", event.reason
         if not ok:
-            raise HashellError(Refused(what=f"fencing {node}", reason=reason or rc_text(-201)))
+            raise HashellError(FencingFailed(what=f"fencing {node}", reason=reason or rc_text(-201)))
         self.change_count += 1
 
     async def confirm_fenced(self, node: str, state: Callable[[], Awaitable[str]]) -> None:

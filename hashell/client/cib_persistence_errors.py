@@ -11,6 +11,9 @@ from hashell.model.exit_codes import ExitCode
 if TYPE_CHECKING:
     from hashell.stack.wire.cib.storage_error_report import StorageReport
 
+# Nodes do not report where they store the CIB.
+_FREE_SPACE = "free space in the CIB directory, by default /var/lib/pacemaker/cib, or repair the disk"
+
 
 class ChangeNotStored(Diagnostic):
     """Too few nodes could write a change to disk. The cluster acts on it nevertheless."""
@@ -18,8 +21,8 @@ class ChangeNotStored(Diagnostic):
     code = "H331"
     exit_code = ExitCode.CANTCREAT
     cause: str
-    says = "the change is in effect but could not be stored, so a cluster restart may undo it ({cause})"
-    helps = "free space in the CIB directory or repair the disk; the nodes then store the change by themselves"
+    says = "the change is in effect but could not be stored, so a cluster restart may undo it: {cause}"
+    helps = f"{_FREE_SPACE}; the nodes then store the change by themselves"
 
 
 class ChangeUnconfirmed(Diagnostic):
@@ -28,7 +31,7 @@ class ChangeUnconfirmed(Diagnostic):
     code = "H332"
     exit_code = ExitCode.TIMEOUT
     cause: str
-    says = "the change is in effect on this node, but too few nodes confirmed it in time, so it may be lost ({cause})"
+    says = "the change is in effect on this node, but too few nodes confirmed it in time, so it may be lost: {cause}"
     helps = "check those nodes with `cluster health`, then the configuration with `configure show`"
 
 
@@ -38,7 +41,7 @@ class ChangeProvisional(Diagnostic):
     code = "H333"
     severity = Severity.WARNING
     cause: str
-    says = "the change is in effect, but may be discarded when other nodes rejoin ({cause})"
+    says = "the change is in effect, but may be discarded when other nodes rejoin: {cause}"
     helps = "check it again once all nodes are back"
 
 
@@ -50,7 +53,7 @@ class NodeCannotStore(Diagnostic):
     node: str
     cause: str
     says = "{node} cannot store the configuration ({cause}); it loses recent changes when it stops"
-    helps = "free space in its CIB directory or repair the disk; the write is retried every few seconds"
+    helps = f"{_FREE_SPACE}; the write is retried every few seconds"
 
 
 class ConfigurationDiscarded(Diagnostic):

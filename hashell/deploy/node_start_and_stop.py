@@ -129,7 +129,7 @@ def start(tell: ProgressCallback) -> None:
             exit_code=ExitCode(number) if number in ExitCode._value2member_map_ else ExitCode.ERROR,
         )
     mark_changed(tell)
-    note(tell, "the cluster is started on this machine")
+    note(tell, "the cluster is started on this node")
 
 
 def _last_journal_line(began: int) -> str:
@@ -172,7 +172,7 @@ def stop(tell: ProgressCallback) -> None:
         time.sleep(_POLL_SECONDS)
     if has_unit():  # also stops dependent units, such as sbd
         subprocess.run(["systemctl", "stop", UNIT], capture_output=True)
-    note(tell, "the cluster is stopped on this machine")
+    note(tell, "the cluster is stopped on this node")
 
 
 def _cancel_pending_start() -> None:

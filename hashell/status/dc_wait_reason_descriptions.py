@@ -61,6 +61,13 @@ def find_rebooting_nodes(waits: Iterable[Wait]) -> set[str]:
     return {node for wait in waits if wait.reason == WaitReason.REBOOT for node in wait.nodes}
 
 
+def describe_delay(resources: str, waits: Iterable[Wait]) -> str:
+    """Describe the effect of the DC's waits on the named resources."""
+    if all(wait.reason == WaitReason.REBOOT and wait.resources for wait in waits):
+        return f"recovery of {resources} is postponed"
+    return f"pending actions for {resources} are delayed"
+
+
 def describe_wait(wait: Wait) -> str:
     """Describe which event the DC is waiting for, and what happens when the deadline passes."""
     template = _EVENTS.get(wait.reason, "{reason}")

@@ -97,7 +97,10 @@ class Takeover:
                 _BECAUSE[self.obstacle.why].format(**names),
                 _REMEDIES.get(self.obstacle.why, "").format(**names),
             ]
-        return f"waits for {self.device or 'fencing'} when its node is lost, {'; '.join(filter(None, reasons))}"
+        return f"waits for {self._describe_fencing()} when its node is lost, {'; '.join(filter(None, reasons))}"
+
+    def _describe_fencing(self) -> str:
+        return f"fencing by {self.device}" if self.device else "fencing"
 
     def _describe_suspension(self, lease: SuspendedLease) -> str:
         if self.is_delay_certain:
@@ -105,7 +108,7 @@ class Takeover:
         else:
             verb, node = "may wait", f"{lease.node} may become the DC and"
         return (
-            f"{verb} for {self.device or 'fencing'} when its node is lost, because {node} has no lease: "
+            f"{verb} for {self._describe_fencing()} when its node is lost, because {node} has no lease: "
             f"{lease.reason}; `{lease.command}` changes that"
         )
 

@@ -33,7 +33,7 @@ def test_each_service_is_told_once() -> None:
     before, after = cib(SITE, HERE, STARTED), cib(ALL, HERE, STARTED)
     assert changed_takeovers(cib(""), after, LEASE) == [
         "site is unavailable for about 0.6 s when its node is lost (lease)",
-        "data waits for ipmi1 when its node is lost, because disk is stateful",
+        "data waits for fencing by ipmi1 when its node is lost, because disk is stateful",
     ]
     assert [line.split()[0] for line in changed_takeovers(before, after, LEASE)] == ["data"]
     assert not changed_takeovers(after, after, LEASE)

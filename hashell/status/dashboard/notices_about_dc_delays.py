@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from hashell.model.dc_wait_reasons import Expiry, Wait, WaitReason
 from hashell.status.dashboard.problem_dataclass import Problem, abbreviate_names
 from hashell.status.dashboard.status_model import Board
-from hashell.status.dc_wait_reason_descriptions import describe_wait, is_noticeable, is_overdue
+from hashell.status.dc_wait_reason_descriptions import describe_delay, describe_wait, is_noticeable, is_overdue
 
 PENDING = "pending"
 
@@ -43,7 +43,7 @@ def report_missing_controllers(board: Board, *, overdue: bool) -> Iterator[Probl
 def _to_problem(wait: Wait) -> Problem:
     text = describe_wait(wait)
     if wait.resources:
-        text = f"actions of {abbreviate_names(wait.resources)} are held back: {text}"
+        text = f"{describe_delay(abbreviate_names(wait.resources), [wait])}: {text}"
     elif wait.blocks_all:
         text = f"no new transition can start: {text}"
     if not wait.nodes:

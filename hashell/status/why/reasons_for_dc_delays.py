@@ -11,6 +11,7 @@ from hashell.model.dc_wait_reasons import Wait, WaitReason
 from hashell.model.values.ids import base_name
 from hashell.status.dc_wait_reason_descriptions import (
     FENCING_POSTPONED,
+    describe_delay,
     describe_wait,
     find_rebooting_nodes,
     is_noticeable,
@@ -25,8 +26,8 @@ def add_waits(explanation: Explanation, cib: etree._Element, waits: Sequence[Wai
     explanation = _mark_postponed_fencing(explanation, find_rebooting_nodes(waits))
     if name := explanation.resource:
         ids = _ids_within(cib, base_name(name))
-        text = f"actions of {name} are held back"
         found = [w for w in waits if ids.intersection(w.resources) or (w.blocks_all and is_noticeable(w))]
+        text = describe_delay(name, found)
     else:
         text = f"the cluster is waiting for {explanation.node}"
         found = [w for w in waits if explanation.node in w.nodes and (w.resources or is_noticeable(w))]
@@ -45,7 +46,14 @@ def _mark_postponed_fencing(explanation: Explanation, rebooting: set[str]) -> Ex
         text = cause.text.replace(BEING_FENCED, FENCING_POSTPONED)
         return replace(cause, text=text, remedy=f"node fence {cause.node}")
 
-    return explanation.map_causes(correct)
+    def defer_move(answer: Answer) -> Answer:
+        lost = next((cause.node for cause in answer.causes if cause.kind == "unclean" and cause.node in rebooting), "")
+        move = f" moves from {lost} to "
+        if answer.question != "moves" or move not in answer.text:
+            return answer
+        return replace(answer, text=answer.text.replace(move, f" will move from {lost} to ") + f" if {lost} is fenced")
+
+    return replace(explanation, answers=tuple(map(defer_move, explanation.answers))).map_causes(correct)
 
 
 def _ids_within(cib: etree._Element, id: str) -> set[str]:

@@ -63,6 +63,6 @@ def test_where_nodes_have_a_lease_it_says_what_waits_for_the_device() -> None:
     running = cib(f"{SITE}{DISK}\nprimitive device stonith:fence_x", HERE, started, history("device"))
     lines = lose_node(running, "n1", LeaseView("held", seconds=0.3)).lines
     told = {line.partition(" when its node is lost")[0] for line in lines if "when its node is lost" in line}
-    assert told == {"site is unavailable for about 0.4 s", "disk waits for device"}
+    assert told == {"site is unavailable for about 0.4 s", "disk waits for fencing by device"}
     for prospect in (lose_node(running, "n1"), fail_resource(running, "web", "n1")):
         assert not any("when its node is lost" in line for line in prospect.lines)

@@ -100,6 +100,7 @@ class FencingFailed(Refused):
     """The fencer accepted a request to fence a node, but did not succeed."""
 
     says = "{what} failed: {reason}"
+    helps = "check the fence device and try again"
 
 
 class Conflict(Diagnostic):

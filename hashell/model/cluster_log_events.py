@@ -37,6 +37,7 @@ class EventId(StrEnum):
     MEMBERS_FAILED = "membership.failed", "cluster", "node_ids", "Nodes left that membership without a leave message"
     SYNCHRONIZED = "membership.synchronized", "cluster", "", "The new membership is ready for use"
     LEASE_EXPIRED = "lease.expired", "cluster", "node_ids", "The fencing leases of lost nodes have expired"
+    LEASE_RESUMED = "lease.resumed", "node", "node resources", "A returning node's virtual IPs transmit again"
     QUORUM_GAINED = "quorum.gained", "cluster", "", "The partition gained quorum"
     QUORUM_LOST = "quorum.lost", "cluster", "", "The partition lost quorum"
     DC_ELECTED = "dc.elected", "cluster", "node", "A node became the DC"
@@ -58,6 +59,8 @@ class EventId(StrEnum):
         "A failure was recorded in the CIB. Every node logs it",
     )
     AGENT_OUTPUT = "agent.output", "resource", "resource action", "The message is a line of an agent's output"
+    FENCING_HELD = "fencing.held", "fencing", "node remaining_ms", "The DC waits for a lost node before it fences it"
+    FENCING_HOLD_ENDED = "fencing.hold-ended", "fencing", "node reason", "The DC no longer waits for that node"
     FENCING_REQUESTED = "fencing.requested", "fencing", "node action", "Fencing of a node was requested"
     FENCING_SUCCEEDED = "fencing.succeeded", "fencing", "node action executor client", "A device completed the action"
     FENCING_CONFIRMED = "fencing.confirmed", "fencing", "node action client", "A user confirmed that the node is down"

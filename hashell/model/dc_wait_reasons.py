@@ -25,6 +25,7 @@ class WaitReason(StrEnum):
     DROPOUT = "dropout"
     FAIL_COUNTS = "fail-counts"
     FENCING = "fencing"
+    FENCING_HOLD = "fencing-hold"
     INHERITED_ACTION = "inherited-action"
     JOIN = "join"
     LEASE = "lease"
@@ -35,6 +36,19 @@ class WaitReason(StrEnum):
     SCHEDULER = "scheduler"
     SHUTDOWN_REQUEST = "shutdown-request"
     TRANSITION_DELAY = "transition-delay"
+
+
+class HoldEnd(StrEnum):
+    """The reason why the DC stopped holding back the fencing of a lost node."""
+
+    RETURNED = "returned"  #: the node rejoined in time, and is not fenced
+    EXPIRED = "expired"  #: the node has used up `dropout-tolerance`
+    POWERED_OFF = "powered-off"  #: a fence device reports that the node is off
+    FAILURE = "failure"  #: the node has a failure that requires fencing, such as a failed stop
+    REQUESTED = "requested"  #: a user or another client had the node fenced, or confirmed that it is down
+    TICKET = "ticket"  #: the site must give up a ticket
+    SHUTDOWN = "shutdown"  #: another node is shutting down, after which quorum may be lost
+    CANCELLED = "cancelled"  #: the DC lost quorum, or the configuration no longer calls for the hold or the fencing
 
 
 class Expiry(StrEnum):

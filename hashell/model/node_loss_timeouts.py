@@ -87,6 +87,11 @@ class RingTiming:
         return max(self.token, self.consensus) + self.consensus + self.token / _GRACE_PARTS + self.quorum_device
 
     @property
+    def exclusion(self) -> float:
+        """The time for which a silent node has already been away when the other nodes report its loss."""
+        return self.token if allows_early_exclusion(self.token, self.consensus) else self.token + self.consensus
+
+    @property
     def head_start(self) -> float:
         """The longest time by which the majority can detect a network split earlier than the minority.
 
@@ -94,6 +99,14 @@ class RingTiming:
         """
         shortcut = self.token + self.consensus if allows_early_exclusion(self.token, self.consensus) else 0.0
         return max(shortcut, self.hold) + self.quorum_device
+
+
+def compute_fencing_hold(ring: RingTiming, tolerance: float) -> float:
+    """Return the longest time for which the DC holds back the fencing of a node after its loss was reported.
+
+    `tolerance` is `dropout-tolerance`. It counts from the node's last token, so a long token timeout leaves no hold.
+    """
+    return max(0.0, tolerance - ring.exclusion)
 
 
 def compute_watchdog_timeout(option: float) -> int:

@@ -12,6 +12,7 @@ from hashell.model.fencing_lease_policy.required_settings import find_forbidding
 from hashell.model.fencing_lease_policy.suspension_during_maintenance import Suspensions
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.query import CibQuery
+from hashell.model.query.dlm import uses_dlm
 from hashell.model.query.fencing import has_fencing_method
 from hashell.model.values.scalars import integer_of
 from hashell.settings import NodeSettings
@@ -119,15 +120,6 @@ class LeaseView:
         if not self.spare:
             return "this node has a lease, but another node failure would cause loss of quorum and stop all resources"
         return "this node has a lease: stateless resources can fail over before it is fenced"
-
-
-def uses_dlm(query: CibQuery) -> bool:
-    """Return whether resources rely on the distributed lock manager, and so on no-quorum-policy=freeze."""
-    return any(
-        query.agent(each).type.removesuffix(".service") in ("controld", "dlm", "lvmlockd", "clvm")
-        or {"gfs2", "ocfs2"}.intersection(query.parameters(each).possible("fstype"))
-        for each in query.primitives()
-    )
 
 
 def _find_lease_obstacle(cib: _Element, node: str) -> tuple[str, str]:

@@ -1,6 +1,6 @@
 """The fence device of a simulated cluster: a power controller on a network of its own.
 
-It may fail, be slow or hang, but what it says is true: a node that it calls off is off.
+It may fail, be slow or hang, but a node that it reports as fenced is off.
 """
 
 from __future__ import annotations
@@ -25,6 +25,8 @@ class Power:
     def __init__(self, world: Cluster) -> None:
         self._world = world
         self.failing = self.hanging = 0.0
+        self.reports_state = True
+        self.reports_off = False  #: `status` answers "off" for every node
         self.delay = 0.0  #: seconds before a power switch is turned, or refuses
         self.boot_time = (2.0, 15.0)  #: the shortest and the longest, in seconds
         self._hung: list[tuple[float, str]] = []  #: until when an agent hangs, and whom it was to fence
@@ -34,7 +36,9 @@ class Power:
     def run(self, by: Node, job: AgentJob, done: Callable[[FenceResult], None]) -> None:
         """Run the device's agent on that node."""
         chance, world = world_random(self._world), self._world
-        if job.action not in ("off", "reboot", "on"):
+        if job.action == "status" and job.params.get("plug"):
+            by.after(0.05, lambda: done(self._report_state(job.params["plug"])))
+        elif job.action not in ("off", "reboot", "on"):
             by.after(0.05, lambda: done(_DONE))
         elif chance < self.hanging:
             self._hung.append((world.net.now + job.timeout, job.params["plug"]))
@@ -47,6 +51,12 @@ class Power:
                 self.delay + world.random.uniform(0.1, 1.5),
                 lambda: self._switch(by, victim, job.params["action"], done),
             )
+
+    def _report_state(self, name: str) -> FenceResult:
+        if not self.reports_state:
+            return FenceResult(1, ExecStatus.ERROR, "the device has no power state")
+        is_off = self.reports_off or any(node.name == name and not node.up for node in self._world.nodes.values())
+        return FenceResult(2, ExecStatus.ERROR, "off") if is_off else _DONE
 
     def _switch(self, by: Node, victim: Node | RemoteNode, action: str, done: Callable[[FenceResult], None]) -> None:
         world = self._world

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, cast
 
 from lxml import etree
 
+from hashell.model.operation.history import has_failed, is_failure
 from hashell.model.values.scalars import boolean, integer
 
 if TYPE_CHECKING:
@@ -37,6 +38,19 @@ def find_possibly_unclean(cib: _Element, *, strict: bool) -> set[str]:
     unseen = {node.get("id", "") for node in cib.iterfind("configuration/nodes/node")} - set(states)
     failed = {state.get("id", "") for state in select_elements(_ANY_FAILED if strict else _STOP_FAILED, cib)}
     return unseen | failed | {id for id, state in states.items() if not _is_clean(state)}
+
+
+def is_due_for_fencing(cib: _Element, node_id: int) -> bool:
+    """Return whether a lost node may have to be fenced even if it returns, for example after a failed stop."""
+    for state in cib.iterfind(f"status/node_state[@id='{node_id}']"):
+        if state.find("transient_attributes//nvpair[@name='terminate']") is not None:
+            return True
+        for history in filter(has_failed, state.iterfind("lrm/lrm_resources/lrm_resource")):
+            if any(entry.get("operation") == "stop" for entry in filter(is_failure, history)) or any_failure_fences(
+                cib
+            ):
+                return True
+    return False
 
 
 def select_elements(path: etree.XPath, element: _Element) -> list[_Element]:

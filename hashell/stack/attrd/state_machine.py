@@ -76,6 +76,7 @@ class AttrdCore:
         self._waitlist = Waitlist()
         self._lists_under_way = 0
         self._changed_meanwhile: dict[tuple[str, str], None] = {}
+        self._lost_values: set[tuple[str, str]] = set()  # attribute and node of the values that left with their node
         self._messages = 0
         self._looks_until = 0.0
         self._handlers: dict[str, Callable[[AckClient, etree._Element, float], list[Effect]]] = {
@@ -204,6 +205,7 @@ class AttrdCore:
         return effects + self._apply_election_effects(self.election.check(list(self.members)), now)
 
     def _peer_lost(self, name: str, now: float) -> list[Effect]:
+        self._lost_values |= {(each.name, name.lower()) for each in self.table if each.text(name) is not None}
         self._drop_host(name)
         was_writer = self.writer == name
         self.election.peer_lost(name, was_owner=was_writer)
@@ -302,6 +304,11 @@ class AttrdCore:
         changed = False
         for target in [host] if host else self.table.hosts():
             changed = self._store(attribute, target, part) or changed
+        if changed and host and (name, host.lower()) in self._lost_values:
+            # The node has returned. Dampening would let the scheduler see it without the value and stop its resources.
+            self._lost_values.remove((name, host.lower()))
+            attribute.changed = True
+            return effects + self._write_or_elect(attribute, now)
         return effects + (self._write_later(attribute, now) if changed else [])
 
     def _store(self, attribute: Attribute, host: str, part: etree._Element) -> bool:
@@ -326,7 +333,9 @@ class AttrdCore:
             return self._send_sync_corrections()
         effects: list[Effect] = []
         mentioned: dict[tuple[str, str], None] = {}
-        for child in element.iterchildren(etree.Element):
+        # As in `_write_all`, the feature set goes last.
+        children = element.iterchildren(etree.Element)
+        for child in sorted(children, key=lambda child: child.get("attr_name") == FEATURE_SET_ATTRIBUTE):
             name, host = child.get("attr_name", ""), child.get("attr_host", "")
             mentioned[(name, host.lower())] = None
             if name and host.lower() == self.node.lower():

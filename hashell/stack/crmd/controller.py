@@ -40,6 +40,8 @@ from hashell.stack.crmd.failover.lease_expiry_handling import TIMER as LEASE_REC
 from hashell.stack.crmd.failover.lease_request import TIMER as LEASE_REQUEST_TIMER
 from hashell.stack.crmd.failover.on_demand_planner import BELATED_TIMER
 from hashell.stack.crmd.failover.planner import QUIET_TIMER
+from hashell.stack.crmd.failover.resumption import MONITOR_TIMER, REPLY_TIMER
+from hashell.stack.crmd.fencing.hold import TIMER as FENCING_HOLD_TIMER
 from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.crmd.fencing.requests import RECORD_TIMER
 from hashell.stack.crmd.join.client import ANNOUNCE_TIMER
@@ -163,7 +165,11 @@ class Controller(StateMachine):
 
     def set_timing(self, timing: RingTiming) -> None:
         """Record the membership protocol's current timeouts."""
-        self.ctx.loss_detection = timing.detection
+        self.ctx.ring = timing
+
+    def set_voters(self, count: int) -> None:
+        """Record how many configured nodes only vote. They appear in no node list or membership."""
+        self.ctx.voters = count
 
     def quorum(self, quorate: bool, ring_id: str, members: Sequence[Member], now: float) -> list[Effect]:
         """Handle a membership update from the quorum service. An empty first update is ignored."""
@@ -321,6 +327,12 @@ class Controller(StateMachine):
         self.fencing.result(token, ok, has_device)
         return self._finish()
 
+    def power_state(self, token: int, is_on: bool | None, now: float) -> list[Effect]:
+        """Handle the fencer's reply to a QueryPowerState; `is_on` is None if no device reports a power state."""
+        self._turn(now)
+        self.te.fencing_hold.handle_power_state(token, is_on)
+        return self._finish()
+
     def fencing_notice(
         self, target: str, action: str, origin: str, ok: bool, now: float, late: FencingTiming | None = None
     ) -> list[Effect]:
@@ -445,6 +457,9 @@ class Controller(StateMachine):
             JOIN_RETRY_TIMER: self.join.again,
             RECONCILIATION_TIMER: self.hosting.reconciler.read_status,
             RECORD_TIMER: self.fencing.write_again,
+            FENCING_HOLD_TIMER: self.te.fencing_hold.check,
+            MONITOR_TIMER: self.lease_recovery.resumption.report_findings,
+            REPLY_TIMER: self.lease_recovery.resumption.give_up,
             RETRY_TIMER: self.scheduling.retry,
             LEASE_RECOVERY_TIMER: self.lease_recovery.end_lease_wait,
             LEASE_REQUEST_TIMER: self.startup.lease_request.check_suspension,

@@ -87,6 +87,7 @@ class ControllerDaemon(Daemon[Controller]):
             FencerConnection(
                 settings,
                 self._make_callback(lambda core: core.fencing_result),
+                self._make_callback(lambda core: core.power_state),
                 self._handle_fencing_notice,
                 alerter.tell,
                 lambda token: self.core.fencing.is_wanted(token),
@@ -114,6 +115,7 @@ class ControllerDaemon(Daemon[Controller]):
                 asked.reference, asked.cib, self.core.ctx.feature_set
             ),
             fx.RequestFencing: fencer.fence,
+            fx.QueryPowerState: fencer.query_power_state,
             fx.OpenIpc: lambda _effect: self.tasks.start(self.listen()),
             SendAlert: lambda effect: alerter.tell(effect.event),
         }
@@ -139,6 +141,7 @@ class ControllerDaemon(Daemon[Controller]):
             **dict.fromkeys(to_attributes, self.attributes.do),
             fx.WantLease: lambda effect: self.leases.set_enabled(effect.wanted, alone=effect.alone),
             fx.BlockVirtualIps: lambda _effect: self.leases.block_virtual_ips(),
+            fx.ResumeVirtualIps: lambda effect: self.leases.resume_virtual_ips(effect.resources, effect.age),
         }
 
     def _build_remote_callbacks(self) -> RemoteCallbacks:
@@ -284,6 +287,7 @@ class ControllerDaemon(Daemon[Controller]):
     def _quorum(self, quorate: bool, ring_id: int, members: list[int]) -> None:
         names = [(node_id, self.link.peers.name_of(node_id) or f"node{node_id}") for node_id in members]
         self.core.set_timing(self._timing.current)
+        self.core.set_voters(len(self.link.voters))
         self.perform(self.core.quorum(quorate, str(ring_id), names, self.now()))
         self.leases.read(node_id for node_id in self.link.nodes if node_id not in members)
 

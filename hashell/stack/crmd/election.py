@@ -89,6 +89,7 @@ class Membership:
         changed = self.ctx.peers.set_members(members, self.ctx.epoch)
         if quorate:
             self.ctx.peers.mark_excluded()
+        self._track_absences(changed, quorate)
         for peer in changed:
             told = {"node": peer.name, "nodeid": str(peer.node_id), "desc": "member" if peer.member else "lost"}
             self.ctx.emit(SendAlert(AlertEvent(NODE, told)))
@@ -107,6 +108,16 @@ class Membership:
         early, self._early = self._early, []
         for sender, message in early:
             self.vote(sender, message)
+
+    def _track_absences(self, changed: Collection[Peer], quorate: bool) -> None:
+        """Start counting `dropout-tolerance` for the nodes that have left, from the time they were last seen."""
+        ctx = self.ctx
+        for peer in changed:
+            if not peer.member and peer.came:
+                peer.away.begin(ctx.now - ctx.ring.exclusion, ctx.options.dropout_tolerance, quorate=quorate)
+        for peer in ctx.peers.all():
+            if quorate and not peer.member:
+                peer.away.exclude(ctx.now)
 
     def silence(self, nodes: Collection[int]) -> None:
         """Record which lost nodes have an expired fencing lease; on the DC, rerun the scheduler if any are new."""
@@ -201,6 +212,8 @@ class Membership:
         for name in came:
             peer = self.ctx.peers.get(name)
             if peer is not None:
+                self.te.fencing_hold.handle_return(peer)
+                peer.away.end(self.ctx.now, was_down=peer.expected == "down")
                 peer.was_down, peer.expected = self.ctx.is_dc and peer.expected == "down", ""
         for peer in gone:
             was_dc = self.ctx.dc == peer.name and not self.ctx.is_dc
@@ -264,4 +277,5 @@ class Membership:
                 self.te.restart("Quorum returned within dropout-tolerance")
         else:
             self.ctx.emit(CancelTimer(QUORUM_TIMER))
+            self.te.fencing_hold.stop()
             self.te.restart("Quorum lost")

@@ -18,6 +18,7 @@ from hashell.model.cib.feature_set import TIMES, downgrade_node_states, effectiv
 from hashell.model.cib.version import FEATURE_SET, feature_set_compatible
 from hashell.model.cluster_log_events import Event
 from hashell.model.fencing_lease_policy import SchedulerInputPreparer
+from hashell.model.node_loss_timeouts import RingTiming
 from hashell.stack.crmd.cluster_properties import Options
 from hashell.stack.crmd.membership.missing_node_attributes import UnwrittenAttributes
 from hashell.stack.crmd.membership.peers import MAKE, MARK, MARKED, OURS, PeerTable
@@ -75,7 +76,8 @@ class Context:
         self.had_quorum = False
         self.quorum_grace = QuorumGrace()
         self.ring_id = ""
-        self.loss_detection = 0.0  # the most seconds until the membership reports a lost node
+        self.ring = RingTiming()
+        self.voters = 0  # number of configured nodes that only vote
         self.silent: frozenset[int] = frozenset()  # lost nodes whose fencing lease has expired
         self.leases = False  # the membership daemon grants fencing leases
         self.questions = SchedulerInputPreparer()
@@ -121,6 +123,16 @@ class Context:
         Events are named like Pacemaker's state machine inputs, without the `I_` prefix.
         """
         self.inputs.append((event, data))
+
+    @property
+    def loss_detection(self) -> float:
+        """The most seconds until the membership reports a lost node."""
+        return self.ring.detection
+
+    @property
+    def has_third_vote(self) -> bool:
+        """Whether the cluster has more than two votes, so that only one side of a split keeps quorum."""
+        return self.peers.count_listed() + self.voters + bool(self.ring.quorum_device) > 2
 
     @property
     def expired_lease_node_ids(self) -> frozenset[int]:

@@ -176,6 +176,8 @@ class StateMachine:
             self.ctx.emit(SetTimer(_STATE_TIMERS[following], self._state_timeout(following)))
         if previous is State.FIN and following is State.PE:
             self.states.write_all()
+        if following is State.PE:
+            self.router.resumption_check.proceed()
         if following in (State.IDLE, State.TE):
             self.preparation.settle()
         elif previous in (State.IDLE, State.TE):

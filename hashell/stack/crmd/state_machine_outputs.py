@@ -168,6 +168,23 @@ class BlockVirtualIps(Effect):
 
 
 @dataclass(frozen=True, slots=True)
+class ResumeVirtualIps(Effect):
+    """Unblock the virtual IPs of these resources, unless this node was excluded again in the last `age` seconds."""
+
+    resources: tuple[str, ...]
+    age: float
+
+
+@dataclass(frozen=True, slots=True)
+class QueryPowerState(Effect):
+    """Ask the local fence devices whether the node `target` is on. Answered through `power_state(token, is_on)`."""
+
+    token: int
+    target: str
+    timeout: float
+
+
+@dataclass(frozen=True, slots=True)
 class RequestFencing(Effect):
     """Effect: ask the fencer to fence the node `target`.
 

@@ -85,16 +85,17 @@ def _action_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:
 
 
 def _interlock_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:
-    """Yield the reasons why the DC is holding back actions: unfinished operations, joins, reboots and dropouts.
+    """Yield the reasons why the DC is holding back actions: unfinished operations, joins, lost nodes and dropouts.
 
     Each reason lists the resources that are delayed.
     """
-    for hold in te.holds.current:
+    for hold in (*te.holds.current, *te.fencing_hold.list_holds()):
         resources = () if te.graph.complete else _delayed_resources(te.graph, hold.actions)
         peer = ctx.peers.get(hold.node)
         # The scheduler itself omits the starts that a node without a controller blocks.
         lacks_controller = hold.reason is WaitReason.PENDING_NODE and peer and peer.member and not peer.online
-        if resources or lacks_controller or (hold.reason is WaitReason.REBOOT and not te.graph.complete):
+        is_booting = hold.reason is WaitReason.REBOOT and not te.graph.complete
+        if resources or lacks_controller or is_booting or hold.reason is WaitReason.FENCING_HOLD:
             wait = _make_wait(ctx, hold.reason, hold.expiry, hold.period, [hold.node] if hold.node else [])
             yield replace(wait, operation=hold.operation, resources=resources, blocks_all=False)
 
@@ -104,5 +105,6 @@ def _delayed_resources(graph: Transition, held: Iterable[Action]) -> tuple[str, 
 
     This includes the resources of all actions that are ordered after those actions.
     """
-    delayed = (graph.actions[id] for id in find_reachable((action.id for action in held), graph.followers()))
+    current = (action.id for action in held if graph.actions.get(action.id) is action)
+    delayed = (graph.actions[id] for id in find_reachable(current, graph.followers()))
     return tuple(sorted({base_name(action.resource_id) for action in delayed if action.resource_id}))

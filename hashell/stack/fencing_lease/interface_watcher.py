@@ -12,9 +12,14 @@ from __future__ import annotations
 import asyncio
 import logging
 import socket
+from collections.abc import Collection
 from contextlib import suppress
+from functools import partial
+from ipaddress import ip_address
 from pathlib import Path
 
+from hashell.ra.virtual_ip.arp_ndp_announcements import Announcer
+from hashell.ra.virtual_ip.netlink import Netlink, NetworkInterface
 from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.fencing_lease.duplicate_ip_arp_suppression import DuplicateAddresses
 from hashell.stack.fencing_lease.network_interfaces import (
@@ -26,7 +31,7 @@ from hashell.stack.fencing_lease.network_interfaces import (
 )
 from hashell.stack.fencing_lease.packet_filter import HOME, Filter
 from hashell.stack.fencing_lease.virtual_ip_change_tracker import AddressTracker
-from hashell.stack.fencing_lease.virtual_ip_registration import adopt
+from hashell.stack.fencing_lease.virtual_ip_registration import adopt, unblock
 
 # Seconds until a failed attachment is retried. Meanwhile the node has no lease.
 RETRY_SECONDS = 1.0
@@ -42,7 +47,9 @@ class InterfaceWatcher:
     """
 
     def __init__(self, found: Filter, notes: Path) -> None:
-        self._notes: Path | None = notes  # None once read
+        self._notes = notes
+        self._has_adopted = False
+        self._announcer = Announcer()
         self.failure = "the lease filter is not attached to its interfaces yet"
         self._filter = found
         self._news: socket.socket | None = None
@@ -79,6 +86,26 @@ class InterfaceWatcher:
         """Return whether the address is known to be assigned on this host."""
         return self._listed is not None and self._listed.has(address)
 
+    def resume(self, resources: Collection[str], cleared_at: int) -> None:
+        """Unblock the virtual IPs of these resources, unless this node has been excluded since `cleared_at`.
+
+        They are announced too, because clients whose ARP requests went unanswered retry only once a second.
+        """
+        try:
+            self._tasks.start(self._announce(unblock(self._filter, self._notes, resources, cleared_at)))
+        except OSError as error:
+            log.error("cannot unblock %s: %s; restart the resource", ", ".join(resources), error.strerror or error)
+
+    async def _announce(self, cards: dict[str, str]) -> None:
+        with suppress(OSError):  # clients find the address anyway, only later
+            self._announcer.prepare()
+            for card in await asyncio.to_thread(_list_all_interfaces):
+                for address in (address for address, name in cards.items() if name == card.name and card.answers):
+                    self._announcer.begin(ip_address(address), card, partial(self._is_assigned, address))
+
+    async def _is_assigned(self, address: str) -> bool:
+        return self.has(address)
+
     def check(self) -> None:
         """Pin the lease filter in the BPF file system again if its pins were removed.
 
@@ -94,6 +121,8 @@ class InterfaceWatcher:
             self._loop.remove_reader(self._news.fileno())
         if self._work is not None:
             await self._work
+        await self._tasks.cancel()
+        self._announcer.close()
         if self._retry is not None:
             self._retry.cancel()
         if self._news is not None:
@@ -155,9 +184,9 @@ class InterfaceWatcher:
         if not self._filter.is_pinned():
             log.warning("the fencing lease's pinned eBPF objects were removed from %s; restoring them", HOME)
             self._filter.pin_again()
-        if self._notes is not None:
+        if not self._has_adopted:
             adopt(self._filter, self._notes)
-            self._notes = None
+            self._has_adopted = True
         listed.heard(moves)
         if lost:
             listed.look()
@@ -166,3 +195,8 @@ class InterfaceWatcher:
             self._filter.attach_interfaces(list_interfaces())
         finally:  # an interface may refuse the filter for good
             self.doubles.look(self._elsewhere)
+
+
+def _list_all_interfaces() -> list[NetworkInterface]:
+    with Netlink() as netlink:
+        return netlink.list_interfaces()

@@ -13,7 +13,7 @@ import logging
 import os
 import socket
 import time
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
@@ -131,6 +131,22 @@ def adopt(found: Filter, notes: Path) -> None:
                 found.put_address(note.name)
                 with suppress(OSError):  # a removed interface has no addresses
                     _ensure_attached(found, card)
+
+
+def unblock(found: Filter, notes: Path, resources: Collection[str], cleared_at: int) -> dict[str, str]:
+    """Let the blocked virtual IPs of these resources transmit again, and map each to its network interface.
+
+    They stay blocked if this node has been excluded since `cleared_at`, in nanoseconds of CLOCK_BOOTTIME. Raises
+    OSError.
+    """
+    unblocked = {}
+    for note in sorted(notes.iterdir()) if cleared_at >= found.epoch else ():
+        with suppress(FileNotFoundError, ValueError):  # stopped meanwhile, or not an address
+            card, resource = read_note(note)
+            if resource in resources and found.is_stale(note.name):
+                found.put_address(note.name, cleared_at)
+                unblocked[note.name] = card
+    return unblocked
 
 
 @contextmanager

@@ -33,6 +33,7 @@ WANTED = "lease.wanted"  # cmap key: the resource manager requests leases
 ALONE = "lease.alone"  # cmap key: the resource manager keeps running resources without quorum
 LISTED = "lease.addresses"  # cmap key: the virtual IPs of a resource manager that does not report starting them
 FENCED = "lease.fenced"  # cmap key: the other nodes consider this node fenced
+RESUME = "lease.resume"  # cmap key: a time in nanoseconds, and the resources whose addresses were cleared as of then
 _RELEASE_TIMEOUT = 0.5  # seconds allowed at shutdown for announcing that this node has no lease any more
 _MOVING = 10.0  # seconds after which an unclaimed address no longer counts as moving to another node
 
@@ -168,17 +169,27 @@ class LeaseHolder:
             self._timers.set("tick", TICK)
         if not isinstance(effect, KeyChanged):
             self.ring.effect(effect, steady_time())
-        elif effect.name == FENCED:
-            self._timers.set("fenced", 0)  # other subscribers must see the key before it is deleted
+        elif effect.name in (FENCED, RESUME):
+            self._timers.set("request", 0)  # other subscribers must see the key before it is deleted
 
     def _handle_timer(self, name: str) -> None:
         node = self.host.node
+        if request := node.cmap.values.get(RESUME):
+            self._resume(str(request.python()).split())
+            self.host.perform(node.call(lambda: node.cmap.drop(RESUME)))
         if FENCED in node.cmap.values:
             self.left_out()
             self.host.perform(node.call(lambda: node.cmap.drop(FENCED)))
         if name == "tick":
             self._tick()
         self.ring.beat()
+
+    def _resume(self, words: list[str]) -> None:
+        """Unblock the virtual IPs that the DC has cleared, given the words of the key `lease.resume`."""
+        if self._cards is not None and words and words[0].isdecimal():
+            self._cards.resume(words[1:], int(words[0]))
+            self._look()
+            self._publish()
 
     def _tick(self) -> None:
         node, ring = self.host.node, self.ring
@@ -239,7 +250,7 @@ class LeaseHolder:
         if self._stale and not known:
             log.warning(
                 "this node was excluded from the membership; "
-                "traffic from %s stays blocked until each address's resource restarts",
+                "traffic from %s stays blocked until the cluster clears or restarts each address",
                 ", ".join(self._stale),
             )
 

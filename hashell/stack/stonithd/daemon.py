@@ -175,7 +175,8 @@ class FencerDaemon(Daemon[Fencer]):
 
     def _handle_quorum(self, quorate: bool, _ring_id: int, members: list[int]) -> None:
         self.core.set_timing(self._timing.current, self.now())
-        self.perform(self.core.set_membership([self.link.peers.name_of(nodeid) for nodeid in members], quorate=quorate))
+        names = [self.link.peers.name_of(nodeid) for nodeid in members]
+        self.perform(self.core.set_membership(names, quorate=quorate, now=self.now().now))
 
     def opened(self, client: Client) -> None:
         self.perform(self.core.client_opened(client.id, client.pid, privileged=client.privileged))

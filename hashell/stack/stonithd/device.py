@@ -112,6 +112,12 @@ class Device:
             return name in listed or name in self.aliases
         return self.listed_at is not None and self.aliases.get(name, name).lower() in listed
 
+    def may_report_power(self, target: str) -> bool:
+        """Return whether the agent has a `status` action, and the device is not known to be for other nodes only."""
+        check = self.host_check()
+        has_list = check == HostCheck.STATIC or (check == HostCheck.DYNAMIC and self.listed_at is not None)
+        return Support.STATUS in self.support and (not has_list or self.names(target))
+
     def effective_action(self, action: str) -> str:
         """Return the action to run: `off` instead of `reboot` if the agent cannot reboot."""
         return "off" if action == "reboot" and Support.REBOOT not in self.support else action

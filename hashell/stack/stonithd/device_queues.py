@@ -2,7 +2,8 @@
 
 At most `pcmk_action_limit` actions of a device run at once (docs/reference/daemons.md 5.1). The rest wait in order,
 with monitors last, because recovery waits for fencing. A monitor that blocks other actions is killed after a few
-seconds and rerun later. A start delay counts from the request and blocks only monitors.
+seconds and rerun later. A start delay counts from the request and blocks only monitors. An optional call, such as a
+power query, is abandoned as soon as fencing needs the device.
 
 A failure other than a timeout is retried after one second, up to `pcmk_ACTION_retries` attempts, while less than 70 %
 of the timeout has passed. The retry gets the remaining time.
@@ -24,7 +25,7 @@ RETRY_SECONDS = 1.0
 _MONITOR_GRACE = 3.0
 _RETRY_SHARE = 0.7
 _FINAL = (ExecStatus.TIMEOUT, ExecStatus.NOT_INSTALLED, ExecStatus.CANCELLED)
-_TARGET_IS_OFF = 2  #: the status action's answer, as good as 0
+TARGET_IS_OFF = 2  #: the status action's answer, as good as 0
 
 Done = Callable[[FenceResult, float], list[Effect]]
 # Returns a substitute result if the action has become redundant, otherwise None.
@@ -47,6 +48,7 @@ class Run:
     begun: float | None = None
     delayed: bool = False
     yields: bool = False  # deferred in case a more urgent action arrives
+    is_optional: bool = False  # never retried or logged as a failure
 
     @property
     def is_monitor(self) -> bool:
@@ -75,19 +77,20 @@ class RunQueue:
         done: Done,
         needless: RedundancyCheck = lambda: None,
         yields: float = 0.0,
+        is_optional: bool = False,
     ) -> list[Effect]:
         """Queue an action for a fence device, and call `done(result, now)` once when the action has finished.
 
         The action waits for the longer of `delay` and `yields`, both in seconds. `delay` is a fencing delay. `yields`
         holds back a monitor so that imminent fencing can use the device first. `done` returns any further I/O requests.
         """
+        effects = [] if is_optional or action == "monitor" else self._abandon_optional(device.id, now)
         contended = self._is_contended(device)
         self._next += 1
-        run = Run(
-            self._next, device, action, target, nodeid, timeout, done, needless, delayed=delay > 0, yields=yields > 0
-        )
+        run = Run(self._next, device, action, target, nodeid, timeout, done, needless)
+        run.delayed, run.yields, run.is_optional = delay > 0, yields > 0, is_optional
         self._waiting.setdefault(device.id, []).append(run)
-        effects: list[Effect] = [SetTimer(f"run:{run.id}", max(delay, yields))] if delay or yields else []
+        effects += [SetTimer(f"run:{run.id}", max(delay, yields))] if delay or yields else []
         if run.delayed:
             effects.append(
                 LogLine("notice", f"delaying {action} of {target} with fence device {device.id} by {delay:g} s")
@@ -98,9 +101,18 @@ class RunQueue:
             effects += [SetTimer(f"look:{look.id}", _MONITOR_GRACE) for look in looks]
         return effects
 
+    def _abandon_optional(self, device_id: str, now: float) -> list[Effect]:
+        effects: list[Effect] = [
+            KillRun(run.id) for run in self._active.values() if run.is_optional and run.device.id == device_id
+        ]
+        for run in [run for run in self._waiting.get(device_id, ()) if run.is_optional]:
+            self._waiting[device_id].remove(run)
+            effects += run.done(FenceResult(1, ExecStatus.CANCELLED, "the device is needed for fencing"), now)
+        return effects
+
     def _is_contended(self, device: Device) -> bool:
         """Return whether an action other than a monitor is waiting because the device is at its concurrency limit."""
-        waiting = sum(not run.is_monitor for run in self._waiting.get(device.id, []))
+        waiting = sum(not (run.is_monitor or run.is_optional) for run in self._waiting.get(device.id, []))
         return waiting > 0 and 0 <= device.limit < waiting + self._count_active(device.id)
 
     def _count_active(self, device_id: str) -> int:
@@ -167,7 +179,7 @@ class RunQueue:
         ):
             return self._requeue(run, now)
         elapsed = now - (run.begun if run.begun is not None else now)
-        failed = not result.ok and not (run.action == "status" and result.rc == _TARGET_IS_OFF)
+        failed = not (result.ok or run.is_optional) and not (run.action == "status" and result.rc == TARGET_IS_OFF)
         again = failed and result.status not in _FINAL
         if again and run.tries < run.device.retries(run.action) and elapsed < _RETRY_SHARE * run.timeout:
             return [_log_failure(run, result, ", trying again"), SetTimer(f"run:{ident}", RETRY_SECONDS)]

@@ -19,6 +19,7 @@ from hashell.ra.agent_data_types import FenceResult
 from hashell.stack.state_machine_outputs import Effect, LogLine
 from hashell.stack.stonithd.clock_and_randomness import InputContext
 from hashell.stack.stonithd.device import Device
+from hashell.stack.stonithd.device_queues import TARGET_IS_OFF
 from hashell.stack.stonithd.device_registry import DeviceTable, Found
 from hashell.stack.stonithd.history import History
 from hashell.stack.stonithd.node_ids import NodeIds
@@ -108,6 +109,40 @@ class Execution:
             done=done,
             yields=_YIELDS if self._history.has_node_to_fence() else 0.0,
         )
+
+    def query_power_state(
+        self, command: etree._Element, at: InputContext, send: Callable[[bool | None], list[Effect]]
+    ) -> list[Effect]:
+        """Ask the local devices for a node's power state, and call `send(is_on)` when all have answered.
+
+        The node is on if any device reports that, because it may have several power supplies. `is_on` is None if no
+        device reports a state.
+        """
+        data = find_data(command, "st_target")
+        target = (data.get("st_target") or "") if data is not None else ""
+        devices = [device for device in self._table.devices.values() if target and device.may_report_power(target)]
+        codes: list[int | None] = []
+
+        def done(result: FenceResult, _now: float) -> list[Effect]:
+            codes.append(result.rc if result.status in (ExecStatus.DONE, ExecStatus.ERROR) else None)
+            if len(codes) < len(devices):
+                return []
+            return send(True if 0 in codes else False if TARGET_IS_OFF in codes else None)
+
+        effects = [] if devices else send(None)
+        for device in devices:
+            effects += self._table.runs.submit(
+                device,
+                "status",
+                target,
+                nodeid=self._nodes.cluster_id(target),
+                timeout=device.timeout("status") or _timeout(command),
+                delay=0,
+                now=at.now,
+                done=done,
+                is_optional=True,
+            )
+        return effects
 
     def fence(self, command: etree._Element, op: FenceOp | None, at: InputContext, send: Send) -> list[Effect]:
         """Run a fencing action on local devices at the request of the coordinating fencer.

@@ -129,7 +129,8 @@ class Operations:
         )
         member = self._execution.is_member(op.target)
         drive.fences_itself, drive.last = self._selves.check_watchdog(op.target, member=member)
-        drive.reset_seconds, drive.mark = self._selves.seconds(op.target), self._marks.of(op.target).mark
+        drive.reset_seconds = self._selves.compute_remaining_wait(op.target, op.heard_at)
+        drive.mark = self._marks.of(op.target).mark
         self._drives[op.id] = drive
         if not self._members:
             return [

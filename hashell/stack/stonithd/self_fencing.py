@@ -12,14 +12,14 @@ fencers are present, a node without a watchdog must leave the cluster.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, replace
 from math import inf
 
 from lxml import etree
 
 from hashell.model.agent_metadata import Action, AgentMetadata
-from hashell.model.node_loss_timeouts import RingTiming, compute_self_fencing_wait
+from hashell.model.node_loss_timeouts import SBD_LAG, RingTiming, compute_self_fencing_wait
 from hashell.model.query.fencing import WATCHDOG_AGENT, WATCHDOG_DEVICE
 from hashell.model.values.scalars import integer_of
 from hashell.stack.state_machine_outputs import Effect
@@ -77,6 +77,7 @@ class SelfFencing:
         self._told: dict[str, int | None] = {}  # the same for peers; None if not announced
         self._unguarded_since: float | None = None
         self._detections: dict[float, float] = {}  #: by detection time, until when a lost node may still need it
+        self._exclusions: dict[str, tuple[float, float]] = {}  # by lost node, when it was excluded and its wait then
 
     def set_timing(self, ring: RingTiming, now: float) -> None:
         """Apply new Corosync timeouts to the estimate of how long a lost node takes to fence itself.
@@ -125,6 +126,25 @@ class SelfFencing:
         told = self._known.get(target.lower()) or self.resets_in
         detection = max(self._detections, default=0.0)
         return compute_self_fencing_wait(self.waiting_ms / 1000, told / 1000, detection) if self.waiting_ms else 0.0
+
+    def record_exclusions(self, is_excluded: Callable[[str], bool], now: float | None) -> None:
+        """Record since when this partition has had quorum without each lost node, after a membership change."""
+        self._exclusions = {name: entry for name, entry in self._exclusions.items() if is_excluded(name)}
+        for name in filter(is_excluded, self._known):
+            if now is not None and (seconds := self.seconds(name)):
+                self._exclusions.setdefault(name, (now, seconds))
+
+    def compute_remaining_wait(self, target: str, now: float) -> float:
+        """Return the seconds from `now` until the target has certainly self-fenced, or 0 if self-fencing is disabled.
+
+        The time since its exclusion counts, so that the DC's fencing hold does not slow down recovery. Some wait always
+        remains, in which this fencer reads any queued report of the target's return.
+        """
+        whole = self.seconds(target)
+        if not whole or target.lower() not in self._exclusions:
+            return whole
+        since, former = self._exclusions[target.lower()]
+        return max(SBD_LAG, max(whole, former) - max(0.0, now - since))
 
     def check_watchdog(self, target: str, *, member: bool) -> tuple[bool, Outcome | None]:
         """Return (possible, failure) for fencing a node by waiting until its watchdog resets it.

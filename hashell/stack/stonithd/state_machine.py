@@ -72,6 +72,7 @@ class Fencer(Operations):
         self._handlers: dict[str, Callable[[Caller, Call, InputContext], list[Effect]]] = {
             "st_query": self._query,
             "st_execute": self._execute,
+            "st_power_state": self._power_state,
             "st_fence": self._fence,
             "st_fence_history": self._history_call,
             "st_device_register": self._change_devices,
@@ -195,6 +196,12 @@ class Fencer(Operations):
 
         return self._execution.execute(call.element, at, send)
 
+    def _power_state(self, client: Caller, call: Call, at: InputContext) -> list[Effect]:
+        def send(is_on: bool | None) -> list[Effect]:
+            return [self._answer(call, messages.build_power_state_reply(call.element, is_on))]
+
+        return self._execution.query_power_state(call.element, at, send)
+
     def _fence(self, client: Caller, call: Call, at: InputContext) -> list[Effect]:
         data = find_data(call.element, "st_target")
         target = (data.get("st_target") or "") if data is not None else ""
@@ -242,12 +249,19 @@ class Fencer(Operations):
 
     # --- peers
 
-    def set_membership(self, nodes: Sequence[str], *, quorate: bool = True) -> list[Effect]:
-        """Handle a change of cluster membership or quorum. `nodes` includes members without a fencer."""
+    def set_membership(self, nodes: Sequence[str], *, quorate: bool = True, now: float | None = None) -> list[Effect]:
+        """Handle a change of cluster membership or quorum. `nodes` includes members without a fencer.
+
+        With `now`, the wait for a lost node's watchdog counts from this change instead of from the fencing request.
+        """
         early = [drive for drive in self._drives.values() if drive.resetting and not self._is_excluded(drive.op.target)]
         self._quorate = quorate
         self._ring.update_members(nodes)
         self._needless.quorum(quorate)
+        self._selves.record_exclusions(self._is_excluded, now)
+        for drive in self._drives.values():
+            if not self._is_excluded(drive.op.target):  # the time of its earlier exclusion no longer counts
+                drive.reset_seconds = max(drive.reset_seconds, self._selves.seconds(drive.op.target))
         effects: list[Effect] = []
         for drive in early:
             if drive.op.outcome is None and self._is_excluded(drive.op.target):

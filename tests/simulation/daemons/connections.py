@@ -109,6 +109,7 @@ class FencerLink:
         self._link: Connection | None = None
         self._asked: dict[str, tuple[fx.RequestFencing, int]] = {}  #: by call: what for, and which limit counts
         self._waiting: dict[int, fx.RequestFencing] = {}  #: by token, until there is a fencer
+        self._queries: dict[str, int] = {}  #: tokens of the power queries, by call
         self._fencers = 0
         self.late = 0.0  #: seconds after which this controller reads what it is told of others' fencings
 
@@ -135,6 +136,13 @@ class FencerLink:
             controller.node.after(_PATIENCE, lambda: controller.take(lambda: self._go_on(asked.token)))
         else:
             self._fence(asked)
+
+    def query_power_state(self, asked: fx.QueryPowerState) -> None:
+        if self._link is not None:
+            call = str(self._controller.world.number())
+            self._queries[call] = asked.token
+            data = etree.Element("st_power_state", st_target=asked.target)
+            self._link.send(fencer_messages.command("st_power_state", call, 0, asked.timeout, data))
 
     def _go_on(self, token: int) -> None:
         """There is a fencer, or none has come."""
@@ -180,6 +188,9 @@ class FencerLink:
         call = element.get("st_callid") or ""
         if element.tag == "notify":
             self._notified(element)
+        elif call in self._queries:
+            controller, is_on = self._controller, fencer_messages.read_power_state(element)
+            controller.perform(controller.core.power_state(self._queries.pop(call), is_on, controller.now()))
         elif call in self._asked and element.tag == "st-async-timeout-value":
             self._limit(call, integer_of(element, "st_timeout"))
         elif call in self._asked and element.tag == "st-reply":
@@ -219,6 +230,10 @@ class LeaseLink:
 
     def block_virtual_ips(self) -> None:
         self._ask(lambda ring: ring.block_virtual_ips())
+
+    def resume_virtual_ips(self, asked: fx.ResumeVirtualIps) -> None:
+        cleared_at = self._controller.node.nanoseconds - round(asked.age * 1e9)
+        self._ask(lambda ring: ring.resume_virtual_ips(asked.resources, cleared_at))
 
     def again(self) -> None:
         if self.delay:

@@ -67,6 +67,8 @@ class ControllerProcess(Process):
                 (fx.AttrdUpdate, fx.AttrdClearFailures, fx.AttrdPurge, fx.AttrdRefresh), self._attributes.do
             ),
             fx.RequestFencing: self.fencer.fence,
+            fx.QueryPowerState: self.fencer.query_power_state,
+            fx.ResumeVirtualIps: self.leases.resume_virtual_ips,
             fx.WantLease: lambda asked: self.leases.set_enabled(asked.wanted, asked.alone),
             fx.BlockVirtualIps: lambda _asked: self.leases.block_virtual_ips(),
             fx.OpenIpc: nothing,
@@ -158,6 +160,7 @@ class ControllerProcess(Process):
         if self.node.ring_is_up:
             totem = self.world.net.node(self.node.id).timing
             self.core.set_timing(RingTiming(totem.token, totem.consensus, totem.hold))
+        self.core.set_voters(len(self.world.voters))
         self.perform(self.core.quorum(quorate, str(ring), names, self.now()))
         self.leases.read(frozenset(self.world.nodes) - set(members))
 

@@ -69,7 +69,8 @@ class FencerProcess(Process):
         if self.node.ring_is_up:
             totem = self.world.net.node(self.node.id).timing
             self.core.set_timing(RingTiming(totem.token, totem.consensus, totem.hold), self.now())
-        self.perform(self.core.set_membership([self.link.peers.name_of(n) for n in members], quorate=quorate))
+        names = [self.link.peers.name_of(n) for n in members]
+        self.perform(self.core.set_membership(names, quorate=quorate, now=self.node.monotonic))
 
     def _peers(self, change: GroupChange) -> None:
         for peer in change.members:

@@ -88,6 +88,12 @@ class RingProcess(Process):
         if self._lease.wanted:
             self.node.machine.filter.left_out()
 
+    def resume_virtual_ips(self, resources: tuple[str, ...], cleared_at: int) -> None:
+        gate = self.node.machine.filter
+        for address in filter(gate.is_silenced, resources):
+            gate.put(address, cleared_at)
+        self._publish()
+
     def refuse(self, reason: str) -> None:
         """This node is to have no lease, '' = it may have one."""
         self._lease.refusal = self._unfit or reason

@@ -34,6 +34,7 @@ class FencerConnection:
         self,
         settings: NodeSettings,
         on_result: Callable[[int, bool, bool], None],
+        on_power_state: Callable[[int, bool | None], None],
         on_notice: Callable[[str, str, str, bool, FencingTiming], None],
         tell: Callable[[AlertEvent], None],
         is_wanted: Callable[[int], bool],
@@ -42,6 +43,7 @@ class FencerConnection:
         self._is_wanted = is_wanted
         self._tell = tell
         self._on_result = on_result
+        self._on_power_state = on_power_state
         self._on_notice = on_notice
         self._client: FencerClient | None = None
         self._fencers = 0  # number of connections made so far
@@ -89,6 +91,19 @@ class FencerConnection:
                 str(error) or "no answer from the fencer",
             )
         self._on_result(asked.token, ok, has_device)
+
+    def query_power_state(self, asked: fx.QueryPowerState) -> None:
+        """Ask whether a node is on, and pass the answer to `on_power_state(token, is_on)`."""
+        self._tasks.start(self._query_power_state(asked))
+
+    async def _query_power_state(self, asked: fx.QueryPowerState) -> None:
+        is_on = None
+        try:
+            if self._client is not None:
+                is_on = await self._client.is_powered_on(asked.target, asked.timeout)
+        except FAILURES as error:
+            log.info("cannot query the power state of %s: %s", asked.target, str(error) or "no answer from the fencer")
+        self._on_power_state(asked.token, is_on)
 
     def _handle_notification(self, kind: str, element: etree._Element) -> None:
         if kind != "st_notify_fence":

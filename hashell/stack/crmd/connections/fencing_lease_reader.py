@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import time
 from collections.abc import Callable, Iterable
 
 from hashell.model.values.scalars import integer
@@ -18,7 +19,7 @@ log = logging.getLogger(__name__)
 
 # Leases are off unless this key is set, because the resource manager may not support them.
 _WANTED = "lease.wanted"
-_ALONE, _FENCED = "lease.alone", "lease.fenced"
+_ALONE, _FENCED, _RESUME = "lease.alone", "lease.fenced", "lease.resume"
 _STATE, _SILENT = "runtime.lease.state", "runtime.lease.silent."
 _CHANGES = TRACK_ADD | TRACK_MODIFY | TRACK_DELETE
 # Read timeout in seconds. After a timeout no lease counts as expired, so recovery waits for the fence device.
@@ -42,6 +43,7 @@ class LeaseConnection:
         self._wanted: bool | None = None  # None until the options are read; the previous setting applies meanwhile
         self._alone = False
         self._told = False  # the membership daemon has the current settings
+        self._resume = ""  # value of `lease.resume` that is still to be written
         self._stale = self._reading = False
         self._next: asyncio.TimerHandle | None = None
         self._failed = False  # the last read failed
@@ -68,6 +70,15 @@ class LeaseConnection:
         """
         if self._cmap is not None and self._wanted and self._silencing is None:
             self._silencing = self._tasks.start(self._set_fenced_flag(self._cmap))
+
+    def resume_virtual_ips(self, resources: Iterable[str], age: float) -> None:
+        """Ask the membership daemon to unblock virtual IPs, unless this node was excluded in the last `age` seconds.
+
+        If the request fails, the lease state is reported again, and the controller starts over.
+        """
+        cleared_at = time.clock_gettime_ns(time.CLOCK_BOOTTIME) - round(age * 1e9)
+        self._resume = " ".join((str(cleared_at), *resources))
+        self._request_read()
 
     @staticmethod
     async def _set_fenced_flag(cmap: CmapClient) -> None:
@@ -108,6 +119,9 @@ class LeaseConnection:
             try:
                 async with asyncio.timeout(_CMAP_TIMEOUT):
                     cmap = await self._ensure_connected()
+                    if resume := self._resume:
+                        self._resume = ""
+                        await cmap.set(_RESUME, CmapType.STRING, resume)
                     state = str(await cmap.get(_STATE) or "")
                     if state and self._wanted is not None and not self._told:
                         self._told = True

@@ -7,7 +7,7 @@ therefore stops them in reverse start order before it joins. Meanwhile its peers
 starting. If it is the DC, it runs the scheduler for its peers without having joined itself.
 
 Resources that must wait for fencing cannot have failed over, so they keep running. Their virtual IPs are blocked too,
-and are marked as failed so that the cluster restarts them.
+until the DC has cleared them (`resumption.py`).
 
 If the node learns of the expiry only after joining, it refuses conflicting starts during the stops
 (`executor/lease_expiry_start_guard.py`). A restarted controller does not know which resources are running. It joins
@@ -33,6 +33,7 @@ from hashell.model.values.dates import from_epoch
 from hashell.ra.agent_data_types import AgentId
 from hashell.stack.crmd.executor.history import Resource
 from hashell.stack.crmd.executor.local_resource_operations import LocalExecutor
+from hashell.stack.crmd.failover.resumption import BLOCKED_REASON, Resumption
 from hashell.stack.crmd.join.client import Joiner
 from hashell.stack.crmd.shared_controller_state import Context
 from hashell.stack.crmd.state_machine_tables import State
@@ -43,7 +44,6 @@ TIMER = "lease_recovery"
 _LEASE_STATE_WAIT = 0.5
 # States of this node's lease, if leases are enabled.
 HELD, MUTED = "held", "muted"
-_BLOCKED_REASON = "traffic blocked since the node was excluded from the membership"
 
 
 class LeaseRecovery:
@@ -58,6 +58,7 @@ class LeaseRecovery:
         self.ctx = context
         self.lrm = lrm
         self.joiner = joiner
+        self.resumption = Resumption(context, lrm)
         self._confirm = confirm
         self._mute = False
         self._doubt = False
@@ -137,6 +138,8 @@ class LeaseRecovery:
         A blocked virtual IP that cannot have failed over is reported as failed instead, so that the cluster restarts
         it.
         """
+        if self.resumption.intercept(done):
+            return
         if (self._clearing or done.resource in self._taken) and done.resource not in self._met:
             self._met.add(done.resource)
             token, resource = self.lrm.state.find(done), self.lrm.state.resources.get(done.resource)
@@ -152,7 +155,7 @@ class LeaseRecovery:
                     self._stop_resource(resource, self.lrm.state.running[token])
                     return
                 if _is_address(resource.agent, self.lrm.state.running[token].parameters):
-                    done.result = replace(done.result, rc=OcfCode.UNKNOWN_ERROR, reason=_BLOCKED_REASON)
+                    done.result = replace(done.result, rc=OcfCode.UNKNOWN_ERROR, reason=BLOCKED_REASON)
         self.lrm.result(done)
         if done.action == "stop" and (probe := self._found.pop(done.resource, None)) is not None:
             if not done.failed:
@@ -170,9 +173,10 @@ class LeaseRecovery:
             self.lrm.stop_monitoring(id)
         # A stop from an earlier recovery may still be running. It stays first, so that it is not repeated.
         self._waiting = list(dict.fromkeys([*self._waiting[:1], *mute, *self._waiting]))
-        for resource in self.lrm.state.resources.values():
-            if resource.id in active and resource.id not in taken and _is_address(resource.agent, resource.parameters):
-                self.lrm.mark_failed(resource, _BLOCKED_REASON)
+        kept = (each for each in self.lrm.state.resources.values() if each.id in active and each.id not in taken)
+        self.resumption.begin(each.id for each in kept if _is_address(each.agent, each.parameters))
+        if self._answer is None:
+            self.resumption.ask()  # the join may already be over
         if rc:
             self.ctx.log(
                 "error",
@@ -193,6 +197,7 @@ class LeaseRecovery:
         if self._clearing:
             more = [id for id in reversed(self._read(cib)) if id not in self._taken]
             self._taken, begun = self._taken.union(more), set(self.lrm.state.begun())
+            self.resumption.discard(more)
             if mute := [id for id in more if id in begun and id not in self._waiting]:
                 self.ctx.log(
                     "notice", f"stopping {', '.join(mute)}: taken over by other nodes while this node was isolated"
@@ -254,16 +259,20 @@ class LeaseRecovery:
             self._early, self._reading = False, True
             self.ctx.cib("cib_query", None, None, 0, self._plan_more_stops)
             return
+        if answer is not None:
+            self.resumption.prepare_join(answer)
         if self._waiting:
             if answer is not None and self.joiner.postpone_join(answer, self._waiting):
                 # The DC would take a failed monitor or a completed start for a second active instance.
                 self.lrm.told_stopped = frozenset(self._waiting)
                 self._answer, self.put_off = None, True
+                self.resumption.ask()
             return
         self.lrm.told_stopped = frozenset()
         put_off, self.put_off, self._answer = self.put_off, False, None
         if answer is not None:
             self._confirm(answer)
+            self.resumption.ask()
         elif put_off and (self.ctx.is_dc or self.ctx.state is State.PEN):
             self.joiner.begin()
 

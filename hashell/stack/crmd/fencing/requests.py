@@ -78,6 +78,8 @@ class Fencing:
             self.te.graph.abort(0, Completion.WAIT, "No quorum to fence a remote node")
             self.te.advance()
             return
+        if action.removes_node:
+            self.te.fencing_hold.handle_fencing(action.node)
         if earlier := self._find_pending_request(action):
             earlier.action = action
             self.ctx.log("info", f"fencing of {action.node} is already in progress from an earlier transition")

@@ -35,6 +35,8 @@ JOIN_RETRY_TIMER = "join-again"
 TAKES_ORDERS = "standing-orders"
 # Attribute with which a DC offers, and a node requests, a deferred join.
 PUTS_OFF = "put-off"
+# Attribute with which a DC offers to check whether blocked virtual IPs may resume.
+RESUMES = "resumes"
 # Seconds before repeating a round after a CIB error, which may recur immediately.
 _RETRY_DELAY = 1.0
 
@@ -282,6 +284,7 @@ class DcJoin:
             set_phase(peer, JoinPhase.FINALIZED)
             peer.expected = peer.expected if peer.expected == "down" else "member"
             message.set(PUTS_OFF, "1")
+            message.set(RESUMES, "1")
             message.append(self.ctx.remotes.element())
         self.ctx.send(message, to=peer.name)
 

@@ -7,12 +7,13 @@ phases are local and never transmitted.
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import IntEnum
 
 from lxml import etree
 
 from hashell.model.release import HASHELL_MARKER
+from hashell.stack.crmd.membership.absence import Absence
 
 # Message attribute that identifies the sender's implementation, and its values.
 MAKE, OURS, THEIRS = "make", HASHELL_MARKER, "pacemaker"
@@ -67,6 +68,7 @@ class Peer:
     make: str = ""  # OURS, THEIRS, or '' if not yet known
     feature_set: str = ""  # as announced by the node
     was_down: bool = False  # it was down before appearing to this DC, and has not joined since
+    away: Absence = field(default_factory=Absence, compare=False)
 
     @property
     def active(self) -> bool:
@@ -107,6 +109,10 @@ class PeerTable:
         for node_id, name in self._listed.items():
             if name and self.by_id(str(node_id)) is None and self.get(name) is None:
                 self.ensure(name, node_id)
+
+    def count_listed(self) -> int:
+        """Return the number of nodes in the configured node list, without voters."""
+        return len(self._listed)
 
     def all_here(self) -> bool:
         """True when every node of the node list is active."""

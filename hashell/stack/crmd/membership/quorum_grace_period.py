@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from hashell.stack.crmd.membership.absence import Budget
+
 # Seconds to wait after quorum returns: two ARP retries. This pauses all scheduling, including the stops for a revoked
 # ticket, so it must not grow with `dropout-tolerance`.
 _GRACE_PERIOD = 2.0
@@ -16,8 +18,7 @@ _GRACE_PERIOD = 2.0
 class QuorumGrace:
     """Tracks for how long this node still expects the members of its last quorate partition to return.
 
-    Time without quorum uses up `dropout-tolerance`. It is restored only after quorum has lasted for as long as the
-    tolerance, so that a flapping network cannot postpone stops indefinitely.
+    Time without quorum uses up `dropout-tolerance`.
     """
 
     def __init__(self) -> None:
@@ -27,21 +28,20 @@ class QuorumGrace:
         self._quorate = False
         self._missed: frozenset[int] = frozenset()
         self._until = 0.0
-        self._used = 0.0
+        self._budget = Budget()
 
     def ring(self, quorate: bool, members: Iterable[int], now: float, tolerance: float = 0.0) -> None:
         """Record a membership change, and start a grace period if quorum was lost or has returned."""
         here = frozenset(members)
         if quorate and not self._quorate:
-            self._used += now - self.changed_at if self.members else 0.0
+            self._budget.end(now, now - self.changed_at if self.members else 0.0)
             self._missed, self._until = self.members, now + _GRACE_PERIOD
             self.changed_at = now
         elif self._quorate and not quorate:
             if now < self._until:
                 self.members |= self._missed  # a short-lived quorum has not dealt with them
-            if now - self.changed_at >= tolerance:
-                self._used = 0.0
-            self.changed_at, self.stop_deadline = now, now + tolerance - self._used
+            self._budget.begin(now, tolerance)
+            self.changed_at, self.stop_deadline = now, now + self._budget.compute_remainder(tolerance)
         self._missed -= here
         self._quorate, self.members = quorate, here if quorate else self.members
 

@@ -211,6 +211,7 @@ class Scheduling:
             self.ctx, self.ctx.questions.prepare(cib, self.ctx.expired_lease_node_ids, self.ctx.peers.list_returning())
         )
         self.te.holds.read(cib)
+        self.te.fencing_hold.read(cib)
 
     def _postpone(self, delay: Delay) -> None:
         self._awaited, self._delay = "", delay

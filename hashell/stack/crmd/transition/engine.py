@@ -17,6 +17,7 @@ from hashell.model.operation.history import AgentTraits, node_history, record
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scores import INFINITY
 from hashell.stack.crmd.executor.history import Resource, agent_of
+from hashell.stack.crmd.fencing.hold import FencingHold
 from hashell.stack.crmd.membership.peers import TARGET_MARK, JoinPhase, Peer
 from hashell.stack.crmd.shared_controller_state import Context, Period
 from hashell.stack.crmd.state_machine_tables import State
@@ -64,6 +65,7 @@ class TransitionEngine:
         self._remote_batch = RemoteBatch(context)
         self.slow_remotes = SlowRemotes(context, self.in_flight)
         self.holds = Interlocks(context, self.in_flight)
+        self.fencing_hold = FencingHold(context, self.in_flight, self._release)
         self._unstarted: frozenset[str] = frozenset()
         self._advancing = False
         self._limit = 0
@@ -96,6 +98,7 @@ class TransitionEngine:
         for action, cause in self.holds.of(graph, second):
             self.ctx.log("info", f"{action.key} on {action.node} waits for {cause}")
             graph.held.add(action.id)
+        self.fencing_hold.apply(graph)
         if graph.held:
             self.ctx.emit(SetTimer(RECHECK_TIMER, self.recheck_delay()))
         self._limit = graph.batch_limit
@@ -106,6 +109,17 @@ class TransitionEngine:
             EventId.TRANSITION_STARTED.create(transition=graph.id, actions=len(graph.actions), input=graph.source),
         )
         self.advance()
+
+    def _release(self, actions: list[Action]) -> None:
+        """Fire a fencing that was held back, and its preparations.
+
+        The running transition does so if it can, because a slow action would delay the next one.
+        """
+        if self.graph.complete:
+            self.restart("Fencing hold ended")
+        else:
+            self.graph.release(filter(self.owns, actions))
+            self.advance()
 
     def recheck_delay(self) -> float:
         """Return the seconds until the DC must rerun the scheduler even if no event occurs.
@@ -143,6 +157,7 @@ class TransitionEngine:
         self._dismissed.clear()
         self.in_flight.resign()
         self.holds.current.clear()
+        self.fencing_hold.stop()
         self.failing.clear()
         self.active = False
 
@@ -410,6 +425,7 @@ class TransitionEngine:
     def fenced(self, target: str) -> None:
         """Record that a node was fenced, so that its departure from the cluster counts as expected."""
         self._dismissed[target.lower()] = None
+        self.fencing_hold.handle_fencing(target)
 
     def handle_node_returned(self, node: str) -> None:
         """Clear the record that a node was fenced or shut down, because it has returned to the cluster."""

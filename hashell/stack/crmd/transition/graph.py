@@ -10,7 +10,7 @@ not scan them all, or the DC would become unresponsive.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 from enum import IntEnum
 
@@ -230,7 +230,7 @@ class Transition:
     complete: bool = False
     setback: bool = False  # an action has failed
     refused: bool = False  #: a node would not carry out one of the actions in its present state
-    held: set[int] = field(default_factory=set)  # actions that never fire, and wait for a newer transition
+    held: set[int] = field(default_factory=set)  # actions that wait for their release or a newer transition
     put_off: bool = False  # a node postponed a start, which delays only its dependents
     actions: dict[int, Action] = field(init=False)
     charges: dict[str, dict[int, Action]] = field(init=False)  # running operations, by the node they count against
@@ -319,6 +319,28 @@ class Transition:
             self._queue.add(place, synapse.lane)
         else:
             self._marks.append(synapse)
+
+    def unlink(self, first: Action, followers: Iterable[Action]) -> None:
+        """Let the given actions fire without waiting for the action `first`, which has not been confirmed."""
+        synapses = {self._synapses[action.id].id for action in followers}
+        for place in list(self._waiting.get(first.id, ())):
+            synapse = self.synapses[place]
+            if synapse.id in synapses and first.id in synapse.inputs:
+                synapse.missing -= synapse.inputs.count(first.id)
+                synapse.inputs = tuple(number for number in synapse.inputs if number != first.id)
+                self._waiting[first.id] = [other for other in self._waiting[first.id] if other != place]
+                if not synapse.missing:
+                    self._now_ready(place, synapse)
+
+    def release(self, actions: Iterable[Action]) -> None:
+        """Let held actions fire. A fencing that is ready does so even if the transition has been aborted."""
+        released = self.held.intersection(action.id for action in actions)
+        self.held -= released
+        for place, synapse in enumerate(self.synapses):
+            if not synapse.missing and any(action.id in released for action in synapse.actions):
+                if any(action.removes_node for action in synapse.actions):
+                    synapse.priority = INFINITY
+                self._now_ready(place, synapse)
 
     def ready(self, allowed: Callable[[Action], bool]) -> Iterator[Synapse]:
         """Yield the transition graph's synapses that can fire now, and mark them as executed.

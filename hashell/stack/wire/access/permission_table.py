@@ -74,6 +74,8 @@ _CONTROLLER = (
             ("remote_state", "reports that a remote node joined or left"),
             ("maintenance_nodes", "lists the remote nodes in maintenance mode"),
             ("standing_orders", "distributes the precomputed failover plan"),
+            ("resume_request", "asks the DC whether blocked virtual IPs may transmit again"),
+            ("resume_reply", "names the virtual IPs that may transmit again"),
         )
     ),
 )
@@ -95,6 +97,7 @@ _FENCER = (
     AccessEntry("st_notify", MEMBERS, "subscribes to events"),
     AccessEntry("st_query", MEMBERS, "lists devices, with their parameters for root and hacluster only"),
     AccessEntry("st_fence_history", MEMBERS, "reads the fencing history"),
+    AccessEntry("st_power_state", MEMBERS, "asks a node's fence devices whether the node is on"),
     AccessEntry("st_execute", MEMBERS, "asks a device for its status or its list"),
     AccessEntry(
         "st_execute, other actions",

@@ -70,7 +70,7 @@ class ClusterLink:
         self.ring_id = 0
         self.fallen: frozenset[int] = frozenset()  # node ids that left in the last change because their node went down
         self.nodes: dict[int, str] = {}  #: names of the node list by node id, '' where it has none
-        self._voters: frozenset[int] = frozenset()  # hidden from the resource manager's membership
+        self.voters: frozenset[int] = frozenset()  # hidden from the resource manager's membership
         self._settings = settings
         self._auto_reap, self._before_joining = auto_reap, before_joining
         self._peers_follow_quorum = peers_follow_quorum
@@ -144,7 +144,7 @@ class ClusterLink:
     async def _connect_once(self) -> None:
         self._list = NodeList(self._settings, self._apply_nodelist)
         listed, self.cluster_name = await self._list.connect()
-        self.nodes, self._voters = listed.names, listed.voters
+        self.nodes, self.voters = listed.names, listed.voters
         link = CpgClient(self._settings, on_deliver=self._deliver, on_confchg=self._confchg, on_lost=self._lost)
         self._cpg = link
         await link.connect()
@@ -305,7 +305,7 @@ class ClusterLink:
         """Apply a changed nodelist, and notify the daemon if any node or name changed."""
         if not self._up:
             return
-        self._voters = listed.voters
+        self.voters = listed.voters
         before, self.nodes = self.nodes, {**listed.names, self.nodeid: self.name}
         if self.peers.apply_nodelist(self.names) or self.nodes != before:
             self._on_peers(self.peers.online(), [], [])
@@ -314,7 +314,7 @@ class ClusterLink:
         if not self._up:
             return
         self.quorate, self.ring_id = bool(event.quorate), event.ring_seq
-        members = [nodeid for nodeid in event.nodes if nodeid not in self._voters]
+        members = [nodeid for nodeid in event.nodes if nodeid not in self.voters]
         if self._peers_follow_quorum:
             self.peers.apply_quorum_view(event.ring_seq, members, asyncio.get_running_loop().time())
         if self._on_quorum:

@@ -16,7 +16,14 @@ from hashell.model.values.scalars import integer_of
 from hashell.settings import NodeSettings
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import PacemakerClient
-from hashell.stack.wire.stonithd.messages import TYPE, CallOption, command, read_history_entry, read_outcome
+from hashell.stack.wire.stonithd.messages import (
+    TYPE,
+    CallOption,
+    command,
+    read_history_entry,
+    read_outcome,
+    read_power_state,
+)
 from hashell.stack.wire.stonithd.operation import FenceOp, Outcome
 
 _RESULT = ("op-status", "rc-code", "exit-reason", "st_rc")
@@ -202,6 +209,14 @@ class FencerClient:
         if target:
             data.set("st_target", target)
         return _outcome(await self._call("st_execute", data, timeout=timeout))
+
+    async def is_powered_on(self, node: str, timeout: float) -> bool | None:
+        """Return whether the local fence devices report a node as on, or None if they report no power state.
+
+        Only hashell's fencer knows this request.
+        """
+        answer = await self._call("st_power_state", etree.Element("st_power_state", st_target=node), timeout=timeout)
+        return read_power_state(answer)
 
     async def register_device(self, ident: str, agent: str, params: Mapping[str, str]) -> FenceOutcome:
         data = etree.Element("st_device_id", {"id": ident, "st_origin": "hashell", "agent": agent})

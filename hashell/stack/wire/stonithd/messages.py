@@ -14,7 +14,7 @@ from hashell.model.agent_result_codes import ExecStatus
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import replace_invalid_xml
 from hashell.model.values.scalars import integer_of
-from hashell.stack.wire.stonithd.operation import FenceOp, Outcome, State
+from hashell.stack.wire.stonithd.operation import SUCCESS, FenceOp, Outcome, State
 
 TYPE = "stonith-ng"
 # hashell extension on a notification: the target may have rejoined since the request, and the fencing may predate that.
@@ -32,6 +32,8 @@ FIRST = "hashell-first"
 RESETS_IN = "hashell-resets-in"
 #: In an order to fence: another device has already acted for this operation, so the order must not be skipped.
 CONTINUES = "hashell-continues"
+# In the reply to `st_power_state`: "on" or "off". It is missing if no device reports a state.
+_POWER = "hashell-power"
 
 
 class CallOption(IntFlag):
@@ -239,3 +241,16 @@ def read_history_entry(element: etree._Element) -> FenceOp | None:
         completed=completed,
         outcome=outcome,
     )
+
+
+def build_power_state_reply(request: etree._Element, is_on: bool | None) -> etree._Element:
+    """Build the reply to an `st_power_state` request. `is_on` is None if no device reports a power state."""
+    answer = reply(request, SUCCESS)
+    if is_on is not None:
+        answer.set(_POWER, "on" if is_on else "off")
+    return answer
+
+
+def read_power_state(answer: etree._Element) -> bool | None:
+    """Return whether the reply to an `st_power_state` request reports the node as on, or None if it does not know."""
+    return {"on": True, "off": False}.get(answer.get(_POWER, ""))

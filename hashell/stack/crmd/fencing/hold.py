@@ -1,0 +1,260 @@
+"""Holds back the fencing of a lost member for up to `dropout-tolerance`, so that a stall costs no power cycle.
+
+The node stays unclean meanwhile, so nothing that it may run starts elsewhere unless its fencing lease covers it.
+docs/internals/timing.md has the safety argument.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator
+from dataclasses import dataclass, field
+
+from lxml import etree
+
+from hashell.model.cluster_log_events import EventId
+from hashell.model.dc_wait_reasons import Expiry, HoldEnd, WaitReason
+from hashell.model.fencing_lease_policy.failover_before_fencing import running_histories
+from hashell.model.fencing_lease_policy.resource_dependency_chains import find_reachable
+from hashell.model.fencing_lease_policy.unclean_nodes import is_due_for_fencing, is_member
+from hashell.model.operation.history import was_active
+from hashell.model.query import CibQuery
+from hashell.model.query.dlm import uses_dlm
+from hashell.model.values.scalars import is_true
+from hashell.stack.crmd.failover.scheduler_input import find_exclusive_resources
+from hashell.stack.crmd.membership.peers import Peer
+from hashell.stack.crmd.shared_controller_state import Context, Period
+from hashell.stack.crmd.state_machine_outputs import QueryPowerState
+from hashell.stack.crmd.transition.actions_awaiting_node_join import Hold
+from hashell.stack.crmd.transition.fencing_loop_prevention import is_releasing_ticket
+from hashell.stack.crmd.transition.graph import Action, Transition
+from hashell.stack.crmd.transition.in_flight_actions import FencingRequest, InFlightTable
+from hashell.stack.crmd.transition.postponed_stop_actions import find_failed_resources
+from hashell.stack.state_machine_outputs import CancelTimer, SetTimer
+
+TIMER = "fencing-hold"
+# Seconds between a fence device's answer "on" and the next query.
+_QUERY_PAUSE = 1.0
+# Seconds. A timer that fires a moment early is set again for at least this long.
+_SHORTEST_TIMER = 0.001
+_END_TEXTS = {
+    HoldEnd.RETURNED: "the node returned in time",
+    HoldEnd.EXPIRED: "the node has used up dropout-tolerance",
+    HoldEnd.POWERED_OFF: "a fence device reports that the node is off",
+    HoldEnd.FAILURE: "a failure on the node requires fencing",
+    HoldEnd.REQUESTED: "its fencing was requested",
+    HoldEnd.TICKET: "this site must give up a ticket",
+    HoldEnd.SHUTDOWN: "another node is shutting down",
+    HoldEnd.CANCELLED: "quorum or the configuration has changed",
+}
+
+
+@dataclass(slots=True)
+class _HeldNode:
+    """A lost node whose fencing is being held."""
+
+    peer: Peer
+    independent: frozenset[str]  # resources that were running on other nodes, and not on this one, when the hold began
+    actions: list[Action] = field(default_factory=list)  # those held in the latest transition
+    query: int = 0  # token of the unanswered power query
+    next_query: float = 0.0
+    is_off: bool = False
+
+
+class FencingHold:
+    """The DC's holds on the fencing of lost nodes.
+
+    `release(actions)` lets held actions of the running transition proceed, or requests a new transition.
+    """
+
+    def __init__(self, context: Context, in_flight: InFlightTable, release: Callable[[list[Action]], None]) -> None:
+        self._ctx = context
+        self._requests = in_flight[FencingRequest]
+        self._release = release
+        self._held: dict[str, _HeldNode] = {}
+        self._candidates: dict[str, frozenset[str]] = {}  # by node, its independent resources in the last input
+        self._failed: set[tuple[str, str]] = set()
+        self._held_otherwise: frozenset[int] = frozenset()
+
+    def list_holds(self) -> Iterator[Hold]:
+        """Yield the holds in progress, for the DC's list of waits."""
+        for name, held in self._held.items():
+            period = Period(held.peer.away.since or 0.0, self._compute_deadline(held.peer))
+            yield Hold(WaitReason.FENCING_HOLD, Expiry.FENCE, period, name, held.actions)
+
+    def read(self, cib: etree._Element) -> None:
+        """Find the lost nodes whose fencing may be held according to a scheduler input, and end the other holds."""
+        self._candidates = {}
+        for peer in filter(self._has_time_left, self._ctx.peers.all()):
+            if reason := self._find_obstacle(peer, cib):
+                self._end(peer, reason)
+            else:
+                self._candidates[peer.name] = _find_independent_resources(cib, peer.node_id)
+        self._failed = find_failed_resources(cib) if self._candidates else set()
+
+    def _compute_deadline(self, peer: Peer) -> float:
+        return peer.away.compute_deadline(self._ctx.options.dropout_tolerance)
+
+    def _has_time_left(self, peer: Peer) -> bool:
+        return not peer.away.is_decided and self._ctx.now < self._compute_deadline(peer)
+
+    def _find_obstacle(self, peer: Peer, cib: etree._Element) -> HoldEnd | None:
+        """Return why a lost node's fencing must not wait, or None if it may."""
+        ctx = self._ctx
+        # The lost node may have quorum too, or act without it.
+        may_act = not ctx.has_third_vote or ctx.options.no_quorum_policy == "ignore"
+        if may_act or not ctx.have_quorum or uses_dlm(CibQuery(cib)):
+            return HoldEnd.CANCELLED
+        if any(request.node == peer.name for request in self._requests.values()):
+            return HoldEnd.REQUESTED
+        if is_due_for_fencing(cib, peer.node_id):
+            return HoldEnd.FAILURE
+        if is_releasing_ticket(cib):
+            return HoldEnd.TICKET
+        return HoldEnd.SHUTDOWN if any(other.leaving for other in ctx.peers.active()) else None
+
+    def apply(self, graph: Transition) -> None:
+        """Hold back a new transition's fencing of lost members, and the actions that only prepare their recovery."""
+        self._held_otherwise = frozenset(graph.held)
+        fencings = {a.node: a for a in graph.actions.values() if a.removes_node and a.id not in graph.held}
+        for name, held in list(self._held.items()):
+            if self._ctx.now >= self._compute_deadline(held.peer):
+                self._end(held.peer, HoldEnd.EXPIRED)
+            elif name not in fencings or name not in self._candidates:
+                self._end(held.peer, HoldEnd.CANCELLED)
+        for name, independent in self._candidates.items():
+            peer = self._ctx.peers.get(name)
+            if name in fencings and name not in self._held and peer is not None and self._has_time_left(peer):
+                self._begin(peer, independent)
+        for name, held in self._held.items():
+            held.independent &= self._candidates[name]
+            graph.unlink(fencings[name], _select_starts(graph, held.independent))
+        for name, held in self._held.items():
+            held.actions = [fencings[name], *_find_preparations(graph, fencings[name], self._failed)]
+            graph.held.update(action.id for action in held.actions)
+        self._query_devices()
+
+    def _begin(self, peer: Peer, independent: frozenset[str]) -> None:
+        self._held[peer.name] = _HeldNode(peer, independent)
+        seconds = self._compute_deadline(peer) - self._ctx.now
+        self._ctx.log(
+            "notice",
+            f"holding the fencing of {peer.name} for up to {seconds:.1f} s, in case the node has only stalled",
+            EventId.FENCING_HELD.create(node=peer.name, remaining_ms=round(seconds * 1000)),
+        )
+
+    def _end(self, peer: Peer, reason: HoldEnd) -> list[Action]:
+        """End the hold for a node, if it has one, and return the actions that no longer have to wait."""
+        peer.away.is_decided |= reason not in (HoldEnd.RETURNED, HoldEnd.CANCELLED)
+        held = self._held.pop(peer.name, None)
+        if held is None:
+            return []
+        self._ctx.log(
+            "notice",
+            f"no longer holding the fencing of {peer.name}: {_END_TEXTS[reason]}",
+            EventId.FENCING_HOLD_ENDED.create(node=peer.name, reason=reason.value),
+        )
+        self._set_timer()
+        waiting = self._held_otherwise.union(action.id for other in self._held.values() for action in other.actions)
+        return [action for action in held.actions if action.id not in waiting]
+
+    def handle_return(self, peer: Peer) -> None:
+        """End the hold for a node whose controller is back. Its join leads to a new transition."""
+        self._candidates.pop(peer.name, None)
+        self._end(peer, HoldEnd.RETURNED)
+
+    def handle_fencing(self, node: str) -> None:
+        """End the hold for a node that is being fenced or has been fenced, and allow no other for this absence."""
+        peer = self._ctx.peers.get(node)
+        if peer is not None and peer.away.since is not None:
+            self._end(peer, HoldEnd.REQUESTED)
+
+    def handle_power_state(self, token: int, is_on: bool | None) -> None:
+        """Fence a node that its devices report as off. Otherwise ask again later, if they report a state at all."""
+        held = next((held for held in self._held.values() if held.query == token), None)
+        if held is None or is_on is None:
+            return
+        if is_on:
+            held.query, held.next_query = 0, self._ctx.now + _QUERY_PAUSE
+            self._set_timer()
+        else:
+            held.is_off = True
+            self.check()
+
+    def check(self) -> None:
+        """Fence the nodes that are off or have been away for too long, and repeat the power queries that are due."""
+        # After a pause of this process, the node's return or a loss of quorum may still be queued.
+        self._ctx.run_when_confirmed(self._check)
+
+    def _check(self) -> None:
+        for held in list(self._held.values()):
+            if held.is_off or self._ctx.now >= self._compute_deadline(held.peer):
+                self._release(self._end(held.peer, HoldEnd.POWERED_OFF if held.is_off else HoldEnd.EXPIRED))
+        self._query_devices()
+
+    def _query_devices(self) -> None:
+        for name, held in self._held.items():
+            if not held.query and held.next_query <= self._ctx.now:
+                held.query = self._ctx.next_token()
+                self._ctx.emit(QueryPowerState(held.query, name, self._ctx.options.stonith_timeout))
+        self._set_timer()
+
+    def _set_timer(self) -> None:
+        times = [self._compute_deadline(held.peer) for held in self._held.values()]
+        times += (held.next_query for held in self._held.values() if not held.query)
+        if times:
+            self._ctx.emit(SetTimer(TIMER, max(_SHORTEST_TIMER, min(times) - self._ctx.now)))
+        elif TIMER in self._ctx.timers:
+            self._ctx.emit(CancelTimer(TIMER))
+
+    def stop(self) -> None:
+        """End all holds without fencing, because this node has lost quorum or is no longer the DC."""
+        self._candidates = {}
+        for held in list(self._held.values()):
+            self._end(held.peer, HoldEnd.CANCELLED)
+
+
+def _find_independent_resources(cib: etree._Element, lost: int) -> frozenset[str]:
+    """Return the uncloned resources that run on another member, and that the lost node is known not to run.
+
+    The lost node cannot have been told to start one of them, so restarting it is as safe as letting it run.
+    """
+    exclusive, running, stopped = find_exclusive_resources(cib), set[str](), set[str]()
+    for state in cib.iterfind("status/node_state"):
+        node_id = state.get("id", "")
+        if node_id == str(lost):
+            histories = state.iterfind("lrm/lrm_resources/lrm_resource")
+            stopped = {history.get("id", "") for history in histories if not was_active(history)}
+        elif node_id.isdecimal() and is_member(state) and not is_true(state.get("remote_node")):
+            running |= exclusive.get(int(node_id), frozenset()) & {h.get("id", "") for h in running_histories(state)}
+    return frozenset(running & stopped)
+
+
+def _select_starts(graph: Transition, resources: Collection[str]) -> list[Action]:
+    return [a for a in graph.actions.values() if a.is_change and a.task == "start" and a.resource_id in resources]
+
+
+def _find_preparations(graph: Transition, fencing: Action, failed: Collection[tuple[str, str]]) -> list[Action]:
+    """Return the actions on surviving nodes that are needless if the target of a fencing returns.
+
+    These are the stops, demotions and notifications that precede the recovery of its resources, and the move of its
+    fence devices. An action is left out if a failed resource, a start that needs no fencing or an unrelated stop waits
+    for it.
+    """
+    inputs = {action.id: synapse.inputs for synapse in graph.synapses for action in synapse.actions}
+    late = find_reachable([fencing.id], graph.followers())
+    earlier = find_reachable(late, inputs)
+    candidates, urgent = [], []
+    for action in graph.actions.values():
+        if action.id in late or action.kind == "pseudo_event" or action.task == "monitor":
+            continue
+        is_healthy = action.kind == "rsc_op" and (action.node, action.resource_id) not in failed
+        if action.task in ("start", "promote"):
+            can_wait = is_healthy and action.is_fence_device
+        else:
+            can_wait = is_healthy and (action.id in earlier or action.task == "notify")
+        if can_wait:
+            candidates.append(action)
+        else:
+            urgent.append(action.id)
+    needed = find_reachable(urgent, inputs)
+    return [action for action in candidates if action.id not in needed]

@@ -268,6 +268,8 @@ class Membership:
         self.ctx.had_quorum = self.ctx.had_quorum or quorate
         event = (EventId.QUORUM_GAINED if quorate else EventId.QUORUM_LOST).create()
         self.ctx.log("notice", "quorum gained" if quorate else "quorum lost", event)
+        if not quorate:
+            self.fencing.handle_quorum_loss()
         if not self.ctx.is_dc:
             return
         self.states.write_quorum()

@@ -65,6 +65,10 @@ class PeerIdentities:
     def resumed(self, nodes: Iterable[str]) -> None:
         self._believed.update(node.lower() for node in nodes)
 
+    def is_same(self, sender: str, greeting: etree._Element) -> bool:
+        """Return whether a greeting comes from the process that sent the node's previous one."""
+        return greeting.get(MARK, "") == self.of(sender).mark != ""
+
     def detect_restart(self, sender: str, greeting: etree._Element) -> bool:
         """Record a peer fencer's unique process id, and return whether it reveals a restart that this node missed.
 

@@ -54,6 +54,7 @@ class RedundancyTracker:
         self._history = history
         self._fenced: dict[str, _LastFencing] = {}
         self._quorate = True
+        self._doubted: dict[str, list[FenceOp]] = {}  # by node, the operations that took its last join for a restart
 
     def note(self, op: FenceOp, now: float) -> FenceOp:
         """Store the target's current state in a new fencing operation, and return the operation.
@@ -89,10 +90,17 @@ class RedundancyTracker:
         names = {node.lower() for node in nodes}
         for name in names:
             self._fenced.pop(name, None)
-        anew = names.difference(node.lower() for node in resumed)
+            self._doubted.pop(name, None)
+        restarted = names.difference(node.lower() for node in resumed)
         for op in self._open():
-            if op.target.lower() in anew:
+            if op.target.lower() in restarted:
                 op.rejoins += 1
+                self._doubted.setdefault(op.target.lower(), []).append(op)
+
+    def rule_out_restart(self, node: str) -> None:
+        """Record that a node's last join was no restart, so that a fencing in progress still counts for it."""
+        for op in self._doubted.pop(node.lower(), ()):
+            op.rejoins -= 1
 
     def _open(self) -> Iterator[FenceOp]:
         """Yield the fencing operations that this fencer has not yet recorded as completed.

@@ -68,6 +68,8 @@ class Fencer(Operations):
         self._configured: list[DeviceSpec] = []
         self._telling = history_sync.HistoryBroadcaster(local, self.history)
         self._quorate = True  #: as far as we know
+        # Fencers that count as restarted, because they were away for long, until their greeting shows otherwise.
+        self._unidentified: set[str] = set()
         self._announced: dict[str, None] = {}
         self._handlers: dict[str, Callable[[Caller, Call, InputContext], list[Effect]]] = {
             "st_query": self._query,
@@ -297,6 +299,7 @@ class Fencer(Operations):
             self._ring.resumed(name)
         self._needless.heard(joined, resumed)
         self._marks.resumed(resumed)
+        self._unidentified.update(name for name in joined if name not in resumed)
         effects: list[Effect] = []
         if any(name != self.local for name in joined):
             self._announced.clear()
@@ -344,6 +347,11 @@ class Fencer(Operations):
         return SendPeer(self._process.add_identity(self._selves.greeting()))
 
     def _peer_greeting(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
+        if sender in self._unidentified:
+            self._unidentified.remove(sender)
+            if self._marks.is_same(sender, element):
+                self._ring.resumed(sender)
+                self._needless.rule_out_restart(sender)
         if self._marks.detect_restart(sender, element):
             self._needless.heard([sender], ())
         effects = self._selves.record_greeting(sender, element)

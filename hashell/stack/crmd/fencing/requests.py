@@ -50,6 +50,8 @@ class Fencing:
         self._unrecorded: dict[str, float] = {}
         self._active = active
         self._requests = te.in_flight[FencingRequest]
+        # Requests to fence a node that have no result yet. Unlike `_requests`, they outlive this node's term as DC.
+        self._unanswered: dict[int, FencingRequest] = {}
         #: Nodes that may be in maintenance: the transition that fences one leaves its services alone.
         self.resting: Collection[str] = ()
 
@@ -87,6 +89,8 @@ class Fencing:
         token, kind, timeout = self.ctx.next_token(), action.fencing, self.te.graph.stonith_timeout
         period = Period(self.ctx.now, self.ctx.now + timeout)
         self._requests[token] = FencingRequest(action.node, "", kind, period, token, action)
+        if action.removes_node and self.ctx.have_quorum:
+            self._unanswered[token] = self._requests[token]
         delay = action.attributes.get("CRM_meta_priority-fencing-delay") or action.attributes.get(
             "CRM_meta_priority_fencing_delay", "0"
         )
@@ -140,6 +144,10 @@ class Fencing:
     def result(self, token: int, ok: bool, has_device: bool) -> None:
         """Handle the result of a fencing request made by this controller."""
         request = self._requests.pop(token, None)
+        if request is None and ok:
+            self.ctx.run_when_confirmed(partial(self._handle_former_result, token))
+        else:
+            self._unanswered.pop(token, None)
         if request is None or not self._answered(request.action, ok, has_device):
             return
         action, since = request.action, request.period.since
@@ -160,6 +168,21 @@ class Fencing:
             self._confirm(action)
         elif not self._list_requests(action.node, current=True):
             self.te.restart("Fencing of an earlier transition")
+
+    def _handle_former_result(self, token: int) -> None:
+        """Handle the success of a fencing that this node requested in an earlier term as DC.
+
+        The fencer notifies only the other controllers. This one may be the next DC, and would fence the node again.
+        """
+        if (request := self._unanswered.pop(token, None)) is None:
+            return
+        node, since = request.node, request.period.since
+        if self.ctx.peers.get(node) and node.lower() != self.ctx.name.lower() and not self._lost_again(node, since):
+            self._handle_fenced(node, self.ctx.name, since)
+
+    def handle_quorum_loss(self) -> None:
+        """Stop trusting late results of earlier terms, because their targets can now rejoin the others unseen."""
+        self._unanswered.clear()
 
     def _answered(self, action: Action, ok: bool, has_device: bool) -> bool:
         """Process a fencing result, and return whether it is a success that must be recorded in the CIB.
@@ -211,7 +234,11 @@ class Fencing:
         if target.lower() == self.ctx.name.lower():
             younger = self.began >= since and not late.asked_since
             self._handle_own_fencing(action, origin, younger=younger, came_since=late.came_since)
-            return
+        else:
+            self._handle_fenced(target, origin, since)
+
+    def _handle_fenced(self, target: str, origin: str, since: float) -> None:
+        """Record another node as down, unless it has rejoined since its fencing was requested at `since`."""
         back = self._is_back(target, since)
         if not back:
             self.te.fenced(target)
@@ -223,6 +250,7 @@ class Fencing:
             self._record(target, asked[0].period.since if asked else since)
             for request in asked:
                 del self._requests[request.token]
+                self._unanswered.pop(request.token, None)
                 self._confirm(request.action)
             if not asked:
                 self.te.restart("External Fencing Operation")

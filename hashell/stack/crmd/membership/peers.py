@@ -52,6 +52,7 @@ class Peer:
     when_member: int = 0
     when_online: int = 0
     came: float = 0.0  # when its controller last appeared as a new process, even if it has left since
+    former_came: float = 0.0  # the previous value, which applies again if the process turns out to be the same
     left: float = 0.0  # when its controller last left
     absence: float = 0.0  # seconds for which its controller was gone before it last returned
     reboot_requested: float = 0.0  # when this controller requested the node's last successful reboot
@@ -217,7 +218,8 @@ class PeerTable:
                 else:
                     peer.left = now
                 if online and not (peer.came and peer.node_id in resumed):
-                    peer.came, peer.former_mark, peer.mark = now, peer.mark, ""
+                    peer.former_came, peer.former_mark = peer.came, peer.mark
+                    peer.came, peer.mark = now, ""
                 peer.takes_orders = False
                 peer.leaving = False
                 peer.vanished = 0.0 if online or not peer.member else now
@@ -230,13 +232,17 @@ class PeerTable:
 def update_peer_from_message(peer: Peer, message: etree._Element, now: float) -> None:
     """Learn from a peer controller's message whether it runs hashell or Pacemaker, and its CRM feature set.
 
-    If the message shows that the peer's controller has restarted, `now` becomes the peer's join time.
+    If the message shows that the peer's controller has restarted, `now` becomes the peer's join time. If it shows
+    that a returning controller has kept running, the earlier join time is restored: a pending fencing then still
+    applies to it, however long the node was away.
     """
     if message.get("crm_task") in _IDENTIFYING_TASKS:
         peer.make, peer.feature_set = message.get(MAKE) or THEIRS, message.get("version", "")
     if message.get("crm_task") in MARKED and (mark := message.get(MARK)):
         if peer.mark not in ("", mark):
             peer.came, peer.absence = now, 0.0
+        elif not peer.mark and mark == peer.former_mark:
+            peer.came = peer.former_came or peer.came
         peer.mark = mark
 
 

@@ -1,4 +1,4 @@
-"""A minimal rtnetlink client: lists interfaces, addresses and routes, and changes addresses.
+"""A minimal rtnetlink client: lists interfaces, addresses and routes, and changes addresses and neighbours.
 
 pyroute2 is avoided because it takes 0.5 s to import and 13 MB of memory.
 
@@ -12,7 +12,7 @@ import errno
 import os
 import socket
 import struct
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_address, ip_network
@@ -30,6 +30,9 @@ _LINK_SCOPE = 253
 
 _NEW_LINK, _GET_LINK, NEW_ADDRESS, DELETE_ADDRESS, _GET_ADDRESS = 16, 18, 20, 21, 22
 _NEW_ROUTE, _GET_ROUTE, _NEW_LABEL, _DELETE_LABEL = 24, 26, 72, 73
+_NEW_NEIGHBOUR, _DELETE_NEIGHBOUR, _GET_NEIGHBOUR = 28, 29, 30
+_NEIGHBOUR = struct.Struct("=BxxxiHBB")  # family, interface, state, flags, type
+_INCOMPLETE = 0x01  # state of a neighbour whose link-layer address is being resolved
 _REQUEST, _ACKNOWLEDGE, _DUMP, _DUMP_BROKEN, EXCLUSIVE, CREATE = 0x1, 0x4, 0x300, 0x10, 0x200, 0x400
 _ERROR, _DONE = 2, 3
 _SOL_NETLINK, _STRICT = 270, 12
@@ -155,6 +158,18 @@ class Netlink:
 
     def delete_source_label(self, address: Address, label: int) -> None:
         self.change(_DELETE_LABEL, 0, _label_message(address, label))
+
+    def drop_unresolved_neighbours(self, cards: Collection[int]) -> None:
+        """Delete the neighbour entries of these interfaces that still await an ARP or neighbour discovery reply.
+
+        The kernel repeats its request only once a second. Without the entry, the next packet causes a new one at once.
+        """
+        for kind, answer in self.dump(_GET_NEIGHBOUR, _NEIGHBOUR.pack(socket.AF_UNSPEC, 0, 0, 0, 0)):
+            family, card, state, _, _ = _NEIGHBOUR.unpack_from(answer)
+            address = attributes(answer[_NEIGHBOUR.size :]).get(1)
+            if kind == _NEW_NEIGHBOUR and card in cards and state == _INCOMPLETE and address:
+                with suppress(FileNotFoundError):
+                    self.change(_DELETE_NEIGHBOUR, 0, _NEIGHBOUR.pack(family, card, 0, 0, 0) + attribute(1, address))
 
     def change(self, kind: int, flags: int, body: bytes) -> None:
         """Send a request and wait for its acknowledgement."""

@@ -41,7 +41,6 @@ from hashell.stack.crmd.failover.lease_request import TIMER as LEASE_REQUEST_TIM
 from hashell.stack.crmd.failover.on_demand_planner import BELATED_TIMER
 from hashell.stack.crmd.failover.planner import QUIET_TIMER
 from hashell.stack.crmd.failover.resumption import MONITOR_TIMER, REPLY_TIMER
-from hashell.stack.crmd.fencing.hold import TIMER as FENCING_HOLD_TIMER
 from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.crmd.fencing.requests import RECORD_TIMER
 from hashell.stack.crmd.join.client import ANNOUNCE_TIMER
@@ -65,6 +64,7 @@ from hashell.stack.crmd.transition.abort_detection import (
     wipes_attributes,
 )
 from hashell.stack.crmd.transition.engine import ACTION_TIMER, RECHECK_TIMER
+from hashell.stack.crmd.transition.fencing_hold import TIMER as FENCING_HOLD_TIMER
 from hashell.stack.crmd.transition.slow_remote_connections import TIMER as SLOW_REMOTES_TIMER
 from hashell.stack.crmd.transition.throttle import Mode, NodeLoad
 from hashell.stack.crmd.transition.wait_for_remote_connections import TIMER as REMOTE_BATCH_TIMER

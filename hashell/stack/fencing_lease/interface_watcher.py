@@ -23,6 +23,7 @@ from hashell.ra.virtual_ip.netlink import Netlink, NetworkInterface
 from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.fencing_lease.duplicate_ip_arp_suppression import DuplicateAddresses
 from hashell.stack.fencing_lease.network_interfaces import (
+    EgressInterface,
     list_addresses,
     list_interfaces,
     read_address_events,
@@ -49,6 +50,7 @@ class InterfaceWatcher:
     def __init__(self, found: Filter, notes: Path) -> None:
         self._notes = notes
         self._has_adopted = False
+        self._down: set[int] = set()  # interfaces without a carrier
         self._announcer = Announcer()
         self.failure = "the lease filter is not attached to its interfaces yet"
         self._filter = found
@@ -99,7 +101,7 @@ class InterfaceWatcher:
     async def _announce(self, cards: dict[str, str]) -> None:
         with suppress(OSError):  # clients find the address anyway, only later
             self._announcer.prepare()
-            for card in await asyncio.to_thread(_list_all_interfaces):
+            for card in await asyncio.to_thread(_prepare_interfaces, list(cards.values())):
                 for address in (address for address, name in cards.items() if name == card.name and card.answers):
                     self._announcer.begin(ip_address(address), card, partial(self._is_assigned, address))
 
@@ -192,11 +194,24 @@ class InterfaceWatcher:
             listed.look()
         listed.follow(wanted)
         try:
-            self._filter.attach_interfaces(list_interfaces())
+            cards = list_interfaces()
+            self._filter.attach_interfaces(cards)
+            self._hasten_recovered_links(cards)
         finally:  # an interface may refuse the filter for good
             self.doubles.look(self._elsewhere)
 
+    def _hasten_recovered_links(self, cards: list[EgressInterface]) -> None:
+        """Resolve neighbours at once where the carrier has returned, which shortens a link flap by up to 1 s."""
+        recovered = [card.index for card in cards if card.ready and card.index in self._down]
+        self._down = {card.index for card in cards if not card.ready}
+        if recovered:
+            with suppress(OSError), Netlink() as netlink:
+                netlink.drop_unresolved_neighbours(recovered)
 
-def _list_all_interfaces() -> list[NetworkInterface]:
+
+def _prepare_interfaces(names: Collection[str]) -> list[NetworkInterface]:
+    """Return the named interfaces, after dropping the neighbour entries whose requests the filter has blocked."""
     with Netlink() as netlink:
-        return netlink.list_interfaces()
+        cards = [card for card in netlink.list_interfaces() if card.name in names]
+        netlink.drop_unresolved_neighbours([card.index for card in cards])
+        return cards

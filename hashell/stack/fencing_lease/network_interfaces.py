@@ -47,6 +47,7 @@ class EgressInterface:
     ethernet: bool  # packets have an Ethernet header
     bridged: bool = False  # a bridge port; it forwards for other hosts, which may hold a virtual IP
     speaks: bool = True  # local packets can leave here without passing another interface first
+    ready: bool = False  # up, with a carrier, and Ethernet
 
 
 def list_interfaces() -> list[EgressInterface]:
@@ -61,6 +62,7 @@ def list_interfaces() -> list[EgressInterface]:
                 card.bridged,
                 # Local traffic passes the bridge device first, unless the port has its own addresses.
                 card.kind != LOOPBACK and (not card.bridged or card.index in own),
+                card.ready,
             )
             for card in kernel.list_interfaces()
         ]

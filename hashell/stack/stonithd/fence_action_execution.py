@@ -116,7 +116,7 @@ class Execution:
         """Ask the local devices for a node's power state, and call `send(is_on)` when all have answered.
 
         The node is on if any device reports that, because it may have several power supplies. `is_on` is None if no
-        device reports a state.
+        device reports a state, or if the node is being fenced: that operation then reports its own result.
         """
         data = find_data(command, "st_target")
         target = (data.get("st_target") or "") if data is not None else ""
@@ -127,6 +127,8 @@ class Execution:
             codes.append(result.rc if result.status in (ExecStatus.DONE, ExecStatus.ERROR) else None)
             if len(codes) < len(devices):
                 return []
+            if any(self._history.in_flight(target, action) for action in ("off", "reboot")):
+                return send(None)
             return send(True if 0 in codes else False if TARGET_IS_OFF in codes else None)
 
         effects = [] if devices else send(None)

@@ -13,6 +13,7 @@ import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from unittest.mock import patch
 
 from hashell.stack.fencing_lease import bpf_syscalls, network_interfaces
@@ -179,6 +180,39 @@ def keep(found: Filter) -> None:
     again.close()
 
 
+def _list_unresolved() -> list[str]:
+    lines = subprocess.check_output(["ip", "-4", "neigh", "show", "nud", "incomplete"], text=True).splitlines()
+    return [line.split()[0] for line in lines]
+
+
+async def _resume(found: Filter, notes: Path) -> None:
+    keeper = InterfaceWatcher(found, notes)
+    await _until(lambda: not keeper.failure)
+    before = now()
+    found.next_epoch()
+    keeper.resume(["v4", "v6"], before)
+    print(json.dumps(found.stale()))
+    # The filter drops the ARP request, and the kernel would not repeat it for a minute.
+    Path("/proc/sys/net/ipv4/neigh/wire0/retrans_time_ms").write_text("60000")
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as out:
+        out.bind((FLOATING, 0))
+        out.sendto(b"reply", ("10.9.9.77", 9))
+    assert _list_unresolved() == ["10.9.9.77"]
+    keeper.resume(["v4"], now())
+    print(json.dumps(found.stale()))
+    await _until(lambda: not _list_unresolved())
+    await _until(lambda: keeper._announcer._repeating)
+    await keeper.close()
+
+
+def resume(found: Filter) -> None:
+    """Clear blocked addresses before and after an exclusion. Prints the blocked ones after each attempt."""
+    with TemporaryDirectory() as notes:
+        for address, resource in ((FLOATING, "v4"), (FLOATING6, "v6")):
+            Path(notes, address).write_text(f"wire0\n{resource}")
+        asyncio.run(_resume(found, Path(notes)))
+
+
 def _replace_qdisc(*commands: str) -> None:
     for words in commands:
         subprocess.run(["tc", "qdisc", *words.split()], check=True)
@@ -251,7 +285,7 @@ def main(what: str) -> None:
         assert again is not None and again.addresses() == [FLOATING, FLOATING6]
         again.attach_interfaces(list_interfaces())
         again.close()
-        {"states": states, "race": race, "stop": stop, "balance": balance, "keep": keep, "police": police}[what](found)
+        {step.__name__: step for step in (states, race, stop, balance, keep, police, resume)}[what](found)
     finally:
         found.remove()
     if what == "states":

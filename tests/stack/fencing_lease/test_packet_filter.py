@@ -104,3 +104,9 @@ def test_a_stopped_address_is_silent_here_and_free_elsewhere(node: Wire, way: st
 
 def test_a_real_server_of_a_load_balancer_speaks_on(node: Wire) -> None:
     assert json.loads(run(node, "links", "balance")) is False
+
+
+def test_only_addresses_cleared_after_the_exclusion_resume_and_are_announced(node: Wire) -> None:
+    assert list(map(json.loads, run(node, "links", "resume").splitlines())) == [[FLOATING, FLOATING6], [FLOATING6]]
+    announced = [frame for frame in node.heard() if frame[12:14] == b"\x08\x06" and frame[28:32] == frame[38:42]]
+    assert {frame[28:32] for frame in announced} == {socket.inet_aton(FLOATING)}

@@ -309,6 +309,38 @@ def test_the_wait_counts_from_the_first_quorate_membership_without_the_target(me
     assert bus.now - excluded == pytest.approx(14, abs=0.1) and status(bus.result(client)) == ("0", "0")
 
 
+@pytest.mark.parametrize(
+    ("changes", "seconds"),
+    [
+        ([(6, "n1 n2", True)], 8),
+        ([(600, "n1 n2", True)], 4),
+        ([(6, "n1 n2", True), (3, "n1 n2 n3", True), (2, "n1 n2", True)], 12),
+        ([(6, "n1 n2", True), (3, "n1", False), (2, "n1 n2", True)], 12),
+    ],
+    ids=["held", "long ago", "target returned", "quorum was lost"],
+)
+def test_uninterrupted_time_since_the_exclusion_counts_towards_the_wait(changes, seconds):
+    bus = cluster(*NAMES)
+    bus.kill("n3")
+    for age, members, quorate in changes:
+        bus.cores["n1"].set_membership(members.split(), quorate=quorate, now=bus.now - age)
+    assert waited(bus) == (seconds, ("0", "0"))
+
+
+def test_a_return_during_a_shortened_wait_restores_the_whole_wait():
+    bus = cluster(*NAMES)
+    fencer, client = bus.cores["n1"], bus.client("n1")
+    bus.kill("n3")
+    fencer.set_membership(["n1", "n2"], now=bus.now - 6)
+    bus.fence(client, "n3", "reboot")
+    bus.run(1)
+    for members in (NAMES, ("n1", "n2")):
+        bus.apply("n1", fencer.set_membership(members, now=bus.now))
+    excluded = bus.now
+    bus.run()
+    assert bus.now - excluded == pytest.approx(14, abs=0.1)
+
+
 def test_a_pacemaker_node_is_assumed_to_have_our_watchdog_timeout():
     fencing = SelfFencing("n1", {"n3": None})
     fencing.waiting_ms, fencing.resets_in = 10_000, 30_000

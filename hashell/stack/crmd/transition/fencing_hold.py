@@ -20,7 +20,6 @@ from hashell.model.operation.history import was_active
 from hashell.model.query import CibQuery
 from hashell.model.query.dlm import uses_dlm
 from hashell.model.values.scalars import is_true
-from hashell.stack.crmd.failover.scheduler_input import find_exclusive_resources
 from hashell.stack.crmd.membership.peers import Peer
 from hashell.stack.crmd.shared_controller_state import Context, Period
 from hashell.stack.crmd.state_machine_outputs import QueryPowerState
@@ -218,15 +217,16 @@ def _find_independent_resources(cib: etree._Element, lost: int) -> frozenset[str
 
     The lost node cannot have been told to start one of them, so restarting it is as safe as letting it run.
     """
-    exclusive, running, stopped = find_exclusive_resources(cib), set[str](), set[str]()
+    paths = ("configuration/resources/primitive", "configuration/resources/group/primitive")
+    uncloned = {primitive.get("id", "") for path in paths for primitive in cib.iterfind(path)}
+    running, stopped = set[str](), set[str]()
     for state in cib.iterfind("status/node_state"):
-        node_id = state.get("id", "")
-        if node_id == str(lost):
+        if state.get("id") == str(lost):
             histories = state.iterfind("lrm/lrm_resources/lrm_resource")
             stopped = {history.get("id", "") for history in histories if not was_active(history)}
-        elif node_id.isdecimal() and is_member(state) and not is_true(state.get("remote_node")):
-            running |= exclusive.get(int(node_id), frozenset()) & {h.get("id", "") for h in running_histories(state)}
-    return frozenset(running & stopped)
+        elif is_member(state) and not is_true(state.get("remote_node")):
+            running.update(history.get("id", "") for history in running_histories(state))
+    return frozenset(uncloned & running & stopped)
 
 
 def _select_starts(graph: Transition, resources: Collection[str]) -> list[Action]:

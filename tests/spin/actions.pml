@@ -1,9 +1,10 @@
 /* Actions and fencing (hashell.stack.crmd.transition and hashell.stack.crmd.fencing; rules R3 and R4).
  *
- * Properties: at most one node is promoted or changing its role, and a node recorded as down is neither.
+ * Properties: at most one node is promoted or changing its role, and a node recorded as down is neither. At most one
+ * node transmits from the virtual IP.
  *
- * Two nodes can host a promotable resource. The DC runs on other nodes, always has quorum, and may move the primary at
- * any time. docs/internals/models.md explains the WITHOUT_ switches.
+ * Two nodes can host a promotable resource and a virtual IP. The DC runs on other nodes, always has quorum, and may
+ * move either at any time. docs/internals/models.md explains the WITHOUT_ switches.
  */
 
 #define NODES 2
@@ -13,16 +14,18 @@
 
 mtype = { unpromoted, promoted, unknown };
 mtype = { none, promote, demote };
-mtype = { pending, joined, lost, down };
+mtype = { stopped, transmitting, blocked };
+mtype = { pending, joined, held, lost, down };  /* held: lost, and the DC holds back its fencing */
 mtype = { idle, requested, executed };
 
 /* The nodes. */
-mtype role[NODES] = unpromoted, operation[NODES] = none;
+mtype role[NODES] = unpromoted, operation[NODES] = none, address[NODES] = stopped;
 bool is_connected[NODES] = true, has_history[NODES] = true;
 
 /* Messages in flight. A token is reduced to whether it still matches. */
 mtype action[NODES] = none;
 bool has_stale_promotion[NODES];  /* from a DC that has been replaced */
+bool may_resume[NODES];           /* the DC has allowed the blocked address to transmit */
 mtype fencing[NODES] = idle;
 bool is_fencing_stale[NODES];     /* the DC has since met a later incarnation of the target */
 
@@ -34,9 +37,14 @@ byte faults;
 #define IS_ACTIVE(n) (role[n] == promoted || operation[n] != none)
 #define IS_READY(n) (state[n] == joined && !is_in_flight[n])
 #define IS_SERVING(n) (state[n] == joined && is_connected[n])
+#define IS_UNCLEAN(n) (state[n] == held || state[n] == lost)
+#define IS_AWAY(n) (IS_UNCLEAN(n) || state[n] == down)
+#define LACKS_ADDRESS(n) (IS_AWAY(n) || (state[n] == joined && address[n] == stopped))
 
 #if defined(WITHOUT_FENCING)
 #define IS_IGNORED(n) (state[n] == lost)
+#elif defined(WITHOUT_HELD_DEPENDENTS)
+#define IS_IGNORED(n) (state[n] == held)
 #elif defined(WITHOUT_PENDING_WAIT)
 #define IS_IGNORED(n) (state[n] == pending)
 #elif defined(WITHOUT_PROBE_WAIT)
@@ -56,9 +64,15 @@ byte faults;
 #endif
 
 #ifdef WITHOUT_FENCING_TOKEN
-#define IS_FENCING_VALID(n) (state[n] == lost)
+#define IS_FENCING_VALID(n) IS_UNCLEAN(n)
 #else
-#define IS_FENCING_VALID(n) (state[n] == lost && !is_fencing_stale[n])
+#define IS_FENCING_VALID(n) (IS_UNCLEAN(n) && !is_fencing_stale[n])
+#endif
+
+#ifdef WITHOUT_RESUME_CHECK
+#define CAN_RESUME(n) true
+#else
+#define CAN_RESUME(n) LACKS_ADDRESS(1 - n)
 #endif
 
 inline set_state(n, new_state) {
@@ -78,6 +92,10 @@ inline restart_join(n) {
     has_stale_promotion[n] = has_stale_promotion[n] || action[n] == promote;
     if
     :: state[n] == joined -> set_state(n, pending)
+#ifdef WITHOUT_HOLD_HANDOVER
+    :: state[n] == held -> state[n] = down
+#endif
+    :: state[n] == lost -> state[n] = held  /* Its predecessor's fencing request may still be in flight. */
     :: else
     fi
 }
@@ -123,6 +141,28 @@ active [NODES] proctype node() {
     }
 #endif
 
+    /* The virtual IP. Its start and stop are single steps, because the promotion covers actions in flight. */
+    :: d_step {
+        IS_SERVING(self) && address[self] == stopped && LACKS_ADDRESS(other) ->
+        address[self] = transmitting;
+        printf("node %d starts the address\n", self)
+    }
+    :: d_step {
+        IS_SERVING(self) && address[self] != stopped ->
+        address[self] = stopped; may_resume[self] = false;
+        printf("node %d stops the address\n", self)
+    }
+    :: d_step {
+        IS_SERVING(self) && address[self] == blocked && CAN_RESUME(self) ->
+        may_resume[self] = true;
+        printf("the DC allows the address to resume on node %d\n", self)
+    }
+    :: d_step {
+        may_resume[self] ->
+        address[self] = transmitting; may_resume[self] = false;
+        printf("node %d unblocks the address\n", self)
+    }
+
     /* Membership */
     :: d_step {
         state[self] == pending && is_connected[self] ->
@@ -134,17 +174,33 @@ active [NODES] proctype node() {
 #endif
         printf("node %d joins\n", self)
     }
-    :: d_step {
-        !is_connected[self] && (state[self] == joined || state[self] == pending) ->
-        set_state(self, (HAS_SHUT_DOWN(self) -> down : lost));
+    :: d_step {  /* The node's lease expires before its loss is reported. */
+        !is_connected[self] && !IS_AWAY(self) ->
+        address[self] = (address[self] == stopped -> stopped : blocked);
+#ifndef WITHOUT_RESUME_EXPIRY
+        may_resume[self] = false;
+#endif
+        set_state(self, (HAS_SHUT_DOWN(self) -> down : held));
         printf("the DC records node %d as %e\n", self, state[self])
     }
-    :: d_step {
-        state[self] == lost || state[self] == down ->
+    :: d_step {  /* Unless it was reset, it still has its role, its running operation and its history. */
+        IS_AWAY(self) ->
         is_connected[self] = true;
         is_fencing_stale[self] = fencing[self] == executed;
         set_state(self, pending);
         printf("node %d returns\n", self)
+    }
+
+    /* The hold. It may end at once, which is also what a DC without holds does. */
+    :: d_step { state[self] == held -> state[self] = lost; printf("the hold of node %d ends\n", self) }
+    :: d_step {
+        state[self] == held ->
+#ifdef WITHOUT_FENCING_AFTER_OFF
+        state[self] = down;
+#else
+        state[self] = lost;
+#endif
+        printf("the fence device reports, rightly or not, that node %d is off\n", self)
     }
 
     /* Fencing. A device takes no token: it resets whichever incarnation is running. */
@@ -153,6 +209,7 @@ active [NODES] proctype node() {
         fencing[self] == requested ->
         fencing[self] = executed;
         role[self] = unpromoted; operation[self] = none;
+        address[self] = stopped; may_resume[self] = false;
         is_connected[self] = false; has_history[self] = false;
         printf("the fence device resets node %d\n", self)
     }
@@ -192,5 +249,6 @@ active proctype properties() {
     do
     :: assert(!(IS_ACTIVE(0) && IS_ACTIVE(1)))
     :: assert(!(state[0] == down && IS_ACTIVE(0)) && !(state[1] == down && IS_ACTIVE(1)))
+    :: assert(!(address[0] == transmitting && address[1] == transmitting))
     od
 }

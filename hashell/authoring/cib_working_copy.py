@@ -542,7 +542,7 @@ class Workspace:
             self._note("commit forced")
 
     def warn_of_unsafe_timing(self, cluster: Cluster) -> None:
-        """Warn if the commit sets timeouts that are unsafe with the node's membership, sbd or booth timing.
+        """Warn if the commit sets timeouts that are unsafe with the node's membership, sbd, booth or DRBD timing.
 
         The check is skipped if no timing setting changes, because reading an sbd disk can be slow.
         """

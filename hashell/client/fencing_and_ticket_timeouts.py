@@ -1,15 +1,23 @@
-"""Reads the local node's membership, sbd and booth timeouts, and checks a CIB against them."""
+"""Reads the local node's membership, sbd, booth and DRBD timeouts, and checks a CIB against them."""
 
 from __future__ import annotations
 
 import asyncio
 import re
+import shutil
 import subprocess
 from pathlib import Path
 
 from hashell.lightclass import dataclass
 from hashell.model.node_loss_timeouts import CMAP_KEYS, RingTiming
-from hashell.model.split_brain_timeout_checks import NodeTiming, SbdDisk, TimingSettings, UnsafeTiming, find_hazards
+from hashell.model.split_brain_timeout_checks import (
+    DrbdResource,
+    NodeTiming,
+    SbdDisk,
+    TimingSettings,
+    UnsafeTiming,
+    find_hazards,
+)
 from hashell.model.values.durations import milliseconds
 from hashell.settings import NodeSettings
 from hashell.stack.watchdog import sbd
@@ -20,6 +28,9 @@ from hashell.stack.wire.ipc.client import IpcError
 BOOTH = Path("/etc/booth")
 _TWO_NODE = "quorum.two_node"
 _TIMEOUT = 10.0
+DRBDADM_PATH = "/usr/sbin:/sbin:/usr/local/sbin"
+#: The timeout options of crm-fence-peer.sh and crm-fence-peer.9.sh, with their defaults in seconds.
+_HANDLER_TIMEOUTS = (("-t|--timeout", 90), ("-d|--dc-timeout", 20))
 
 
 @dataclass(frozen=True)
@@ -34,7 +45,7 @@ class TimingReport:
 
 
 async def check_timing(node: NodeSettings, settings: TimingSettings) -> TimingReport:
-    """Check the timeouts configured in the CIB against a running node's membership, sbd and booth timeouts."""
+    """Check the timeouts configured in the CIB against a running node's membership, sbd, booth and DRBD timeouts."""
     unreadable: list[str] = []
     values = await _read_cmap(node, unreadable)
     ring = RingTiming.from_cmap(values)
@@ -52,7 +63,9 @@ async def check_timing(node: NodeSettings, settings: TimingSettings) -> TimingRe
         unreadable.append(f"the reset time of sbd: {state.problem}")
     watchdog = state.resets_in / 1000 if state else None
     tickets = _read_booth(unreadable) if settings.tickets else {}
-    return TimingReport(find_hazards(settings, NodeTiming(ring, two_node, watchdog, disks, tickets)), unreadable)
+    handlers = {} if two_node else await _read_drbd(settings.drbd, unreadable)
+    timing = NodeTiming(ring, two_node, watchdog, disks, tickets, handlers)
+    return TimingReport(find_hazards(settings, timing), unreadable)
 
 
 async def _read_cmap(node: NodeSettings, unreadable: list[str]) -> dict[str, object]:
@@ -69,17 +82,18 @@ async def _read_cmap(node: NodeSettings, unreadable: list[str]) -> dict[str, obj
 
 
 async def _read_disk(path: str, unreadable: list[str]) -> SbdDisk | None:
-    timeouts = dict(re.findall(r"^Timeout \((\w+)\) *: *(\d+)$", await asyncio.to_thread(_dump_header, path), re.M))
+    header = await asyncio.to_thread(_read_output, sbd.PROGRAM, "-d", path, "dump")
+    timeouts = dict(re.findall(r"^Timeout \((\w+)\) *: *(\d+)$", header, re.M))
     if not timeouts.keys() >= {"watchdog", "msgwait"}:
         unreadable.append(f"the sbd header of {path}")
         return None
     return SbdDisk(path, int(timeouts["watchdog"]), int(timeouts["msgwait"]))
 
 
-def _dump_header(path: str) -> str:
-    """Return the output of `sbd dump`, or "" if it fails or hangs."""
+def _read_output(*command: str | Path) -> str:
+    """Return the output of a command, or "" if it fails or hangs."""
     try:
-        child = subprocess.Popen([sbd.PROGRAM, "-d", path, "dump"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+        child = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
     except OSError:
         return ""
     try:
@@ -87,6 +101,34 @@ def _dump_header(path: str) -> str:
     except subprocess.TimeoutExpired:
         child.kill()  # without waiting: a process that is blocked on a dead disk does not exit
         return ""
+
+
+async def _read_drbd(resources: tuple[DrbdResource, ...], unreadable: list[str]) -> dict[str, float]:
+    """Map DRBD resources to the timeouts of their fence-peer handlers. A node without drbdadm has none."""
+    found: dict[str, float] = {}
+    if not (program := shutil.which("drbdadm", path=DRBDADM_PATH)):
+        return found
+    for config in dict.fromkeys(resource.config for resource in resources):
+        if dump := await asyncio.to_thread(_read_output, program, "-c", config, "dump"):
+            found |= parse_handler_timeouts(dump)
+        else:
+            unreadable.append(f"the DRBD configuration {config}")
+    return found
+
+
+def parse_handler_timeouts(dump: str) -> dict[str, float]:
+    """Return the shorter timeout of crm-fence-peer for each resource in `drbdadm dump` that suspends its writes."""
+    parts = re.split(r'^resource\s+"?([^\s"]+)"?\s*\{', re.sub(r"(?m)^\s*#.*", "", dump), flags=re.M)
+    common, found = parts[0], {}
+    for name, own in zip(parts[1::2], parts[2::2]):
+        policy = re.search(r"^\s*fencing\s+([\w-]+)", own + common, re.M)
+        handler = re.search(r"^\s*fence-peer\s+(.*)", own + common, re.M)
+        if policy and policy[1] == "resource-and-stonith" and handler and "crm-fence-peer" in handler[1]:
+            found[name] = min(
+                float([default, *re.findall(rf"\s(?:{option})[=\s]+(\d+)", handler[1])][-1])
+                for option, default in _HANDLER_TIMEOUTS
+            )
+    return found
 
 
 def _read_booth(unreadable: list[str]) -> dict[str, float]:

@@ -33,7 +33,7 @@ def check_fencing(context: Context) -> Iterator[Check]:
 
 
 def check_timeouts(context: Context) -> list[Check]:
-    """Check the timeouts of watchdog fencing, sbd and tickets, if the cluster uses any of them."""
+    """Check the timeouts of watchdog fencing, sbd, tickets and DRBD, if the cluster uses any of them."""
     settings = read_settings(context.query)
     if not context.is_live or settings == TimingSettings():
         return []

@@ -15,6 +15,7 @@ from hashell.health.drbd import build_handler_test
 from hashell.model.query import CibQuery
 from hashell.model.query.agent_class_and_type import Agent
 from hashell.model.query.fencing import WATCHDOG_AGENT
+from hashell.model.split_brain_timeout_checks import DRBD_AGENT, DRBD_CONFIG
 from hashell.ra import bundled_agents
 from hashell.ra.fence_agent_runner import candidate_paths
 from hashell.ra.pacemaker_tool_wrappers import SBIN
@@ -26,7 +27,7 @@ if TYPE_CHECKING:
 
 #: Tools that are called from outside an agent's PATH: by the kernel for DRBD's handler, else by absolute path.
 _TOOLS = {
-    "ocf:linbit:drbd": ("cibadmin", "crmadmin"),
+    DRBD_AGENT: ("cibadmin", "crmadmin"),
     "ocf:heartbeat:powervs-move-ip": ("crm_attribute",),
     "ocf:suse:SAPHana": ("crm_attribute",),
     "ocf:suse:SAPHanaController": ("crm_attribute",),
@@ -120,8 +121,8 @@ class Requirements:
                 # Some agents accept a program with arguments.
                 is_command = _test_any([Path(values[name].split()[0])], "-f")
                 yield self._require_path(primitive, quote(values[name]), "-e", f"the {name} path", is_command)
-        if agent.spec == "ocf:linbit:drbd":
-            test = build_handler_test(values.get("drbdconf") or "/etc/drbd.conf", self._node, self._attributes)
+        if agent.spec == DRBD_AGENT:
+            test = build_handler_test(values.get("drbdconf") or DRBD_CONFIG, self._node, self._attributes)
             name = "a node attribute for DRBD's fence-peer handler, which takes the host name for the node name"
             advice = "give each node its own value of an attribute, and add `--fencing-attribute NAME` to the handler"
             yield self._require("tools", primitive, test, name, advice)

@@ -143,9 +143,17 @@ def compute_sbd_agent_timeout(msgwait: int) -> int:
     return -(-12 * msgwait // 10)
 
 
-def compute_least_acquire_after(release: float) -> float:
-    """Return the minimum safe booth `acquire-after`, given the seconds needed to stop a ticket's resources."""
-    return BOOTH_SKEW + release
+def compute_least_acquire_after(release: float, hold: float = 0.0) -> float:
+    """Return the minimum safe booth `acquire-after`, given the seconds needed to stop a ticket's resources.
+
+    The fencing `hold` counts because the lost node may run boothd, without which nothing revokes the ticket.
+    """
+    return BOOTH_SKEW + hold + release
+
+
+def compute_least_handler_timeout(ring: RingTiming, hold: float, fencing: float) -> float:
+    """Return the minimum safe timeout of DRBD's fence-peer handler: the time until an isolated primary is fenced."""
+    return ring.exclusion + hold + fencing
 
 
 def compute_report_delay(lease: float) -> float:

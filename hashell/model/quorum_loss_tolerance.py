@@ -13,7 +13,10 @@ from hashell.model.fencing_lease_policy.per_resource_failover_settings import Ov
 from hashell.model.fencing_lease_policy.resource_dependency_chains import Chains
 from hashell.model.fencing_lease_policy.states_requiring_fencing import uses_unfencing
 from hashell.model.query import CibQuery
-from hashell.model.query.fencing import find_fence_primitives, has_fencing_method
+from hashell.model.query.dlm import uses_dlm
+from hashell.model.query.fencing import find_fence_primitives, has_fencing_method, is_fencing_enabled
+from hashell.model.release import HASHELL_MARKER
+from hashell.model.values.durations import interval_ms
 from hashell.model.values.scalars import is_true
 
 if TYPE_CHECKING:
@@ -33,6 +36,17 @@ def find_tolerant_resources(configuration: _Element) -> frozenset[str]:
         return frozenset()
     chains = Chains(configuration)
     return frozenset(chains.primitives.keys() - chains.find_connected(_find_unprotected(configuration, chains)))
+
+
+def read_hold_tolerance(query: CibQuery) -> float:
+    """Return the longest `dropout-tolerance` in seconds, or 0 if the CIB shows that the DC holds no fencing."""
+    options, dc = query.options(), query.option("dc-version")
+    ignores_quorum = options.unconditional("no-quorum-policy") and all(
+        policy.lower() == "ignore" for policy in options.possible("no-quorum-policy")
+    )
+    if (dc and HASHELL_MARKER not in dc) or ignores_quorum or not is_fencing_enabled(query) or uses_dlm(query):
+        return 0.0
+    return max(map(interval_ms, (query.option("dropout-tolerance"), *options.possible("dropout-tolerance")))) / 1000
 
 
 def _fences_before_recovery(query: CibQuery) -> bool:

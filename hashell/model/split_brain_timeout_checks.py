@@ -1,4 +1,4 @@
-"""Checks that fencing, SBD and ticket timeouts are safe together (docs/internals/timing.md)."""
+"""Checks that fencing, SBD, ticket and DRBD timeouts are safe together (docs/internals/timing.md)."""
 
 from __future__ import annotations
 
@@ -7,18 +7,20 @@ from collections.abc import Iterator, Mapping
 from math import ceil
 from typing import ClassVar
 
-from hashell.lightclass import dataclass, field
+from hashell.lightclass import dataclass, field, replace
 from hashell.model import node_loss_timeouts
 from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.model.options.self_fencing import parse_option
 from hashell.model.query import CibQuery
-from hashell.model.query.fencing import find_fence_devices, is_fencing_enabled
+from hashell.model.query.fencing import WATCHDOG_AGENT, FenceDevice, find_fence_devices, is_fencing_enabled
+from hashell.model.quorum_loss_tolerance import read_hold_tolerance
 from hashell.model.release import HASHELL_MARKER
 from hashell.model.values.durations import milliseconds
 
 #: The fence agents that use sbd disks, and the parameter that names the disks.
 _SBD_AGENTS = (("fence_sbd", "devices"), ("external/sbd", "sbd_device"))
 _DEFAULT_OPERATION_TIMEOUT = 20.0
+DRBD_AGENT, DRBD_CONFIG = "ocf:linbit:drbd", "/etc/drbd.conf"
 
 
 class UnsafeTiming(Diagnostic):
@@ -44,8 +46,17 @@ class SbdDevice:
 
 
 @dataclass(frozen=True)
+class DrbdResource:
+    """A DRBD resource whose primary relies on a fence device."""
+
+    name: str
+    config: str  #: the path of DRBD's configuration file
+    fencing: float  #: seconds that the slowest fence device may take
+
+
+@dataclass(frozen=True)
 class TimingSettings:
-    """The watchdog, SBD and ticket settings from a CIB that the timeout safety checks need.
+    """The watchdog, SBD, ticket and DRBD settings from a CIB that the timeout safety checks need.
 
     If all fields have their defaults, there is nothing to check.
     """
@@ -55,6 +66,8 @@ class TimingSettings:
     pacemaker_dc: bool = False
     sbd_devices: tuple[SbdDevice, ...] = ()
     tickets: tuple[tuple[str, float], ...] = ()  #: each with the seconds needed to give up its resources
+    drbd: tuple[DrbdResource, ...] = ()
+    tolerance: float = 0.0  #: `dropout-tolerance`, if the DC may hold fencing and tickets or DRBD must allow for that
 
 
 @dataclass(frozen=True)
@@ -75,34 +88,58 @@ class NodeTiming:
     sbd_watchdog: float | None = None  #: the timeout of a running sbd: 0 if it has disks, None if none runs
     disks: Mapping[str, tuple[SbdDisk, ...]] = field(default_factory=dict)  #: by fence device
     acquire_after: Mapping[str, float] = field(default_factory=dict)  #: by ticket that booth moves automatically
+    #: by DRBD resource that suspends writes: the seconds after which its fence-peer handler gives up
+    handler_timeouts: Mapping[str, float] = field(default_factory=dict)
 
 
 def read_settings(query: CibQuery) -> TimingSettings:
-    """Read the watchdog, SBD and ticket settings for the timeout safety checks from a CIB."""
+    """Read the watchdog, SBD, ticket and DRBD settings for the timeout safety checks from a CIB."""
     tickets = tuple(sorted(_measure_tickets(query).items()))
     if not is_fencing_enabled(query):
         return TimingSettings(tickets=tickets)
     devices, option = tuple(_find_sbd_devices(query)), query.options().get("stonith-watchdog-timeout", "")
+    tolerance = read_hold_tolerance(query)
+    drbd = tuple(_find_drbd_resources(query)) if tolerance else ()
+    settings = TimingSettings(
+        sbd_devices=devices, tickets=tickets, drbd=drbd, tolerance=tolerance if tickets or drbd else 0.0
+    )
     if not parse_option(option):
-        return TimingSettings(sbd_devices=devices, tickets=tickets)
+        return settings
     dc = query.option("dc-version")
     ignores_quorum = query.option("no-quorum-policy").lower() == "ignore"
-    return TimingSettings(option, ignores_quorum, bool(dc) and HASHELL_MARKER not in dc, devices, tickets)
+    pacemaker_dc = bool(dc) and HASHELL_MARKER not in dc
+    return replace(settings, watchdog_option=option, ignores_quorum=ignores_quorum, pacemaker_dc=pacemaker_dc)
 
 
 def _to_seconds(text: str | None) -> float:
     return (milliseconds(text or "") or 0) / 1000
 
 
+def _read_device_timeout(query: CibQuery, device: FenceDevice) -> tuple[float, str]:
+    """Return the seconds that a fence device may take, and the option or parameter that sets them."""
+    name = "pcmk_reboot_timeout" if query.option("stonith-action") == "reboot" else "pcmk_off_timeout"
+    if own := _to_seconds(device.params.get(name)):
+        return own, name
+    return _to_seconds(query.option("stonith-timeout")), "stonith-timeout"
+
+
 def _find_sbd_devices(query: CibQuery) -> Iterator[SbdDevice]:
-    own_name = "pcmk_reboot_timeout" if query.option("stonith-action") == "reboot" else "pcmk_off_timeout"
     for device in find_fence_devices(query):
         parameter = dict(_SBD_AGENTS).get(device.agent)
         if parameter and not device.stopped:
             disks = tuple(re.findall(r"[^;,\s]+", device.params.get(parameter, "")))
-            own = _to_seconds(device.params.get(own_name))
-            timeout = own or _to_seconds(query.option("stonith-timeout"))
-            yield SbdDevice(device.id, disks, timeout, own_name if own else "stonith-timeout")
+            yield SbdDevice(device.id, disks, *_read_device_timeout(query, device))
+
+
+def _find_drbd_resources(query: CibQuery) -> Iterator[DrbdResource]:
+    """Yield the DRBD resources, unless only watchdogs fence: a hold does not delay those."""
+    devices = [each for each in find_fence_devices(query) if not each.stopped and each.agent != WATCHDOG_AGENT]
+    for primitive in query.primitives() if devices else ():
+        if query.agent(primitive).spec == DRBD_AGENT:
+            fencing = max(_read_device_timeout(query, device)[0] for device in devices)
+            parameters = query.parameters(primitive)
+            for name in parameters.possible("drbd_resource"):
+                yield DrbdResource(name, parameters.get("drbdconf") or DRBD_CONFIG, fencing)
 
 
 def _measure_tickets(query: CibQuery) -> dict[str, float]:
@@ -144,16 +181,32 @@ def find_hazards(settings: TimingSettings, node: NodeTiming) -> list[UnsafeTimin
     for device in settings.sbd_devices:
         for disk in node.disks.get(device.id, ()):
             found += _check_sbd_disk(device, disk, node.ring)
+    hold = 0.0 if node.two_node else node_loss_timeouts.compute_fencing_hold(node.ring, settings.tolerance)
+    for resource in settings.drbd if hold else ():
+        found += _check_drbd_handler(resource, node, hold)
     for ticket, release in settings.tickets:
-        least = ceil(node_loss_timeouts.compute_least_acquire_after(release))
+        least = ceil(node_loss_timeouts.compute_least_acquire_after(release, hold))
         if node.acquire_after.get(ticket, least) < least:
             problem = (
                 f"another site can acquire ticket {ticket} {node.acquire_after[ticket]:g} s after it expires, "
                 f"but this site may need {release:g} s to give up its resources"
             )
+            if hold:
+                problem += f", after waiting {hold:.1f} s for a lost node that runs boothd (dropout-tolerance)"
             advice = f"set acquire-after to at least {least} in the booth configuration of all sites and arbitrators"
             found.append(UnsafeTiming(problem=problem, advice=advice))
     return found
+
+
+def _check_drbd_handler(resource: DrbdResource, node: NodeTiming, hold: float) -> Iterator[UnsafeTiming]:
+    least = ceil(round(node_loss_timeouts.compute_least_handler_timeout(node.ring, hold, resource.fencing), 3))
+    if (timeout := node.handler_timeouts.get(resource.name, least)) < least:
+        yield UnsafeTiming(
+            problem=f"an isolated primary of DRBD resource {resource.name} can resume writing after {timeout:g} s, but "
+            f"may be fenced only after {least} s (dropout-tolerance and the fence device's timeout), which loses "
+            "those writes",
+            advice=f"on each DRBD node, set --timeout and --dc-timeout of the fence-peer handler to at least {least}",
+        )
 
 
 def _check_watchdog(settings: TimingSettings, node: NodeTiming) -> Iterator[UnsafeTiming]:

@@ -48,7 +48,7 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
     if len(names) == 1 and is_node(cib, names[0]):
         may_read_logs = sees_all and not context.connection.is_local
         records = replay_of(source).records if may_read_logs else None
-        explanation = explain_node(cib, names[0], context.board().fencing, records=records)
+        explanation = explain_node(cib, names[0], context.board().fencing, records=records, waits=waits)
         return add_waits(mark_excluded_nodes(explanation, excluded), cib, waits)
     if len(names) == 1 and all(each.get("id") != names[0] for each in cib.iterfind("configuration/resources//*")):
         voters = context.run(voters_of(source))

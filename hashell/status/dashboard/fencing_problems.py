@@ -6,12 +6,13 @@ from collections.abc import Iterator
 
 from hashell.client.fencing.unfenceable_nodes import FENCING_GAP_EFFECT, FencingGap, group_by_gap
 from hashell.lightclass import replace
+from hashell.model.dc_wait_reasons import Wait, WaitReason
 from hashell.model.query.agent_class_and_type import is_fence_agent
 from hashell.model.values.ids import base_name
 from hashell.status.dashboard.failed_operation_messages import group_failure_problems
 from hashell.status.dashboard.problem_dataclass import Problem, abbreviate_names
 from hashell.status.dashboard.status_model import Board
-from hashell.status.dc_wait_reason_descriptions import FENCING_POSTPONED, find_rebooting_nodes
+from hashell.status.dc_wait_reason_descriptions import describe_postponement, find_postponed_fencing
 
 _WHERE = "; {} shows the constraints that ban the device from the other nodes"
 RING = "; {} shows whether the nodes reach each other"
@@ -84,6 +85,28 @@ def report_failed_devices(board: Board) -> Iterator[Problem]:
         yield Problem(what, f"configure edit {device}", advice, "resource", device)
 
 
+def find_postponements(board: Board) -> dict[str, Wait]:
+    """Map the unclean nodes whose fencing is merely postponed, and is expected to work, to the DC's wait."""
+    unclean = {node.name for node in board.nodes if node.state == "UNCLEAN"}.difference(dict(board.unfenced))
+    unclean -= {event.target for event in board.fencing if event.state == "pending"}
+    last = {event.target: event.state for event in sorted(board.fencing, key=lambda event: event.moment)}
+    return {
+        name: wait
+        for name, wait in find_postponed_fencing(board.waits).items()
+        # A hold precedes the first attempt, so a failure belongs to an earlier loss.
+        if name in unclean and (wait.reason == WaitReason.FENCING_HOLD or last.get(name) != "failed")
+    }
+
+
+def _report_postponement(board: Board, name: str, wait: Wait) -> Problem:
+    what = f"{name} is UNCLEAN and may still be running resources: {describe_postponement(wait)}"
+    if failed := _find_failed_devices(board).get(name):
+        what += "; its fence device {} is not running ({})".format(*failed)
+    what += _describe_waiting(board, name, lost=True) + _describe_recovered(board, name)
+    advice = "; {} ends the wait and fences it now"
+    return Problem(what, f"node fence {name}", advice, "node", name, name, has_countdown=True)
+
+
 def report_pending_fencing(board: Board) -> Iterator[Problem]:
     """Yield a problem for each node that is unclean or being fenced."""
     newest_first = sorted(board.fencing, key=lambda event: event.moment, reverse=True)
@@ -97,20 +120,20 @@ def report_pending_fencing(board: Board) -> Iterator[Problem]:
         yield from (_describe_cause(lack, names) for lack, names in group_by_gap(faulty).items())
         return
     lacks_quorum = not board.have_quorum and board.no_quorum != "ignore"
-    postponed = find_rebooting_nodes(board.waits).difference(pending)
+    postponed = find_postponements(board) if board.have_quorum else {}
     for name in dict.fromkeys((*unclean, *pending)):
+        if name in postponed:
+            yield _report_postponement(board, name, postponed[name])
+            continue
         event, condition = pending.get(name), "if this persists, "
         lack = dict(board.unfenced).get(name)
         has_failed = name in last and last[name].state == "failed"
-        is_postponed = name in postponed and lack is None and not has_failed
         if lacks_quorum:
             what = "the cluster does not fence it without quorum"
         elif event is not None:
             what = f"fencing of {name} is pending, requested by {event.client or 'unknown'}@{event.origin}"
         elif has_failed:
             what, condition = "its fencing failed", ""
-        elif is_postponed:
-            what = FENCING_POSTPONED
         else:
             what = "it is waiting to be fenced"
         ended = next((each for each in newest_first if each.target == name and each.state != "pending"), None)
@@ -122,8 +145,6 @@ def report_pending_fencing(board: Board) -> Iterator[Problem]:
             cause = lack.cause or "no fencing device covers it"
             what, condition = f"{what}, {'as' if board.have_quorum else 'and'} {cause}", ""
         remedy, advice = f"node clearstate {name}", f"; {condition}make sure that it is powered off, then run {{}}"
-        if is_postponed:
-            remedy, advice = f"node fence {name}", "; {} fences it now"
         if name not in unclean:  # there is no unclean state to clear
             remedy, advice = f"history node {name}", "; its fence device may still power-cycle it: {} shows why"
         if not (board.have_quorum and board.dc):  # the other partition may be healthy

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from hashell.lightclass import replace
 from hashell.model.command_rewriting_in_hints import commands_in
+from hashell.status.dashboard.fencing_problems import find_postponements
 from hashell.status.dashboard.notices_about_dc_delays import report_missing_controllers, wait_notices
 from hashell.status.dashboard.problem_dataclass import Problem, abbreviate_names
 from hashell.status.dashboard.problem_detection import MAINTENANCE, STANDBY, report_no_fence_device
@@ -27,8 +28,9 @@ def notices_of(board: Board) -> list[Problem]:
     """Return informational notices about the cluster status, those about stopped resources first."""
     if board.partial:
         return []
+    in_problems = find_postponements(board).values()
     found = [
-        *wait_notices(board.waits),
+        *wait_notices(wait for wait in board.waits if wait not in in_problems),
         *report_missing_controllers(board, overdue=False),
         *_tickets(board),
         *_stopped_notices(board),

@@ -30,6 +30,7 @@ class Problem:
     notice: bool = False  # intentional; no action is needed
     by: str = ""  # the user responsible
     state: str = ""  # the subject's state, used to date the problem from the matching event
+    has_countdown: bool = False  # its text includes the time that remains, and so keeps changing
 
     @property
     def sign(self) -> str:

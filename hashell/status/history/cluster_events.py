@@ -8,12 +8,16 @@ from collections.abc import Iterator
 from hashell.lightclass import replace
 from hashell.model.cluster_log_events import Event, EventId
 from hashell.model.text.error_output_excerpts import summarize
+from hashell.model.values.scalars import integer
+from hashell.status.dc_wait_reason_descriptions import describe_hold_end
 from hashell.status.history.failover_analysis import find_losses
 from hashell.status.history.log_parser import LogLine
 from hashell.status.history.node_and_resource_names import Names
 
 #: Seconds within which the reports of several nodes are about the same event.
 _SAME = 10.0
+#: Only one node logs each of these, so a repetition is another event.
+_LOGGED_ONCE = (EventId.FENCING_HELD, EventId.FENCING_HOLD_ENDED, EventId.LEASE_RESUMED)
 _DONE = {
     "start": "started",
     "stop": "stopped",
@@ -29,8 +33,6 @@ def merge_cluster_events(lines: list[LogLine], names: Names) -> list[Event]:
     found = [EventId.NODE_LOST.create(f"{node} was lost", when=when, bad=True, node=node) for node, when in lost]
     met: dict[str, float] = {}
     for line in lines:
-        if line.field(EventId.MEMBERSHIP_FORMED, "joined"):
-            met[line.node] = line.when
         for event in _describe(line, names):
             # An isolated node reports that all the others have left.
             alone = any(node == line.node and met.get(node, 0.0) < when < line.when for node, when in lost)
@@ -40,6 +42,9 @@ def merge_cluster_events(lines: list[LogLine], names: Names) -> list[Event]:
                 found.append(EventId.NODE_ISOLATED.create(text, when=line.when, node=line.node))
             elif not (event.id is EventId.NODE_LEFT and (alone or missed)):
                 found.append(replace(event, when=line.when))
+        # Last, because a node that was paused sees the others leave and join in one membership.
+        if line.field(EventId.MEMBERSHIP_FORMED, "joined"):
+            met[line.node] = line.when
     return list(_drop_repetitions(sorted([*_find_failures(lines), *found], key=lambda event: event.when)))
 
 
@@ -52,7 +57,7 @@ def _drop_repetitions(events: list[Event]) -> Iterator[Event]:
     for event in events:
         key = f"{event['resource']} {event['node']}" if event["resource"] else event.text
         before = last.get(key)
-        if before is None or before.text != event.text or event.when - before.when > _SAME:
+        if before is None or before.text != event.text or event.when - before.when > _SAME or event.id in _LOGGED_ONCE:
             yield event
         last[key] = event
 
@@ -90,6 +95,13 @@ def _describe(line: LogLine, names: Names) -> Iterator[Event]:
             yield replace(event, text="quorum lost", bad=True)
         case EventId.QUORUM_GAINED:
             yield replace(event, text="quorum gained")
+        case EventId.FENCING_HELD:
+            seconds = integer(event["remaining_ms"]) / 1000
+            yield replace(event, text=f"the fencing of {node} is held for up to {seconds:.1f} s, in case it returns")
+        case EventId.FENCING_HOLD_ENDED:
+            yield replace(event, text=f"the fencing hold for {node} ended: {describe_hold_end(event['reason'])}")
+        case EventId.LEASE_RESUMED:
+            yield replace(event, text=f"{', '.join(event['resources'].split())} resumed on {node} without a restart")
         case EventId.FENCING_SUCCEEDED:
             yield replace(event, text=f"{node} was fenced by {event['executor'] or line.node}", bad=True)
         case EventId.FENCING_CONFIRMED:

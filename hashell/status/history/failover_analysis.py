@@ -150,11 +150,11 @@ def _precedes_recovery(moments: list[tuple[float, LogLine]], ring: Ring, joined:
 
 
 def _find_fencing_end(moments: list[tuple[float, LogLine]], ring: Ring, names: Names) -> float:
-    """Return the time at which fencing of the lost nodes finished, or 0 if none was fenced.
+    """Return the time at which fencing of the lost nodes, or a hold on it, finished, or 0 if there was neither.
 
     Nodes that rejoined before being fenced are ignored.
     """
-    sure, lost = 0.0, {*names.of_ids(ring.ids)}
+    sure, lost, held = 0.0, {*names.of_ids(ring.ids)}, set[str]()
     for when, line in moments:
         if when < ring.when:
             continue
@@ -162,6 +162,11 @@ def _find_fencing_end(moments: list[tuple[float, LogLine]], ring: Ring, names: N
             lost.difference_update(names.of_ids(back))
         elif (down := read_fenced(line)) in lost:
             lost.remove(down)
+            sure = when
+        elif (node := line.field(EventId.FENCING_HELD, "node")) in lost:
+            held.add(node)
+        elif (node := line.field(EventId.FENCING_HOLD_ENDED, "node")) in held:
+            held.remove(node)
             sure = when
     return sure
 

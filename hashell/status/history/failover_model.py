@@ -28,15 +28,20 @@ class Stage(StrEnum):
     PROMOTED = "promoted"
     STOPPED = "stopped"
     FAILED = "failed"
+    HELD = "fencing-held"
+    HOLD_ENDED = "hold-ended"
     CONDEMNED = "fencing-asked"
     FENCED = "fenced"
     NOT_FENCED = "fencing-failed"
     SPARED = "fencing-dropped"
     CONFIRMED = "confirmed-off"
     BACK = "back"
+    RESUMED = "resumed"
 
 
 UP_STAGES = (Stage.STARTED, Stage.PROMOTED)
+FENCING_STAGES = frozenset({Stage.CONDEMNED, Stage.FENCED, Stage.CONFIRMED, Stage.NOT_FENCED})
+_SERVING_STAGES = (*UP_STAGES, Stage.RESUMED)
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,6 +56,17 @@ class Step:
     event: Stage
     about: str = ""
     is_outdated: bool = False  #: a fencing whose target rejoined and was lost again after the request
+    reason: str = ""  #: why a fencing hold ended, normally a `HoldEnd`
+
+
+@dataclass(frozen=True, slots=True)
+class Hold:
+    """A period in which the DC held back the fencing of a lost node. Times are counted like those of steps."""
+
+    node: str
+    began: float
+    ended: float | None = None  #: None if the logs show no end
+    reason: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,8 +91,30 @@ class Loss:
         signs = (step for step in self.steps if step.event in (Stage.LAST, Stage.FORMED))
         return self.when + next((step.after for step in signs if node in step.about.split(NAME_SEPARATOR)), 0.0)
 
+    def list_holds(self) -> list[Hold]:
+        """Return the fencing holds in the order in which they began. One that a new DC continued counts once."""
+        holds: list[Hold] = []
+        unfinished: dict[str, int] = {}
+        for step in self.steps:
+            if step.event is Stage.HELD and step.about not in unfinished:
+                unfinished[step.about] = len(holds)
+                holds.append(Hold(step.about, step.after))
+            elif step.event is Stage.HOLD_ENDED and step.about in unfinished:
+                index = unfinished.pop(step.about)
+                holds[index] = Hold(step.about, holds[index].began, step.after, step.reason)
+        return holds
+
+    def find_unfenced_return(self, node: str) -> float | None:
+        """Return the seconds after `when` at which a node returned from a fencing hold, unless it was fenced."""
+        own = [step for step in self.steps if node in step.about.split(NAME_SEPARATOR)]
+        stages = {step.event for step in own}
+        if Stage.HELD not in stages or stages & FENCING_STAGES:
+            return None
+        last = next((step for step in reversed(own) if step.event in (Stage.FORMED, Stage.BACK)), None)
+        return last.after if last is not None and last.event is Stage.BACK else None
+
     def taken_over(self, resources: Collection[str] = ()) -> list[Step]:
-        """Return the failover steps that started or promoted a resource, optionally only for `resources`.
+        """Return the failover steps that started, promoted or resumed a resource, optionally only for `resources`.
 
         Steps on nodes that were themselves lost later are omitted.
         """
@@ -86,13 +124,13 @@ class Loss:
             if step.event is Stage.FORMED
             for name in step.about.split(NAME_SEPARATOR)
         }
-        up = [step for step in self.steps if step.event in UP_STAGES]
+        up = [step for step in self.steps if step.event in _SERVING_STAGES]
         up = [step for step in up if step.after > gone.get(step.who, 0.0) or step.who not in gone]
         return [step for step in up if not resources or step.about in resources]
 
     def downtime(self, resource: str) -> float:
         """Return the total downtime in seconds of a resource that failed over one or more times."""
-        up = (step.who for step in self.steps if step.event in (*UP_STAGES, Stage.STOPPED) and step.about == resource)
+        up = (s.who for s in self.steps if s.event in (*_SERVING_STAGES, Stage.STOPPED) and s.about == resource)
         # A resource that restarted on its original node was down since that node was lost.
         total, since, where = 0.0, 0.0, self.homes.get(resource) or next(up, "")
         for step in self.steps:
@@ -103,7 +141,7 @@ class Loss:
                 and (step.about, step.who) == (resource, where)
             ):
                 since, where = step.after, ""
-            elif step.event in UP_STAGES and step.about == resource:
+            elif step.event in _SERVING_STAGES and step.about == resource:
                 total, since, where = total + step.after - since, step.after, step.who
         return total
 

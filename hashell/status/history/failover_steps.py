@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from hashell.lightclass import replace
 from hashell.model.cluster_log_events import EventId
-from hashell.status.history.failover_model import NAME_SEPARATOR, RING, UP_STAGES, Stage, Step
+from hashell.status.history.failover_model import FENCING_STAGES, NAME_SEPARATOR, RING, UP_STAGES, Stage, Step
 from hashell.status.history.log_parser import LogLine
 from hashell.status.history.membership_changes import (
     CLOCK_TOLERANCE,
@@ -30,6 +30,8 @@ _NODE_STAGES = {
     EventId.DC_ELECTED: (Stage.DC, ""),
     EventId.FAILOVER_STARTED: (Stage.ORDERED, "resources"),
     EventId.TRANSITION_STARTED: (Stage.DECIDED, ""),
+    EventId.FENCING_HELD: (Stage.HELD, "node"),
+    EventId.FENCING_HOLD_ENDED: (Stage.HOLD_ENDED, "node"),
     EventId.FENCING_REQUESTED: (Stage.CONDEMNED, "node"),
     EventId.FENCING_SUCCEEDED: (Stage.FENCED, "node"),
     EventId.FENCING_CANCELLED: (Stage.SPARED, "node"),
@@ -112,7 +114,7 @@ def read_steps_after_rejoin(
 ) -> list[Step]:
     """Return failover timeline entries for resources that recovered only on the lost node, after it rejoined.
 
-    These starts and promotions appear only in that node's own log.
+    These starts, promotions and resumed addresses appear only in that node's own log.
     """
     node, lost, rest, lost_again = loss
     until = min(lost_again, lost + LONGEST_FAILOVER)
@@ -123,6 +125,12 @@ def read_steps_after_rejoin(
     own = [line for line in lines if line.node == node]
     formed = next((line.when for line in own if ring and read_ring(line) == ring), since)
     ahead = formed - since if abs(formed - since) > CLOCK_TOLERANCE else 0.0
+    stages = {step.event for step in known if step.about == node and lost < begin + step.after < lost_again}
+    # A node that returns in time keeps its resources, so their later restarts have another cause.
+    has_stalled = not stages & FENCING_STAGES and (Stage.HELD in stages or since < lost + NOTIFY_SECONDS)
+    if has_stalled:
+        idle = (line.when - ahead for line in own if line.when - ahead > since and line.match(EventId.DC_IDLE))
+        rest = min(rest, next(idle, math.inf))  # it may have become the DC
     had: dict[str, bool] = {}
     steps: dict[tuple[Stage, str], Step] = {}
     elsewhere = {step.about for step in known if step.event in UP_STAGES and lost < begin + step.after < lost_again}
@@ -134,8 +142,11 @@ def read_steps_after_rejoin(
     }
     for line in own:
         when = line.when - ahead
-        if when < lost:
+        if when < lost and not has_stalled:
             had.update((name, task == "start") for name, task in read_start_or_stop(line))
+        elif since <= when < until and (resumed := line.field(EventId.LEASE_RESUMED, "resources")):
+            for name in resumed.split():
+                steps.setdefault((Stage.RESUMED, name), Step(when - begin, node, Stage.RESUMED, name))
         elif since <= when < until and (step := _step(line, when - begin, set(), names)) is not None:
             is_its = step.event is Stage.PROMOTED or (step.event is Stage.STARTED and step.about not in names.copied)
             if is_its and step.about not in elsewhere and (when <= rest or had.get(step.about)):
@@ -180,6 +191,7 @@ def _step(line: LogLine, after: float, lost: set[str], names: Names) -> Step | N
         return Step(after, RING, stage, about) if about or not subject else None
     if event.id in _NODE_STAGES:
         stage, subject = _NODE_STAGES[event.id]
-        return Step(after, event["executor"] or line.node, stage, NAME_SEPARATOR.join(event[subject].split()))
+        about, reason = NAME_SEPARATOR.join(event[subject].split()), event["reason"] * (stage is Stage.HOLD_ENDED)
+        return Step(after, event["executor"] or line.node, stage, about, reason=reason)
     reached = _OPERATION_STAGES.get((event["action"], event["outcome"]))
     return Step(after, line.node, reached, event.subject) if reached and event.subject not in names.devices else None

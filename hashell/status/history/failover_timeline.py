@@ -8,6 +8,7 @@ from typing import Any
 
 from hashell.model.values.dates import format_local_time
 from hashell.status.dashboard.recent_fencing import describe_failure
+from hashell.status.dc_wait_reason_descriptions import describe_hold_end
 from hashell.status.history.failover_model import NAME_SEPARATOR, RING, Loss, Stage, Step
 
 _WIDTH = 24  # width in columns of the time axis, which ends when the last resource is up
@@ -27,12 +28,15 @@ _TEXTS = {
     Stage.PROMOTED: "{about} {be} promoted",
     Stage.STOPPED: "{about} {be} stopped",
     Stage.FAILED: "{about} failed to start",
+    Stage.HELD: "holds the fencing of {about}",
+    Stage.HOLD_ENDED: "ends the hold for {about} ({reason})",
     Stage.CONDEMNED: "requests fencing of {about}",
     Stage.FENCED: "{about} {be} fenced",
     Stage.NOT_FENCED: "{about} could not be fenced",
     Stage.SPARED: "{about} rejoined, fencing cancelled",
     Stage.CONFIRMED: "{about} is manually confirmed down",
     Stage.BACK: "{about} {be} back",
+    Stage.RESUMED: "{about} {be} unblocked",
 }
 
 
@@ -51,17 +55,33 @@ def render_timeline(loss: Loss, form: str, resources: Collection[str] = ()) -> s
         "unheard": list(loss.unheard),
         "steps": [
             {"seconds": round(step.after, 3), "who": step.who, "event": step.event.value, "about": step.about}
+            | ({"reason": step.reason} if step.reason else {})
             for step in loss.steps
         ],
     }
+    if holds := loss.list_holds():
+        data["holds"] = [
+            {"node": hold.node, "began": round(hold.began, 3)}
+            | ({} if hold.ended is None else {"ended": round(hold.ended, 3), "reason": hold.reason})
+            for hold in holds
+        ]
     if loss.cause:
         data["cause"] = describe_failure(loss.cause)
     if form == "json":
         return json.dumps(data, indent=2, ensure_ascii=False)
     from hashell.status.json_xml_converter import json_to_xml
 
-    names = {"lost": "node", "confirmed": "by", "unheard": "node", "steps": "step"}
+    names = {"lost": "node", "confirmed": "by", "unheard": "node", "steps": "step", "holds": "hold"}
     return json_to_xml("failover", data, names)
+
+
+def describe_holds(loss: Loss, node: str) -> list[str]:
+    """Return a sentence for each completed hold on the fencing of a node, with its length and outcome."""
+    return [
+        f"the fencing of {node} was held for {hold.ended - hold.began:.1f} s, until {describe_hold_end(hold.reason)}"
+        for hold in loss.list_holds()
+        if hold.node == node and hold.ended is not None
+    ]
 
 
 def _moment(loss: Loss) -> str:
@@ -77,6 +97,9 @@ def _headline(loss: Loss, up: Sequence[Step]) -> str:
     if not names and loss.is_tolerated:
         nodes = _join_names(sorted(loss.nodes))
         return f"{nodes} lost contact on {_moment(loss)} and rejoined; nothing was stopped or fenced"
+    returns = [after for node in loss.nodes if (after := loss.find_unfenced_return(node)) is not None]
+    if len(returns) == len(loss.nodes):
+        sure = f" and returned unfenced after {max(returns):.2f} s"
     if not names:
         unknown = f", as far as is known without the logs of {', '.join(loss.unheard)}" if loss.unheard else ""
         return f"{lost} on {_moment(loss)}{sure}; nothing was started elsewhere{unknown}"
@@ -120,6 +143,7 @@ def _lines(loss: Loss, resources: Collection[str]) -> list[str]:
         lines.insert(1, late)
     if quorum := _describe_quorum_loss(loss):
         lines.insert(1, quorum)
+    lines[1:1] = [text for node in loss.nodes for text in describe_holds(loss, node)]
     if loss.cause:
         lines.insert(1, f"{loss.cause['node']} was fenced because {describe_failure(loss.cause)}")
     width = max(len(step.who) for step in loss.steps)
@@ -134,7 +158,7 @@ def _lines(loss: Loss, resources: Collection[str]) -> list[str]:
 def _text(step: Step) -> str:
     names = step.about.split(NAME_SEPARATOR)
     template = "outdated fencing of {about} ends" if step.is_outdated else _TEXTS[step.event]
-    return template.format(about=_join_names(names), be="are" if len(names) > 1 else "is")
+    return template.format(about=_join_names(names), be="are" if len(names) > 1 else "is", reason=step.reason)
 
 
 def _join_names(names: Sequence[str]) -> str:

@@ -58,7 +58,7 @@ def build_explanation(
     name, node = (*words, "", "")[:2]
     if not node:
         name, _, node = name.partition("@")
-    explanation = explain_resource(cib, name, node, now, lease.silent if lease is not None else ())
+    explanation = explain_resource(cib, name, node, now, lease.silent if lease is not None else (), waits)
     explanation = add_waits(explanation, cib, waits)
     if fencing or any(map(is_failure, cib.iter("lrm_rsc_op"))):
         board = build_board(cib, DaemonState(fencing), now.epoch() if now else None)

@@ -20,6 +20,7 @@ _SOFT = ("score", "tie", "stickiness", "target-role", "stop-all", Kind.CLONE_MAX
 _PURPOSES = {
     "resource constraints ": "to list the constraints",
     "resource move ": "to move it there",
+    "node fence ": "to fence it now",
     "corosync status": "to check connectivity",
 }
 

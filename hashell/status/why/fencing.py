@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
+from hashell.model.cluster_log_events import EventId
+from hashell.model.dc_wait_reasons import HoldEnd
 from hashell.model.diagnostics import HashellError
 from hashell.model.values.dates import format_local_time
 from hashell.model.values.ids import base_name
+from hashell.model.values.scalars import integer_of
 from hashell.status.history.failover_analysis import fencing_seconds, find_losses
 from hashell.status.history.failover_model import NAME_SEPARATOR, Loss, Stage
+from hashell.status.history.failover_timeline import describe_holds
 from hashell.status.history.history_files import read_input
 from hashell.status.history.node_and_resource_names import Names
 from hashell.status.simulation.resource_impact_text import format_name_list
@@ -29,6 +34,8 @@ _DECISIONS = 3
 _LATER = 2.0
 # Seconds after rejoining during which a node may still be fenced for its earlier loss.
 _JOINING = 10.0
+# Seconds after a node's return for which its stall is mentioned.
+_RECENT = 3600.0
 
 
 def headline(event: FencingEvent) -> str:
@@ -70,6 +77,7 @@ def describe_fencing_and_loss(event: FencingEvent, records: Records | None) -> t
         if loss is not None and _had_rejoined(loss, event.target, moment - _LATER, when):
             loss = None  # an earlier, unrelated loss
         may_be_lost = loss is not None
+        said += describe_holds(loss, event.target) if loss is not None else []
         up = loss.taken_over() if loss is not None else []
         away = {
             step.about: f"{step.about} on {step.who} after {loss.downtime(step.about):.1f} s" for step in up if loss
@@ -83,6 +91,25 @@ def describe_fencing_and_loss(event: FencingEvent, records: Records | None) -> t
     if seconds is not None and is_done and not event.by_hand:
         said.append(f"fencing took {seconds:.1f} s")
     return said, may_be_lost
+
+
+def describe_recent_stall(cib: _Element, node: str, last: FencingEvent | None, records: Records) -> str:
+    """Describe a node's return from a fencing hold, or return "" if its latest hold ended otherwise or long ago.
+
+    `last` is its latest fencing. The logs are read only if the node has recently joined, because that can be slow.
+    """
+    since = max(time.time() - _RECENT, last.when if last else 0)
+    states = (state for state in cib.iterfind("status/node_state") if state.get("uname") == node)
+    if not any(integer_of(state, "in_ccm") >= since for state in states):
+        return ""
+    lines = replace(records, start=since).lines()
+    end = next((line for line in reversed(lines) if line.field(EventId.FENCING_HOLD_ENDED, "node") == node), None)
+    if end is None or end.field(EventId.FENCING_HOLD_ENDED, "reason") != HoldEnd.RETURNED:
+        return ""
+    return (
+        f"{node} lost contact and returned on {format_local_time(end.when)}, in time to avoid fencing; "
+        f"`history failover {node}` shows the effects"
+    )
 
 
 def _had_rejoined(loss: Loss, node: str, before: float, decided: float) -> bool:

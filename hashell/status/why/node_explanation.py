@@ -7,12 +7,13 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
 from hashell.model.cib.node_kinds import remote_nodes
+from hashell.model.dc_wait_reasons import WaitReason
 from hashell.status.dashboard.recent_fencing import find_causes
 from hashell.status.dashboard.status_from_cib import build_board, find_connection_attempt
 from hashell.status.node_health import describe_health, is_banned_by_health
 from hashell.status.why.explanation_model import Answer, Cause, Explanation
 from hashell.status.why.failure_summary import explain_fencing
-from hashell.status.why.fencing import describe_fencing_and_loss, headline
+from hashell.status.why.fencing import describe_fencing_and_loss, describe_recent_stall, headline
 from hashell.status.why.resource_explanation import CauseTracer, explain_resource
 from hashell.status.why.unavailable_nodes import node_causes
 
@@ -20,6 +21,7 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.client.fencing.history import FencingEvent
+    from hashell.model.dc_wait_reasons import Wait
     from hashell.model.values.dates import DateTime
     from hashell.stack.pengine.data_model import Node
     from hashell.status.history.history_files import Records
@@ -49,22 +51,25 @@ def explain_node(
     fencing: Sequence[FencingEvent] = (),
     now: DateTime | None = None,
     records: Records | None = None,
+    waits: Sequence[Wait] = (),
 ) -> Explanation:
     """Explain a node's state: its last fencing, and which resources it runs or why it cannot run any.
 
     `records` supplies logs and saved scheduler inputs. `now` defaults to the CIB's `execution-date`, or else the
-    current time.
+    current time. `waits` is what the DC waits for.
     """
-    case = CauseTracer(cib, now)
+    case = CauseTracer(cib, now, waits=waits)
     node = case.node(name)
     last = max((e for e in fencing if e.target == name and e.action != "on"), key=lambda e: e.when, default=None)
-    if last is not None and last.state == "success" and node.unclean:
-        last = None  # it belongs to an earlier loss, and would wrongly suggest that the node is off
+    if last is not None and (last.state == "success" or _is_held(case, name, last)) and node.unclean:
+        last = None  # it belongs to an earlier loss, and would be mistaken for this one's result
     answers = []
     if last is not None and (failures := find_causes(cib, last, fencing)):
         answers += explain_fencing(failures, last, build_board(cib))
     if last is not None:
         answers.append(_fencing_answer(last, records, remote=node.is_pacemaker_remote(), with_reason=not answers))
+    if records is not None and not node.unclean and (stall := describe_recent_stall(cib, name, last, records)):
+        answers.append(Answer(question="fencing-hold", text=stall))
     host, since = find_connection_attempt(case.ws, node)
     if host:
         seconds = f" for {int(case.ws.now.epoch()) - since} s" if since else ""
@@ -88,6 +93,12 @@ def explain_node(
         about = explain_resource(cib, name, now=now).answers
         answers += [replace(answer, text=f"the connection {answer.text}") for answer in about]
     return Explanation(resource=name if connection is not None else "", node=name, answers=tuple(answers))
+
+
+def _is_held(case: CauseTracer, name: str, last: FencingEvent) -> bool:
+    """Return whether the DC holds a node's fencing, so that no attempt has been made since its loss."""
+    wait = case.postponed.get(name)
+    return wait is not None and wait.reason == WaitReason.FENCING_HOLD and last.state != "pending"
 
 
 def explain_voter(name: str, *, here: bool) -> Explanation:

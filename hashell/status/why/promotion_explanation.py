@@ -51,7 +51,9 @@ def _promoted_text(case: SchedulerDecisions, rsc: Resource) -> str:
     blocked = any(not a.runnable and not a.optional for a in rsc.actions_by_task.get("promote", ()))
     if blocked:
         return f"{name} should be promoted on {node}, but cannot be"
-    return f"{name} is going to be promoted on {node}"
+    primaries = (leaf for leaf in rsc.top().leaves() if leaf.orig_role == Role.PROMOTED)
+    condition = case.describe_condition(*(each for leaf in primaries for each in leaf.active_nodes))
+    return f"{name} is going to be promoted on {node}{condition}"
 
 
 def _promotion_causes(case: SchedulerDecisions, rsc: Resource, instance: Resource) -> list[Cause]:

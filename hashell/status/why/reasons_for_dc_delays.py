@@ -9,21 +9,12 @@ from lxml import etree
 from hashell.lightclass import replace
 from hashell.model.dc_wait_reasons import Wait, WaitReason
 from hashell.model.values.ids import base_name
-from hashell.status.dc_wait_reason_descriptions import (
-    FENCING_POSTPONED,
-    describe_delay,
-    describe_wait,
-    find_rebooting_nodes,
-    is_noticeable,
-    is_overdue,
-)
+from hashell.status.dc_wait_reason_descriptions import describe_delay, describe_wait, is_noticeable, is_overdue
 from hashell.status.why.explanation_model import Answer, Cause, Explanation
-from hashell.status.why.unavailable_nodes import BEING_FENCED
 
 
 def add_waits(explanation: Explanation, cib: etree._Element, waits: Sequence[Wait]) -> Explanation:
     """Prepend to a resource's or node's explanation the related events that the DC is still waiting for."""
-    explanation = _mark_postponed_fencing(explanation, find_rebooting_nodes(waits))
     if name := explanation.resource:
         ids = _ids_within(cib, base_name(name))
         found = [w for w in waits if ids.intersection(w.resources) or (w.blocks_all and is_noticeable(w))]
@@ -35,25 +26,6 @@ def add_waits(explanation: Explanation, cib: etree._Element, waits: Sequence[Wai
         return explanation
     answer = Answer(question="waits", text=text, causes=tuple(map(_to_cause, found)))
     return replace(explanation, answers=(answer, *explanation.answers))
-
-
-def _mark_postponed_fencing(explanation: Explanation, rebooting: set[str]) -> Explanation:
-    """Correct an explanation for nodes whose fencing the scheduler has planned but the DC postpones."""
-
-    def correct(cause: Cause) -> Cause:
-        if cause.node not in rebooting or BEING_FENCED not in cause.text:
-            return cause
-        text = cause.text.replace(BEING_FENCED, FENCING_POSTPONED)
-        return replace(cause, text=text, remedy=f"node fence {cause.node}")
-
-    def defer_move(answer: Answer) -> Answer:
-        lost = next((cause.node for cause in answer.causes if cause.kind == "unclean" and cause.node in rebooting), "")
-        move = f" moves from {lost} to "
-        if answer.question != "moves" or move not in answer.text:
-            return answer
-        return replace(answer, text=answer.text.replace(move, f" will move from {lost} to ") + f" if {lost} is fenced")
-
-    return replace(explanation, answers=tuple(map(defer_move, explanation.answers))).map_causes(correct)
 
 
 def _ids_within(cib: etree._Element, id: str) -> set[str]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
@@ -28,6 +28,7 @@ from hashell.status.why.stopped_resources import stopped_causes, unmanaged_cause
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
+    from hashell.model.dc_wait_reasons import Wait
     from hashell.model.values.dates import DateTime
     from hashell.stack.pengine.data_model import Node, Resource
 
@@ -49,14 +50,20 @@ class CauseTracer(SchedulerDecisions):
 
 
 def explain_resource(
-    cib: _Element, name: str, node_name: str = "", now: DateTime | None = None, silent: Collection[int] = ()
+    cib: _Element,
+    name: str,
+    node_name: str = "",
+    now: DateTime | None = None,
+    silent: Collection[int] = (),
+    waits: Sequence[Wait] = (),
 ) -> Explanation:
     """Explain the state of a resource, optionally with respect to one node.
 
     `now` is the effective date, by default the CIB's `execution-date` or else the current time. `silent` holds the ids
-    of lost nodes whose leases have expired. Raises HashellError for unknown names or if the scheduler rejects the CIB.
+    of lost nodes whose leases have expired, and `waits` is what the DC waits for. Raises HashellError for unknown names
+    or if the scheduler rejects the CIB.
     """
-    case = CauseTracer(cib, now, silent)
+    case = CauseTracer(cib, now, silent, waits)
     rsc = case.resource(name)
     node = case.node(node_name) if node_name else None
     answers: list[Answer] = []
@@ -126,7 +133,7 @@ def _state(case: SchedulerDecisions, rsc: Resource) -> Answer:
         text = f"{name} is stopped {'for now' if for_now else 'and stays stopped'}"
         if current is not None:
             stopping = rsc.pending_action == "stop" and describe_pending_operation(case, rsc)
-            text = stopping or f"{name} on {current.name} must stop"
+            text = stopping or f"{name} on {current.name} must stop{case.describe_condition(current)}"
         return Answer(question="stopped", text=text + _describe_blocked_stop(rsc), causes=tuple(causes))
     blocked = blocked_start_causes(case, rsc)
     if blocked and (current is None or current is not target or not _stays(rsc)):
@@ -147,9 +154,10 @@ def _state(case: SchedulerDecisions, rsc: Resource) -> Answer:
     if current is not target:
         change = case.changes.get(rsc.id)
         verb = "migrates" if change is not None and change.kind == "Migrate" else "moves"
+        condition = case.describe_condition(current)
         return Answer(
             question="moves",
-            text=f"{name} {verb} from {current.name} to {target.name}",
+            text=f"{name} {'will move' if condition else verb} from {current.name} to {target.name}{condition}",
             causes=tuple(leave_causes(case, rsc, current, target)),
         )
     return _explain_in_place(case, rsc, current)

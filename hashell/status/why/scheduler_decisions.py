@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from copy import deepcopy
 from typing import TYPE_CHECKING
 
@@ -20,12 +20,14 @@ from hashell.stack.pengine.transition_summary import resource_changes
 from hashell.stack.pengine.unpack import effective_now
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.stack.pengine.unpack.schema_upgrade import upgrade
+from hashell.status.dc_wait_reason_descriptions import find_postponed_fencing
 from hashell.status.overwritten_start_records import LEAVING, restore_start_records
 from hashell.status.time_formats import host_now
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
+    from hashell.model.dc_wait_reasons import Wait
     from hashell.stack.pengine.data_model import Action, Colocation, Node, Resource
     from hashell.stack.pengine.transition_summary import ResourceChange
     from hashell.status.why.explanation_model import Answer, Cause
@@ -37,13 +39,16 @@ class SchedulerDecisions(ABC):
     A subclass implements the abstract methods, which trace causes from one resource to another.
 
     `now` is the date at which rules are evaluated: by default the CIB's `execution-date`, or else the current time.
-    `silent` holds the ids of lost nodes whose fencing leases have expired. Raises HashellError if the scheduler rejects
-    the CIB.
+    `silent` holds the ids of lost nodes whose fencing leases have expired, and `waits` is what the DC waits for. Raises
+    HashellError if the scheduler rejects the CIB.
     """
 
-    def __init__(self, cib: _Element, now: DateTime | None = None, silent: Collection[int] = ()) -> None:
+    def __init__(
+        self, cib: _Element, now: DateTime | None = None, silent: Collection[int] = (), waits: Iterable[Wait] = ()
+    ) -> None:
         tree = deepcopy(cib)
         self.original = cib
+        self.postponed = find_postponed_fencing(waits)
         # The resources recovered elsewhere before their lost node was fenced.
         self.taken_over = {resource for _, resource in SchedulerInputPreparer().prepare(tree, silent)}
         restore_start_records(tree, LEAVING)
@@ -79,6 +84,11 @@ class SchedulerDecisions(ABC):
     @abstractmethod
     def role_answer(self, rsc: Resource) -> Answer | None:
         """Explain the role of a promotable clone instance."""
+
+    def describe_condition(self, *nodes: Node) -> str:
+        """Return " if NODE is fenced" for those of a resource's nodes that may still return, or "" if there is none."""
+        names = list(dict.fromkeys(node.name for node in nodes if node.unclean and node.name in self.postponed))
+        return f" if {' and '.join(names)} {'is' if len(names) == 1 else 'are'} fenced" if names else ""
 
     def resource(self, name: str) -> Resource:
         """Return the resource with the given name. Raises HashellError if there is none.

@@ -18,11 +18,14 @@ from hashell.model.text.error_output_excerpts import find_further_lines
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.dates import format_local_time
 from hashell.model.values.scalars import integer_of
+from hashell.status.dashboard.fencing_problems import find_postponements
 from hashell.status.dashboard.informational_notices import describe_pending_node
+from hashell.status.dc_wait_reason_descriptions import describe_postponement
 from hashell.status.history.operation_statistics import operation_name, runs_of
 from hashell.status.simulation.simulated_resource_cleanup import members
 from hashell.status.time_formats import host_moment
 from hashell.status.why.fencing import describe_fencing, headline
+from hashell.status.why.reasons_for_dc_delays import add_waits
 from hashell.status.why.remedies import list_manual_repairs, suggest_commands
 from hashell.status.why.resource_explanation import explain_resource
 
@@ -81,7 +84,8 @@ def build_resource_details(
     story = DetailReport(f"{name} on {node}" if node else name)
     assert shot.cib is not None
     try:
-        explanation = explain_resource(shot.cib, name, node)
+        waits = shot.board.waits
+        explanation = add_waits(explain_resource(shot.cib, name, node, waits=waits), shot.cib, waits)
         story.add("Why", [*_describe_failover_start(shot, name), *explanation.lines(called)])
         story.suggest_commands(*suggest_commands(explanation, shot.board.places(name)))
         story.by_hand = list_manual_repairs(explanation)
@@ -154,6 +158,9 @@ def build_node_details(
         "standby": "it accepts no resources until it is online again",
         "maintenance": "its resources are not managed or monitored",
     }
+    if wait := find_postponements(shot.board).get(name):
+        what["UNCLEAN"] = describe_postponement(wait)
+        story.suggest_commands(f"node fence {name}")
     state = view.state + (f": {what[view.state]}" if view.state in what else "")
     lines = [f"{state} (id {view.id}{', the DC' if view.dc else ''})"]
     if view.ill:
@@ -197,7 +204,7 @@ def build_node_details(
         story.suggest_commands(f"node ready {name}")
     if name in shot.board.unseen:
         story.suggest_commands("corosync status", view.start_command())  # it may be in another partition, or stopped
-    if view.state == "UNCLEAN" and (name not in shot.board.unseen or shot.board.no_quorum == "ignore"):
+    if view.state == "UNCLEAN" and not wait and (name not in shot.board.unseen or shot.board.no_quorum == "ignore"):
         story.suggest_commands(f"node fence {name}", f"node clearstate {name}")
     if view.state == "offline" and name not in shot.board.unseen:
         story.suggest_commands("corosync status" if name in shot.board.shut_out else view.start_command())

@@ -7,14 +7,13 @@ from typing import TYPE_CHECKING
 from hashell.client.fencing.unfenceable_nodes import find_fencing_gaps_at
 from hashell.model.operation.in_flight_operations import find_stops_delaying_join
 from hashell.status.dashboard.informational_notices import describe_pending_node
+from hashell.status.dc_wait_reason_descriptions import describe_postponement
 from hashell.status.pending_nodes import find_missing_controller
 from hashell.status.why.explanation_model import Cause
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.data_model import Node
     from hashell.status.why.scheduler_decisions import SchedulerDecisions
-
-BEING_FENCED = "it is being fenced (`status` shows any fencing failure)"
 
 
 def node_causes(case: SchedulerDecisions, node: Node) -> list[Cause]:
@@ -78,7 +77,8 @@ def _unclean(case: SchedulerDecisions, node: Node) -> Cause:
     devices = [leaf for top in case.ws.resources for leaf in top.leaves() if leaf.fence_device]
     failed = {operation.get("rsc_id") for operation in case.ws.failed}
     broken = [leaf.id for leaf in devices if leaf.id in failed]
-    if case.ws.fencing_enabled and broken and not any(leaf.active_nodes and not leaf.failed for leaf in devices):
+    wait, is_any_up = case.postponed.get(node.name), any(leaf.active_nodes and not leaf.failed for leaf in devices)
+    if case.ws.fencing_enabled and broken and not is_any_up and wait is None:
         name = broken[0]
         text = f"{said}; its fence device {name} is not running"
         return Cause(kind="unclean", node=node.name, text=text, remedy=f"why {name}")
@@ -87,8 +87,12 @@ def _unclean(case: SchedulerDecisions, node: Node) -> Cause:
         remedy = f"resource {'constraints' if lack.barred else 'start'} {lack.device}"
         return Cause(kind="unclean", node=node.name, text=f"{said}; it cannot be fenced: {lack}", remedy=remedy)
     bare = lack is not None and not lack.device
+    if wait is not None and not bare:
+        text = f"{said}; {describe_postponement(wait)}"
+        return Cause(kind="unclean", node=node.name, text=text, remedy=f"node fence {node.name}")
     if fencing is not None and not fencing.optional and fencing.runnable and not bare:
-        return Cause(kind="unclean", node=node.name, text=f"{said}; {BEING_FENCED}")
+        text = f"{said}; it is being fenced (`status` shows any fencing failure)"
+        return Cause(kind="unclean", node=node.name, text=text)
     if not case.ws.fencing_enabled:
         why, id = "; it cannot be fenced: fencing is disabled", case.option("stonith-enabled")
     elif not case.ws.have_fencing:

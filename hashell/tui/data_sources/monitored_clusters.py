@@ -34,6 +34,7 @@ from hashell.status.dashboard.cluster_snapshot import Snapshot, snapshot_of
 from hashell.status.dashboard.config_only_status import mark_config_only
 from hashell.status.dashboard.config_warnings import with_warnings
 from hashell.status.dashboard.status_model import Board
+from hashell.status.dc_wait_reason_descriptions import find_postponed_fencing
 from hashell.status.failure_rate import FailureRateTracker
 from hashell.status.fencing_reasons import FencingReasons
 from hashell.status.history.scheduler_input_replay import Replay, replay_in, replay_of
@@ -54,6 +55,8 @@ if TYPE_CHECKING:
 SIDE_SECONDS = 2.0
 # Membership polling interval, in seconds. Losing a voter, a link or a lease does not change the CIB.
 RING_SECONDS = 3.0
+# Polling interval for the DC's waits after a node loss, in seconds. A fencing hold lasts only a few.
+HOLD_SECONDS = 0.3
 # Seconds that a snapshot waits for the fencer.
 FENCER_TIMEOUT = 1.0
 
@@ -69,6 +72,8 @@ class LiveSnapshotSource:
         self._waits: tuple[Wait, ...] = ()
         self._asked = 0.0
         self._offline: set[str] = set()
+        self._unclean: set[str] = set()
+        self._node_lost = asyncio.Event()
         self._reader, self._pace = Reader(), FailureRateTracker(source)
         self._callback: Callable[[], None] = lambda: None
         self._later: asyncio.TimerHandle | None = None
@@ -91,11 +96,18 @@ class LiveSnapshotSource:
                 self._watching.append(asyncio.ensure_future(self._health.run()))
 
     async def _watch_waits(self) -> None:
+        eager_until = 0.0
         while True:
+            if self._node_lost.is_set():
+                self._node_lost.clear()
+                eager_until = time.monotonic() + RING_SECONDS
             before, self._waits = self._waits, await read_waits(self._source)
             if before != self._waits:
                 self._callback()
-            await asyncio.sleep(RING_SECONDS)
+            is_eager = time.monotonic() < eager_until or find_postponed_fencing(self._waits)
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(HOLD_SECONDS if is_eager else RING_SECONDS):
+                    await self._node_lost.wait()
 
     async def _watch_ring(self) -> None:
         while True:
@@ -134,7 +146,10 @@ class LiveSnapshotSource:
         if offline - self._offline and not asked:
             await self._query_daemons()  # otherwise an earlier fencing event would be mistaken for this one
             shot = await asyncio.to_thread(self._read, await self._cluster.cib())
-        self._offline = offline
+        unclean = {node.name for node in shot.board.nodes if node.state == "UNCLEAN"}
+        if unclean - self._unclean:
+            self._node_lost.set()
+        self._offline, self._unclean = offline, unclean
         if _is_fencing(shot.board):
             self._schedule_refresh()
         return shot

@@ -63,16 +63,22 @@ def problem_lines(view: ClusterView) -> Iterator[str]:
 
 
 def changed_lines(old: Sequence[Problem], new: Sequence[Problem]) -> Iterator[str]:
-    """Yield a line for each new, changed or resolved problem. A notice is reported only when it first appears."""
+    """Yield a line for each new, changed or resolved problem.
+
+    A notice or a countdown is reported only when it first appears. A countdown that replaces another problem of its
+    node, or gives way to one, solves nothing.
+    """
     before, after = _group_by_subject(old), _group_by_subject(new)
+    counting = {problem.subject for problem in (*old, *new) if problem.has_countdown}
+    unsolved = counting.intersection(problem.subject for problem in new if not problem.notice)
     for problem in new:
         known = before.get(problem_identity(problem))
         if known is None:
             yield f"{'Notice' if problem.notice else 'New problem'}: {problem.text}."
-        elif problem.text not in known and problem.grave:  # events already cover minor problems
+        elif problem.text not in known and problem.grave and not problem.has_countdown:  # events cover minor problems
             yield f"Still a problem: {problem.text}."
     for problem in old:
-        if problem_identity(problem) not in after and not problem.notice:
+        if problem_identity(problem) not in after and not problem.notice and problem.subject not in unsolved:
             yield f"Solved: {problem.text}."
 
 

@@ -8,11 +8,13 @@ from hashell.client.fencing.history import FencingEvent
 from hashell.client.fencing.unfenceable_nodes import FencingGap
 from hashell.model.dc_wait_reasons import Expiry, Wait, WaitReason
 from hashell.status.dashboard.fencing_problems import report_pending_fencing
+from hashell.status.dashboard.informational_notices import notices_of
 from hashell.status.dashboard.status_model import Board, NodeView
 from hashell.status.membership.absent_nodes import Absence, Membership
 
 NODES = (NodeView("a", "1", "online"), NodeView("b", "2", "UNCLEAN"))
 FAILED = (FencingEvent("b", "reboot", "failed", "a", "a", "hashell.1", 100),)
+HOLD = Wait(WaitReason.FENCING_HOLD, Expiry.FENCE, 2, 4, ("b",))
 ALONE = Membership((Absence("b"),), waits_for_all=True)
 
 
@@ -24,8 +26,22 @@ def describe(**state: object) -> str:
 def test_the_remedy_for_postponed_fencing_is_to_fence_unless_that_has_failed() -> None:
     waits = (Wait(WaitReason.REBOOT, Expiry.FENCE, 2, 10, ("b",)),)
     text = describe(have_quorum=True, waits=waits)
-    assert "postponed" in text and "`node fence b`" in text and "clearstate" not in text
+    assert "10 s" in text and "`node fence b`" in text and "clearstate" not in text
     assert "clearstate" in describe(have_quorum=True, waits=waits, fencing=FAILED)
+
+
+@pytest.mark.parametrize("fencing", [(), FAILED], ids=["first loss", "failed fencing in an earlier loss"])
+def test_held_fencing_is_one_problem_with_its_deadline(fencing: tuple[FencingEvent, ...]) -> None:
+    board = Board(dc="a", nodes=NODES, have_quorum=True, waits=(HOLD,), fencing=fencing)
+    (problem,) = report_pending_fencing(board)
+    assert problem.remedy == "node fence b" and "4 s" in problem.text and "clearstate" not in problem.text
+    assert not [notice for notice in notices_of(board) if notice.node == "b"]
+
+
+def test_hold_promises_no_fencing_of_a_node_without_a_device() -> None:
+    board = Board(dc="a", nodes=NODES, have_quorum=True, waits=(HOLD,), unfenced=(("b", FencingGap("power")),))
+    assert [problem.remedy for problem in report_pending_fencing(board)] == ["resource start power"]
+    assert [notice for notice in notices_of(board) if notice.node == "b"]
 
 
 def test_missing_quorum_and_a_disabled_device_are_separate_causes() -> None:

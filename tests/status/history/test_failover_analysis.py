@@ -604,3 +604,81 @@ def test_downtime_excludes_the_time_between_two_losses_of_a_node(target: str) ->
     )
     assert loss.downtime("web") == pytest.approx(5 + 12)
     assert [step.who for step in loss.taken_over()] == [f"node{target}"]
+
+
+def make_log(*entries: tuple[float, str, str]) -> list[LogLine]:
+    """Return log lines from the seconds since node1's last token, the logging node and the event."""
+    return lines(
+        "".join(f"2026-12-23 17:45:{when:06.3f} {node} crmd[1] NOTICE: text | event={event}\n".replace(".", ",", 1)
+                for when, node, event in entries)
+    )  # fmt: skip
+
+
+def make_result(when: float, node: str, resource: str, action: str) -> tuple[float, str, str]:
+    return when, node, f"operation.result resource={resource} action={action} interval_ms=0 node={node} outcome=ok"
+
+
+EXCLUDED = (
+    make_result(0, "node1", "db", "start"),
+    (0.3, "node3", "membership.token-lost elapsed_ms=300"),
+    *((0.35, node, "membership.formed ring=2.19 left=1") for node in ("node2", "node3")),
+    *((0.35, node, "membership.failed node_ids=1") for node in ("node2", "node3")),
+    (0.5, "node3", "fencing.held node=node1 remaining_ms=5500"),
+    (0.5, "node3", "transition.started transition=14 actions=47"),
+)
+RETURNED = (
+    (2, "node1", 'membership.formed ring=1.1d joined="2 3" left="2 3"'),
+    (2, "node1", 'membership.failed node_ids="2 3"'),
+    *((2, node, "membership.formed ring=1.1d joined=1") for node in ("node2", "node3")),
+    (2.1, "node3", "fencing.hold-ended node=node1 reason=returned"),
+)
+
+
+def report(*entries: tuple[float, str, str]) -> dict[str, object]:
+    return json.loads(render_timeline(only(make_log(*EXCLUDED, *entries)), "json"))
+
+
+@pytest.mark.parametrize("dc", ["node1", "node3"])
+def test_stall_has_no_downtime_although_a_resource_restarts_later(dc: str) -> None:
+    later = (make_result(9, "node1", "db", "stop"), make_result(10, "node1", "db", "start"))
+    loss = only(make_log(*EXCLUDED, *RETURNED, (3, dc, "dc.idle"), *later))
+    data = json.loads(render_timeline(loss, "json"))
+    assert (data["seconds"], data["confirmed"]) == (None, [])
+    assert data["holds"] == [{"node": "node1", "began": 0.5, "ended": 2.1, "reason": "returned"}]
+    assert loss.find_unfenced_return("node1") == pytest.approx(2)
+    assert '<hold node="node1" began="0.5" ended="2.1" reason="returned"/>' in render_timeline(loss, "xml")
+
+
+def test_stall_shows_the_downtime_of_moved_and_resumed_addresses() -> None:
+    moved = (make_result(0.6, "node2", "web-ip", "start"), make_result(2.2, "node1", "web-ip", "stop"))
+    resumed = (2.3, "node1", 'lease.resumed node=node1 resources="db-ip db-ip6"')
+    loss = only(make_log(*EXCLUDED, *RETURNED, *moved, resumed, (3, "node3", "dc.idle")))
+    downtimes = {step.about: round(loss.downtime(step.about), 2) for step in loss.taken_over()}
+    assert downtimes == {"web-ip": 0.6, "db-ip": 2.3, "db-ip6": 2.3}
+    assert "2.30 s" in render_timeline(loss, "text").splitlines()[0]
+
+
+def test_resource_that_a_node_lost_in_a_quick_reboot_has_downtime() -> None:
+    assert report(*RETURNED, make_result(4, "node1", "db", "start"), (5, "node3", "dc.idle"))["seconds"] == 4
+
+
+def test_hold_that_a_new_dc_continues_until_the_fencing_counts_once() -> None:
+    data = report(
+        (2, "node2", "fencing.held node=node1 remaining_ms=4000"),
+        (6, "node2", "fencing.hold-ended node=node1 reason=expired"),
+        (6, "node2", "fencing.requested node=node1 action=reboot"),
+        (7, "node2", "fencing.succeeded node=node1 action=reboot executor=node2"),
+        make_result(8, "node2", "db", "start"),
+    )
+    assert (data["seconds"], data["confirmed"]) == (8, ["fencing"])
+    assert data["holds"] == [{"node": "node1", "began": 0.5, "ended": 6, "reason": "expired"}]
+
+
+def test_hold_in_progress_has_no_end() -> None:
+    assert report()["holds"] == [{"node": "node1", "began": 0.5}]
+
+
+def test_events_of_a_stall_do_not_report_the_other_nodes_as_having_left() -> None:
+    found = make_log(*EXCLUDED[1:], *RETURNED, (2.3, "node1", "lease.resumed node=node1 resources=db-ip"))
+    ids = [event.id for event in merge_cluster_events(found, NAMES)]
+    assert ids == ["node.lost", "fencing.held", "fencing.hold-ended", "lease.resumed"]

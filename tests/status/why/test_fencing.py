@@ -16,6 +16,7 @@ from hashell.status.dashboard.cluster_snapshot import snapshot_of
 from hashell.status.history.history_files import Records, stored_records
 from hashell.status.history.scheduler_input_replay import Replay
 from hashell.status.why.fencing import describe_fencing
+from hashell.status.why.node_explanation import explain_node
 from hashell.status.why.troubleshooting_reports import build_fencing_details, build_node_details
 from hashell.tui.panes.detail_pane import DetailRequest
 from hashell.tui.table_rows.rows_for_each_tab import fencing_rows
@@ -140,3 +141,21 @@ def test_a_cursor_that_only_rests_there_has_no_log_read(records: Records, tab: s
     shot = snapshot_of(parse(cib(primitive("web"), states=state(1) + state(2)).encode()), (FENCED,), when=WHEN)
     told = "\n".join(DetailRequest(shot, fencing_rows(shot.board)[0], "n1", tab=tab, records=records).answer())
     assert "peer is no longer part of the cluster" in told and "fencing took" not in told
+
+
+@pytest.mark.parametrize(
+    ("reason", "age", "is_mentioned"), [("returned", 60, True), ("returned", 7200, False), ("expired", 60, False)]
+)
+def test_why_node_mentions_a_recent_return_from_a_hold(
+    tmp_path: Path, reason: str, age: int, is_mentioned: bool
+) -> None:
+    when = int(time.time()) - age
+    stamp = time.strftime("%Y-%m-%d %H:%M:%S,000", time.localtime(when))
+    (tmp_path / "n2").mkdir()
+    (tmp_path / "n2" / "hashell.log").write_text(
+        f"{stamp} n2 crmd[5] NOTICE: text | event=fencing.hold-ended node=n1 reason={reason}\n"
+    )
+    root = parse(cib(primitive("web"), states=state(1, ran("web")) + state(2)))
+    root.find("status/node_state").set("in_ccm", str(when))
+    answers = explain_node(root, "n1", records=stored_records(tmp_path)).answers
+    assert any(answer.question == "fencing-hold" for answer in answers) == is_mentioned

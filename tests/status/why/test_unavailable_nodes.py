@@ -43,11 +43,12 @@ def explain_web(*, online: bool = False, **daemon_state: object) -> str:
     return "\n".join(explain(parse(text), "web", **daemon_state))
 
 
-def test_postponed_fencing_is_not_reported_as_in_progress() -> None:
-    text = explain_web(waits=[Wait(WaitReason.REBOOT, Expiry.FENCE, 2, 10, ("n1",), resources=("web",))])
+@pytest.mark.parametrize("reason", [WaitReason.REBOOT, WaitReason.FENCING_HOLD])
+def test_postponed_fencing_is_not_reported_as_in_progress(reason: WaitReason) -> None:
+    text = explain_web(waits=[Wait(reason, Expiry.FENCE, 2, 10, ("n1",), resources=("web",))])
     assert "fenced in 10 s unless it rejoins" in text and "node fence n1" in text and "being fenced" not in text
     assert "recovery of web is postponed" in text and "web will move from n1 to n2 if n1 is fenced" in text
-    assert "being fenced" in explain_web(waits=[Wait(WaitReason.REBOOT, Expiry.FENCE, 2, 10, ("n3",))])
+    assert "being fenced" in explain_web(waits=[Wait(reason, Expiry.FENCE, 2, 10, ("n3",))])
 
 
 @pytest.mark.parametrize("online", [True, False])

@@ -12,6 +12,7 @@ from hashell.client.cluster_backend_interface import Cluster
 from hashell.client.cluster_selection import LiveSource
 from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import replace
+from hashell.model.dc_wait_reasons import Expiry, Wait, WaitReason
 from hashell.settings import NodeSettings
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.status_from_cib import build_board
@@ -146,3 +147,28 @@ async def test_a_frozen_fencer_holds_up_no_look(monkeypatch: pytest.MonkeyPatch)
         assert [one.target for one in (await shots.snapshot()).board.fencing] == ["node9"]
         frozen.frozen = True
         assert [one.target for one in (await shots.snapshot()).board.fencing] == ["node9"], "what it said last stays"
+
+
+async def test_node_loss_shows_the_hold_before_the_next_regular_poll(monkeypatch: pytest.MonkeyPatch) -> None:
+    hold, polled, changed = (
+        Wait(WaitReason.FENCING_HOLD, Expiry.FENCE, 1, 5, ("node3",)),
+        asyncio.Event(),
+        asyncio.Event(),
+    )
+
+    async def read_waits(_source: LiveSource) -> tuple[Wait, ...]:
+        waits = (hold,) if polled.is_set() else ()
+        polled.set()
+        return waits
+
+    for name, value in (("RING_SECONDS", 600), ("SIDE_SECONDS", 600), ("read_waits", read_waits)):
+        monkeypatch.setattr(monitored_clusters, name, value)
+    source = LiveSource(NodeSettings(ipc_prefix=f"s{uuid.uuid4().hex[:6]}-"))
+    shots = LiveSnapshotSource(FailingFencer(source, unclean()), source)
+    shots.on_change(changed.set)
+    async with asyncio.timeout(60):
+        await polled.wait()
+        while (await shots.snapshot()).board.waits != (hold,):
+            await changed.wait()
+            changed.clear()
+    await shots.close()

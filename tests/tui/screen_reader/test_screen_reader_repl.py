@@ -322,3 +322,10 @@ async def test_the_log_as_a_script_takes_back_nothing_else(tmp_path: Path, monke
         monitor.lines.put_nowait("log")
         assert "rolled back" in await ear.until("# hashell resource stop db")
         await ear.until("# hashell configure rollback")
+
+
+def test_countdown_is_read_once_and_its_expiry_solves_nothing() -> None:
+    held = Problem("fenced in 5 s", "node fence n1", "; {}", "node", "n1", "n1", has_countdown=True)
+    expired = Problem("waiting to be fenced", "node clearstate n1", "; {}", "node", "n1", "n1")
+    assert not [*changed_lines([held], [replace(held, what="fenced in 4 s")])]
+    assert len([*changed_lines([held], [expired])]) == len([*changed_lines([held], [])]) == 1

@@ -58,8 +58,9 @@ def _find_earlier_failover(loss: Loss, found: Records, names: Names) -> str:
             break
         if other.when < loss.when and set(other.nodes) & set(loss.nodes) and other.taken_over():
             as_it_was = find_losses(found.lines(), _names_at(other, found, names))
-            if up := next((one.taken_over() for one in as_it_was if one.when == other.when), None):
-                return up[0].about
+            up = next((one.taken_over() for one in as_it_was if one.when == other.when), [])
+            if moved := [step.about for step in up if step.who not in other.nodes]:
+                return moved[0]
     return ""
 
 

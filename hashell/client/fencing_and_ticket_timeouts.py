@@ -9,7 +9,7 @@ import subprocess
 from pathlib import Path
 
 from hashell.lightclass import dataclass
-from hashell.model.node_loss_timeouts import CMAP_KEYS, RingTiming
+from hashell.model.node_loss_timeouts import CMAP_KEYS, TWO_NODE_KEY, RingTiming, is_two_node
 from hashell.model.split_brain_timeout_checks import (
     DrbdResource,
     NodeTiming,
@@ -26,7 +26,6 @@ from hashell.stack.wire.corosync.ipc_clients import CmapClient, CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
 
 BOOTH = Path("/etc/booth")
-_TWO_NODE = "quorum.two_node"
 _TIMEOUT = 10.0
 DRBDADM_PATH = "/usr/sbin:/sbin:/usr/local/sbin"
 #: The timeout options of crm-fence-peer.sh and crm-fence-peer.9.sh, with their defaults in seconds.
@@ -49,7 +48,7 @@ async def check_timing(node: NodeSettings, settings: TimingSettings) -> TimingRe
     unreadable: list[str] = []
     values = await _read_cmap(node, unreadable)
     ring = RingTiming.from_cmap(values)
-    two_node = values.get(_TWO_NODE) == 1 and not ring.quorum_device
+    two_node = is_two_node(values)
     if node.embedded:
         return TimingReport(find_hazards(settings, NodeTiming(ring, two_node)), unreadable)
     disks = {}
@@ -73,7 +72,7 @@ async def _read_cmap(node: NodeSettings, unreadable: list[str]) -> dict[str, obj
     try:
         async with asyncio.timeout(_TIMEOUT):
             await cmap.connect()
-            return {key: await cmap.get(key) for key in (*CMAP_KEYS, _TWO_NODE)}
+            return {key: await cmap.get(key) for key in (*CMAP_KEYS, TWO_NODE_KEY)}
     except (IpcError, CorosyncError, TimeoutError):
         unreadable.append("the token timeout")
         return {}

@@ -30,11 +30,17 @@ SLEWED_RATE = 0.9
 TOKEN_KEY, CONSENSUS_KEY = "runtime.config.totem.token", "runtime.config.totem.consensus"
 _HOLD_KEY, _DEVICE_KEY = "runtime.config.totem.hold", "quorum.device.model"
 _DEVICE_TIMEOUTS_MS = (("quorum.device.timeout", 10_000), ("quorum.device.sync_timeout", 30_000))
+TWO_NODE_KEY = "quorum.two_node"
 #: The cmap keys that `RingTiming.from_cmap` reads. Corosync and the bundled ring both publish them.
 CMAP_KEYS = (TOKEN_KEY, CONSENSUS_KEY, _HOLD_KEY, _DEVICE_KEY, *(key for key, _ in _DEVICE_TIMEOUTS_MS))
 
 _GRACE_PARTS = 6
 _LEAST_GRACE, _GRACE_PER_NODE = 0.030, 0.002
+
+
+def is_two_node(values: Mapping[str, object]) -> bool:
+    """Return whether cmap values show a two-node cluster in which both sides of a split keep quorum."""
+    return values.get(TWO_NODE_KEY) == 1 and not values.get(_DEVICE_KEY)
 
 
 def allows_early_exclusion(token: float, consensus: float) -> bool:

@@ -19,8 +19,11 @@ from hashell.model.fencing_lease_policy.states_requiring_fencing import (
     uses_unfencing,
 )
 from hashell.model.fencing_lease_policy.unclean_nodes import any_failure_fences, find_possibly_unclean, is_member
+from hashell.model.node_loss_timeouts import compute_fencing_hold, compute_self_fencing_wait
+from hashell.model.options.self_fencing import read_watchdog_option_ms
 from hashell.model.query import CibQuery
-from hashell.model.query.fencing import find_fence_primitives, is_fencing_enabled
+from hashell.model.query.fencing import WATCHDOG_AGENT, find_fence_devices, find_fence_primitives, is_fencing_enabled
+from hashell.model.quorum_loss_tolerance import read_hold_tolerance
 from hashell.model.values.scalars import integer
 from hashell.status.membership.suspended_leases import SuspendedLease, list_suspended_leases
 
@@ -74,6 +77,7 @@ class Takeover:
     untimed: tuple[str, ...] = ()  # servers whose start time has not been measured yet
     suspended: SuspendedLease | None = None  # a node whose lack of a lease delays the failover
     is_delay_certain: bool = True  # False if it does so only when it becomes the DC
+    tolerance: float = 0.0  # `dropout-tolerance` in seconds, if it can delay fencing
 
     def text(self, lease: LeaseView) -> str:
         """Describe what happens to the resource when its node is lost, and how to change that."""
@@ -81,7 +85,7 @@ class Takeover:
             return "stays down when its node is lost: the cluster would lose quorum until a node returns"
         if lease.held and self.covered:
             if self.suspended:
-                return self._describe_suspension(self.suspended)
+                return self._describe_suspension(self.suspended, self._describe_fencing(lease))
             if not lease.seconds:  # the queried node has no lease, so the duration is unknown
                 return "fails over before fencing when its node is lost (lease)"
             seconds = lease.seconds + _DISPATCH_SECONDS + self.starts
@@ -97,18 +101,21 @@ class Takeover:
                 _BECAUSE[self.obstacle.why].format(**names),
                 _REMEDIES.get(self.obstacle.why, "").format(**names),
             ]
-        return f"waits for {self._describe_fencing()} when its node is lost, {'; '.join(filter(None, reasons))}"
+        return f"waits for {self._describe_fencing(lease)} when its node is lost, {'; '.join(filter(None, reasons))}"
 
-    def _describe_fencing(self) -> str:
-        return f"fencing by {self.device}" if self.device else "fencing"
+    def _describe_fencing(self, lease: LeaseView) -> str:
+        fencing = f"fencing by {self.device}" if self.device else "fencing"
+        if lease.ring is not None and compute_fencing_hold(lease.ring, self.tolerance):
+            return f"up to {self.tolerance:g} s (dropout-tolerance) and then for {fencing}"
+        return fencing
 
-    def _describe_suspension(self, lease: SuspendedLease) -> str:
+    def _describe_suspension(self, lease: SuspendedLease, fencing: str) -> str:
         if self.is_delay_certain:
             verb, node = "waits", f"the DC {lease.node}" if lease.is_dc else lease.node
         else:
             verb, node = "may wait", f"{lease.node} may become the DC and"
         return (
-            f"{verb} for {self._describe_fencing()} when its node is lost, because {node} has no lease: "
+            f"{verb} for {fencing} when its node is lost, because {node} has no lease: "
             f"{lease.reason}; `{lease.command}` changes that"
         )
 
@@ -135,6 +142,7 @@ def takeovers(cib: _Element, expired: Collection[int] = ()) -> dict[str, Takeove
     coverage = coverage_of(cib)
     devices = [each.get("id", "") for each in find_fence_primitives(query)]
     device = devices[0] if len(devices) == 1 else ""
+    tolerance = _read_delaying_tolerance(query)
     took = _start_times(cib) if coverage.covered else {}
     obstacles = coverage.waiting | _find_runtime_obstacles(cib, coverage, expired)
     suspended = list_suspended_leases(cib)
@@ -151,9 +159,18 @@ def takeovers(cib: _Element, expired: Collection[int] = ()) -> dict[str, Takeove
             servers, untimed = sum(took.get(id, 0.0) for id in serving), tuple(id for id in serving if id not in took)
             starts = sum(took.get(id, 0.0) for id in ids)
             found[top.get("id", "")] = Takeover(
-                top.get("id", ""), covered, device, waiting, starts, servers, untimed, *delay
+                top.get("id", ""), covered, device, waiting, starts, servers, untimed, *delay, tolerance
             )
     return found
+
+
+def _read_delaying_tolerance(query: CibQuery) -> float:
+    """Return `dropout-tolerance` in seconds, or 0 if there is no hold or the wait for a watchdog outlasts it."""
+    tolerance = read_hold_tolerance(query)
+    if any(device.agent != WATCHDOG_AGENT for device in find_fence_devices(query)):
+        return tolerance
+    option = read_watchdog_option_ms(query.options().sources()) / 1000
+    return tolerance if tolerance > compute_self_fencing_wait(option, 0, 0) else 0.0
 
 
 def _find_runtime_obstacles(cib: _Element, coverage: Coverage, expired: Collection[int]) -> dict[str, Obstacle]:

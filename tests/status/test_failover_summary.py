@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 from lxml import etree
 
+from hashell.model.node_loss_timeouts import RingTiming
 from hashell.status.crm_mon.cluster_state_for_report import facts_of
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.status_from_daemons import DaemonState
@@ -161,3 +162,19 @@ def test_nothing_is_promised_of_a_service_that_no_other_node_can_run() -> None:
 def test_nor_in_maintenance() -> None:
     said = explain(cib(f"{ALL}\nproperty maintenance-mode=true", HERE, STARTED), "web", lease=LEASE)
     assert "site is not started elsewhere" in "\n".join(said)
+
+
+@pytest.mark.parametrize(
+    ("text", "ring", "is_held"),
+    [
+        (ALL, RingTiming(0.3, 0.36), True),
+        (ALL, RingTiming(5, 6), False),
+        (ALL, None, False),
+        (f"{ALL}\nproperty no-quorum-policy=ignore", RingTiming(0.3, 0.36), False),
+        (f"{DISK}\n{DB}\ngroup data disk db\nproperty stonith-watchdog-timeout=10s", RingTiming(0.3, 0.36), False),
+    ],
+    ids=["short token", "long token", "two nodes", "quorum ignored", "watchdog"],
+)
+def test_prediction_includes_a_hold_that_delays_fencing(text: str, ring: RingTiming | None, is_held: bool) -> None:
+    takeover = takeovers(cib(f"{text}\nproperty dropout-tolerance=7s", HERE))["data"]
+    assert ("7 s" in takeover.text(replace(LEASE, ring=ring))) == is_held

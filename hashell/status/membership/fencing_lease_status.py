@@ -11,6 +11,7 @@ from hashell.lightclass import dataclass, replace
 from hashell.model.fencing_lease_policy.required_settings import find_forbidding_option
 from hashell.model.fencing_lease_policy.suspension_during_maintenance import Suspensions
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
+from hashell.model.node_loss_timeouts import CMAP_KEYS, TWO_NODE_KEY, RingTiming, is_two_node
 from hashell.model.query import CibQuery
 from hashell.model.query.dlm import uses_dlm
 from hashell.model.query.fencing import has_fencing_method
@@ -61,7 +62,8 @@ class LeaseView:
     silent: frozenset[int] = frozenset()  # the ids of lost nodes whose leases have expired
     spare: bool = True  # the cluster keeps quorum after another node failure, or ignores quorum
     doubles: tuple[tuple[int, str], ...] = ()  # (node id, address) for addresses also present on another node
-    stale: tuple[str, ...] = ()  # local addresses that stay blocked until their resource restarts
+    stale: tuple[str, ...] = ()  # local addresses that stay blocked until they resume or restart
+    ring: RingTiming | None = None  # for predicting a fencing hold; None if unknown, or without a third vote
 
     @property
     def held(self) -> bool:
@@ -183,9 +185,11 @@ async def expected_lease(source: Source | None) -> LeaseView | None:
         return None
     try:
         async with asyncio.timeout(RING_QUERY_TIMEOUT):
-            return replace(lease, spare=(await quorum(source.settings)).survives_node_loss)
+            lease = replace(lease, spare=(await quorum(source.settings)).survives_node_loss)
+            values = await read_map(source.settings, (*CMAP_KEYS, TWO_NODE_KEY))
     except _FAILURES:
         return lease
+    return lease if is_two_node(values) else replace(lease, ring=RingTiming.from_cmap(values))
 
 
 async def read_expired_leases(source: Source | None, cib: _Element) -> frozenset[int]:

@@ -101,7 +101,12 @@ _OF_DAEMONS = (
     _option("shutdown-escalation", "interval", "20min", "how long a graceful shutdown may take before it is forced"),
     _option("join-integration-timeout", "interval", "3min", "timeout for the integration phase of a join"),
     _option("join-finalization-timeout", "interval", "30min", "timeout for the finalization phase of a join"),
-    _option("dropout-tolerance", "interval", "6s", "how long resources keep running after quorum is lost; 0 disables"),
+    _option(
+        "dropout-tolerance",
+        "interval",
+        "6s",
+        "how long a lost node may be away before it is fenced, and resources may run without quorum; 0 disables",
+    ),
     _option("transition-delay", "interval", "0s", "delay before each transition"),
     _option("stonith-max-attempts", "score", "10", "fencing failures after which immediate retries stop"),
     Option(

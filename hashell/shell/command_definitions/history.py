@@ -116,7 +116,8 @@ def _logs() -> tuple[Command, ...]:
                 "failover [NODE|RESOURCE] [--output-as=text|json|xml]\n\nShows the latest node loss, or the latest "
                 "that affected NODE or RESOURCE, from the node's last\nmessage until its resources ran elsewhere. "
                 "Each bar starts at the previous step of the same node or\nof the membership. Use `limit` to select "
-                "an earlier failover.",
+                "an earlier failover. If the DC held the node's fencing\n(`dropout-tolerance`), the timeline shows for "
+                "how long, and whether the node returned in time.",
                 forms=True, tells=True, example="source report\nfailover", crmsh="new"),
         Command("exclude", "history_logs:exclude", "hide log lines that match a regular expression",
                 (Argument("RE|clear", "", ("clear",), optional=True),), "exclude [RE|clear]",

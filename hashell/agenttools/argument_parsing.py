@@ -16,6 +16,11 @@ from hashell.model.values.durations import milliseconds
 PACEMAKER_VERSION = "3.0.0"
 #: These were released with abbreviated options. In the others, an unsupported option could be the prefix of another.
 _ABBREVIATING = ("attrd_updater", "crm_attribute", "crm_master", "crm_mon", "crm_node", "crm_ticket")
+#: Pacemaker's and Corosync's versions of these ignore positional arguments, such as an agent's empty "$variable".
+_IGNORING_POSITIONALS = (
+    "attrd_updater", "corosync-quorumtool", "crm_attribute", "crm_diff", "crm_master", "crm_mon", "crm_node",
+    "crm_ticket", "crmadmin", "stonith_admin",
+)  # fmt: skip
 
 
 class _SelectCommand(argparse.Action):
@@ -49,10 +54,12 @@ class Options(argparse.ArgumentParser):
             if replace_invalid_xml(word) != word:
                 self.error(f"{word.partition('=')[0]!a} has control characters or invalid UTF-8")
         given, unknown = self.parse_known_args(joined)
+        if self.prog in _IGNORING_POSITIONALS:
+            unknown = [word for word in unknown if word.startswith("-") and word != "--"]
         if unknown:
             alternative = self._alternatives.get(unknown[0].partition("=")[0])
             advice = f" (see `hashell help {alternative}`)" if alternative else ""
-            self.error(f"hashell's {self.prog} does not support {unknown[0]}{advice}")
+            self.error(f"hashell's {self.prog} does not support {unknown[0] or 'an empty argument'}{advice}")
         return given
 
     def _join_values(self, words: Iterable[str]) -> Iterator[str]:

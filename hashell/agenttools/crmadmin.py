@@ -30,6 +30,7 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
         "--nodes",
         nargs="?",
         const="all",
+        type=lambda kind: kind or "all",
         choices=kinds,
         help="list the nodes in the CIB, optionally only those of one type",
     )

@@ -153,3 +153,27 @@ def test_cluster_options_are_listed_with_their_defaults(run: Run) -> None:
     entries = run("crm_attribute --list-options=cluster")[1].split("\n\n")
     policy = next(entry for entry in entries if entry.startswith("  * no-quorum-policy:"))
     assert "freeze" in policy and 'default: "stop"' in policy
+
+
+def test_promotion_score_is_set_and_read_as_saphanasr_does(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("OCF_RESOURCE_INSTANCE", "hana")
+    assert run('crm_attribute "" "" -N alpha -v 150 --promotion')[0] == 0
+    assert run('crm_attribute "" "" -N alpha -G -q --promotion')[:2] == (0, "150\n")
+
+
+@pytest.mark.parametrize("extra", ['""', '"" ""', "word", "--"])
+@pytest.mark.parametrize("call", ["crm_attribute -n owner -d nobody", "crm_mon -1 --include none,nodes", "crmadmin -N"])
+def test_positional_arguments_change_nothing(run: Run, call: str, extra: str) -> None:
+    expected = run(call)
+    assert expected[0] == 0 and run(f"{call} -V {extra}") == expected
+
+
+def test_empty_option_values_are_kept(run: Run) -> None:
+    assert run('crm_attribute "" -n owner -v "" ""')[0] == 0
+    assert run("crm_attribute -n owner -q")[:2] == (0, "\n")
+    assert run('crmadmin -N ""') == run("crmadmin -N")
+
+
+@pytest.mark.parametrize("call", ['crm_attribute "" -n a --nonsense', 'crm_resource --cleanup ""', "cibadmin -Q word"])
+def test_arguments_that_pacemaker_rejects_are_usage_errors(run: Run, call: str) -> None:
+    assert run(call)[0] == 64

@@ -45,9 +45,18 @@ def daemon_environment(settings: NodeSettings, inherited: Mapping[str, str], pyt
         env["HASHELL_EMBEDDED"] = "1"
         env["HA_VARRUN"] = str(settings.agent_dir)  # instead of /run, which is root's and shared by all nodes
     env.update(_tools(settings, env.get("PATH") or DEFAULT_PATH))
-    if not (settings.ocf_root / "lib/heartbeat/ocf-shellfuncs").exists():
-        env.setdefault("OCF_FUNCTIONS_DIR", str(SHELL_FUNCTIONS))
-    return env
+    return _bundled_fallbacks(settings.ocf_root) | env
+
+
+def _bundled_fallbacks(ocf_root: Path) -> dict[str, str]:
+    """Return the variables that point agents to the bundled tools and shell functions, if the usual ones are missing.
+
+    This is checked again for each action, because their packages can be removed while the daemon runs.
+    """
+    fallbacks = {} if is_real_tool("attrd_updater") else {"HA_SBIN_DIR": str(TOOLS)}
+    if not (ocf_root / "lib/heartbeat/ocf-shellfuncs").exists():
+        fallbacks["OCF_FUNCTIONS_DIR"] = str(SHELL_FUNCTIONS)
+    return fallbacks
 
 
 def tools_socket(settings: NodeSettings) -> Path:
@@ -74,7 +83,7 @@ def ocf_environment(base: Mapping[str, str], job: AgentJob, ocf_root: str) -> di
 
     A parameter is truncated at its first NUL, as in Pacemaker, because the environment cannot hold one.
     """
-    env = dict(base)
+    env = {**_bundled_fallbacks(Path(ocf_root)), **base}
     env.update(
         {
             "OCF_RA_VERSION_MAJOR": "1",

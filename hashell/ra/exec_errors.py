@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+import os
 from pathlib import Path
 
 
@@ -14,9 +15,12 @@ def explain_exec_error(path: Path, error: OSError) -> tuple[str, str]:
         interpreter = _interpreter(path)
         if interpreter.endswith("\r"):
             return f"{path} has Windows line endings", f"sed -i 's/\\r$//' {path}"
-        if interpreter:
+        if interpreter and not os.path.exists(interpreter):
             return f"its interpreter {interpreter} does not exist", f"correct the first line of {path}"
-        return "it does not exist any more", ""
+        if not os.path.exists(path):
+            return "it does not exist any more", ""
+        missing = error.filename if error.filename and not os.path.exists(error.filename) else "a file that it needs"
+        return f"{path} cannot be started: {missing} does not exist", ""
     if error.errno == errno.ENOEXEC:
         return f"{path} has no interpreter line ({error.strerror})", "begin it with a line such as #!/bin/sh"
     return f"{path} cannot be started: {error.strerror}", ""

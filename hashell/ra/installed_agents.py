@@ -33,13 +33,13 @@ if TYPE_CHECKING:
     from hashell.ra.orphaned_processes import AgentRecord
 
 
-def agent_working_directory(settings: NodeSettings) -> Path:
-    """Return the working directory for agents: the core dump directory if it exists, else `/`.
+def agent_working_directory(_settings: NodeSettings) -> Path:
+    """Return the working directory for all agents, which is `/`.
 
-    See docs/reference/daemons.md 6.2.
+    Pacemaker uses /var/lib/pacemaker/cores, but that directory disappears with Pacemaker's packages. No agent could be
+    started after that, not even to stop a resource or to fence a node.
     """
-    cores = settings.state_dir / "cores"
-    return cores if cores.is_dir() else Path("/")
+    return Path("/")
 
 
 def standard_classes(

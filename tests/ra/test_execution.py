@@ -17,6 +17,7 @@ from hashell.model.operation import OperationResult
 from hashell.ra import subprocess_runner
 from hashell.ra.agent_data_types import AgentId, AgentJob
 from hashell.ra.agent_exit_status import exit_reason
+from hashell.ra.exec_errors import explain_exec_error
 from hashell.ra.installed_agents import AgentRegistry
 from hashell.ra.subprocess_runner import LimitedText
 from hashell.settings import NodeSettings
@@ -250,3 +251,25 @@ def test_limited_text_keeps_both_ends() -> None:
     for part in (b"abc", b"defghij", b"klmnop"):
         text.feed(part)
     assert text.text().startswith("abcde\n[") and text.text().endswith("\nlmnop") and text.dropped == 6
+
+
+async def test_agents_run_after_pacemakers_directories_are_removed(settings: NodeSettings) -> None:
+    cores = settings.state_dir / "cores"
+    cores.mkdir(parents=True)
+    agents = AgentRegistry.of(settings)
+    cores.rmdir()
+    settings.state_dir.rmdir()
+    for action in ("start", "monitor", "stop"):
+        result = await agents.run(AgentJob(AgentId("ocf", "pacemaker", "Dummy"), "r1", action, 20.0))
+        assert (result.rc, result.status) == (0, ExecStatus.DONE)
+    assert await agents.metadata(AgentId("stonith", "", "fence_embedded"))
+
+
+def test_an_existing_interpreter_is_not_blamed(tmp_path: Path) -> None:
+    agent, folder = tmp_path / "agent", tmp_path / "removed"
+    agent.write_text("#!/bin/sh\n")
+    agent.chmod(0o755)
+    with pytest.raises(FileNotFoundError) as error:
+        subprocess.run([agent], cwd=folder, check=False)
+    problem, _ = explain_exec_error(agent, error.value)
+    assert str(folder) in problem and "/bin/sh" not in problem

@@ -165,12 +165,16 @@ class _Applier:
     # -- nodes and sets ------------------------------------------------------------------------------------
 
     def _node(self, statement: Statement, element: Element) -> Element:
-        old = self.config.find_node(element.get("uname", ""), element.get("id", ""))
-        if old is not None and element.get("id") and old.get("id") != element.get("id"):
+        name, ident = element.get("uname", ""), element.get("id", "")
+        old = self.config.find_node(name)
+        if old is None:
+            self._refuse_renaming(statement, name, ident or name)  # the id defaults to the name
+            old = self.config.find_node("", ident)
+        elif ident and old.get("id") != ident:
             raise statement_error(
                 statement,
-                f"node {element.get('uname')} already exists with the id {old.get('id')}",
-                f"write node {old.get('id')}: {element.get('uname')}",
+                f"node {name} already exists with the id {old.get('id')}",
+                f"write node {old.get('id')}: {name}",
             )
         if old is None:
             assign(element, self.store)
@@ -189,6 +193,24 @@ class _Applier:
         assign(element, self.store, old)
         substitute(old, element)
         return element
+
+    def _refuse_renaming(self, statement: Statement, name: str, ident: str) -> None:
+        """Raise HashellError if a `node` statement uses the id of a node that has another name.
+
+        The daemons address a node by the name that Corosync gives it, so no action would reach a renamed node. Only an
+        editor may change a name, and only if the CIB has no status for that node.
+        """
+        holders = self.config.root.findall("status/node_state")
+        if self.mode is not Mode.EDIT:
+            holders += self.config.section("nodes").findall("node")
+        for holder in holders:
+            if holder.get("id") == ident and (owner := holder.get("uname")) and owner != name:
+                raise statement_error(
+                    statement,
+                    f"cannot give the id {ident} to node {name}: it belongs to node {owner}",
+                    f"write node {ident}: {owner} if you mean that node; remove the statement if it comes from "
+                    "another cluster",
+                )
 
     def _merge_set(self, owner: Element, incoming: Element) -> None:
         target = next((s for s in owner.findall(incoming.tag) if s.get("id-ref") is None), None)

@@ -130,7 +130,10 @@ def _validate(caller: Caller, workspace: Workspace, statements: Sequence[Stateme
     """
     refused, found = workspace.faults()
     places = {each.id: each.place for each in statements if each.id}
-    found = [each.copy_with(place=each.place or places.get(getattr(each, "owner", ""))) for each in found]
+    refused, found = (
+        [each.copy_with(place=each.place or places.get(getattr(each, "owner", ""))) for each in kind]
+        for kind in (refused, found)
+    )
     found = [*refused, *(map(downgrade_to_warning, found) if force else found)]
     if any(each.severity is Severity.ERROR for each in found):
         raise HashellError(

@@ -24,7 +24,7 @@ from hashell.model.cib.three_way_merge import MergeConflict, are_elements_equal,
 from hashell.model.cib.version import CibVersion
 from hashell.model.command_rewriting_in_hints import commands_in
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
-from hashell.model.secrets import has_secrets, redact_diff
+from hashell.model.secrets import has_masks, has_secrets, redact_diff
 
 if TYPE_CHECKING:
     from hashell.client.cluster_backend_interface import Cluster
@@ -314,14 +314,15 @@ class Workspace:
         return [_with_command(f, names) for f in refused], [_with_command(f, names) for f in found]
 
     def faults(self, everything: bool = False) -> tuple[list[Diagnostic], list[Diagnostic]]:
-        """Validate the working copy of the CIB, and return (schema errors, semantic and fencing problems).
+        """Validate the working copy of the CIB, and return (errors that nothing overrides, other problems).
 
-        By default, the semantic checks cover only changed objects. Nothing is checked if ACLs hide part of the CIB,
-        because the missing parts would cause false errors.
+        The former are schema errors and masked secrets. By default, the semantic checks cover only changed objects.
+        Only the masks are checked if ACLs hide part of the CIB, because the missing parts would cause false errors.
         """
+        masks = self._find_new_masks()
         if self._is_restricted_by_acls():
             self._note("ACLs hide part of the configuration from you, so only the cluster can validate it")
-            return [], []
+            return masks, []
         from hashell.authoring.duplicate_addresses import check_duplicate_addresses
         from hashell.authoring.fencing_warnings import check_fencing_loss
         from hashell.grammar.checks.missing_files_and_interfaces import check_files_exist, check_interfaces_exist
@@ -340,7 +341,19 @@ class Workspace:
             *check_duplicate_addresses(self.original, self.config),
             *check_fencing_loss(self.original, self.config),
         ]
-        return find_schema_errors(self.config), found
+        return [*find_schema_errors(self.config), *masks], [each for each in found if each not in masks]
+
+    def _find_new_masks(self) -> list[Diagnostic]:
+        """Return an error for each placeholder from redacted output that a commit would store in place of a secret."""
+        from hashell.grammar.checks.validation_before_commit import check_redacted_values
+
+        def find(config: Configuration) -> list[Diagnostic]:
+            return [error for element in config.objects() for error in check_redacted_values(config, element)]
+
+        if not has_masks(self.config.configuration):
+            return []
+        stored = find(self.original)
+        return [error for error in find(self.config) if error not in stored]
 
     def _new_findings_in_unchanged(self, found: Collection[Diagnostic]) -> list[Diagnostic]:
         """Return the validation problems that the pending changes cause in resources that were not edited.

@@ -219,7 +219,7 @@ def render_object(bare: Element, element: Element, style: Style, keyword: str) -
 
 def _redact(element: Element, style: Style) -> None:
     for pair in element.iterfind(".//nvpair[@value]"):
-        if style.hides(pair.get("name", "")):
+        if style.hides(pair.get("name", ""), pair.get("value", "")):
             pair.set("value", HIDDEN)
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 
 from lxml import etree
 
@@ -161,3 +162,11 @@ def keyword_of_xml(element: etree._Element, keyword: str) -> str:
     if element.tag != "meta_attributes":
         return keyword
     return "op_defaults" if element.xpath(".//op_expression") else "rsc_defaults"
+
+
+def iter_own_elements(element: etree._Element) -> Iterator[etree._Element]:
+    """Yield a configuration object's XML element and its descendants, skipping member resources."""
+    yield element
+    for child in element.iterchildren(etree.Element):
+        if child.tag not in RESOURCES:
+            yield from child.iter(etree.Element)

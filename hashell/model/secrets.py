@@ -44,6 +44,11 @@ def has_secrets(cib: _Element) -> bool:
     return cib.find(f"configuration//nvpair[@value='{PLACEHOLDER}']") is not None
 
 
+def has_masks(element: _Element) -> bool:
+    """Return whether any XML attribute in an element or below it contains the redaction placeholder."""
+    return bool(element.xpath("boolean(.//@*[contains(., $mask)])", mask=HIDDEN))
+
+
 def redact_secret_argument(line: str, *, keep_length: bool = False) -> str:
     """Return a command line with the value of `resource secret … set` redacted."""
     found = re.search(_SET_COMMAND, line)
@@ -59,7 +64,8 @@ def has_secret_argument(line: str) -> bool:
 
 def redact_pair_value(pair: _Element) -> str:
     """Return an nvpair's value for display, with secrets redacted."""
-    return HIDDEN if is_secret(pair.get("name", "")) else redact_url_password(pair.get("value", ""))
+    value = pair.get("value", "")
+    return HIDDEN if value != PLACEHOLDER and is_secret(pair.get("name", "")) else redact_url_password(value)
 
 
 def redact_url_password(value: str) -> str:
@@ -73,7 +79,11 @@ def redact_url_password(value: str) -> str:
 
 def is_redacted_value(name: str, value: str) -> bool:
     """Return whether a value contains the redaction placeholder instead of the real secret."""
-    return f":{HIDDEN}@" in value or (value == HIDDEN and is_secret(name))
+    if HIDDEN not in value:
+        return False
+    if value == HIDDEN:
+        return is_secret(name)
+    return f":{HIDDEN}@" in value or redact_configuration(value.replace(HIDDEN, "x")) == value
 
 
 def redact_configuration(configuration: str) -> str:
@@ -135,6 +145,8 @@ def redact_diff(lines: Iterable[str], *texts: str) -> list[str]:
 
 def _replace_with_placeholder(found: regular_expressions.Match) -> str:
     before, value, after = (part or "" for part in found.groups())
+    if value == PLACEHOLDER:
+        return f"{before}{value}{after}"
     return f"{before}{HIDDEN}{chr(10) * value.count(chr(10))}{after}"
 
 

@@ -154,7 +154,7 @@ def test_a_concurrent_change_is_planned_again(site: api.Cluster, monkeypatch: py
         "cluster run 'touch ran'",
         "group web disk www",
         "primitive x ocf:pacemaker:Dummy params nosuch=1",
-        WEB.replace("hunter2", "******"),
+        WEB + "primitive new ocf:pacemaker:Dummy params passwd=******",
         WEB + "tag t nosuch",
         {"a": WEB, "b": "location home web 5: node2"},
         {"a": WEB, "b": "property stonith-enabled=true"},
@@ -205,3 +205,26 @@ def test_a_member_that_overrides_the_file_causes_a_warning(site: api.Cluster) ->
     site.start("disk")
     (warning,) = site.plan(WEB.replace("disk www", "disk www meta target-role=Stopped")).diagnostics
     assert "disk" in warning.text and "target-role=Started" in warning.text
+
+
+@pytest.mark.parametrize("text", ["node 1: stage1\nnode 2: stage2", "node 1: NODE1", "node 1: node2\nnode 2: node1"])
+def test_a_file_never_renames_a_node(site: api.Cluster, cib_file: Path, text: str) -> None:
+    before = cib_file.read_bytes()
+    with pytest.raises(api.HashellError) as error:
+        site.apply(WEB + text, prune=True, force=True, allow=api.DISRUPTIONS)
+    assert error.value.exit_code == 65 and cib_file.read_bytes() == before
+
+
+def test_the_masked_configuration_is_in_sync(site: api.Cluster, cib_file: Path) -> None:
+    site.apply(
+        WEB
+        + """primitive db ocf:pacemaker:Dummy params fake="db://web:Hush1@db1" passwd=lrm://
+        primitive two ocf:pacemaker:Dummy params 2: passwd=Hush2 params 1: passwd=Hush3 fake="-o password=Hush4"
+        alert mail /bin/true attributes api_key=Hush5 to "smtp://me:Hush6@mail"
+        node node1 attributes bmc_password=Hush7""",
+        force=True,
+    )
+    text = site.configuration().text
+    assert "Hush" not in text and not site.plan(text).changed
+    assert list_changes(site.apply(text.replace("fake=1", "fake=2"), allow=api.DISRUPTIONS)) == {"update www"}
+    assert "hunter2" in cib_file.read_text() and "******" not in cib_file.read_text()

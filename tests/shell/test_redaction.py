@@ -43,3 +43,81 @@ def test_param_set_does_not_echo_passwords(hashell: Hashell, name: str, value: s
 def test_redaction_does_not_hide_that_an_object_changed() -> None:
     old, new = (configured(f"primitive db Dummy params passwd={value}") for value in ("old", "new"))
     assert changed_statements(new, old) == ["db"]
+
+
+PASSWORDS = """property stonith-enabled=false
+primitive stashed ocf:pacemaker:Dummy params passwd=lrm://
+primitive plain ocf:pacemaker:Dummy params passwd=Hush fake=1
+"""
+
+
+@pytest.fixture
+def export(hashell: Hashell) -> str:
+    """The output of `configure show` for resources with passwords."""
+    Path("passwords.crm").write_text(PASSWORDS)
+    assert hashell("apply", "passwords.crm").code == 0
+    return hashell("configure", "show").out
+
+
+def test_a_stashed_secret_is_shown_as_its_placeholder(export: str) -> None:
+    assert "lrm://" in export and "Hush" not in export
+
+
+def test_an_export_is_in_sync(hashell: Hashell, export: str) -> None:
+    masked_by_old_release = export.replace("lrm://", "******")
+    for text in (export, masked_by_old_release, hashell("configure", "show", "obscure:fake").out):
+        Path("export.crm").write_text(text)
+        assert hashell("apply", "--check", "export.crm").code == 0
+
+
+@pytest.mark.parametrize(
+    "command", ["apply --force", *(f"-F configure load {method}" for method in ("update", "replace", "push"))]
+)
+def test_a_mask_keeps_the_stored_value(hashell: Hashell, cib_file: Path, export: str, command: str) -> None:
+    Path("export.crm").write_text(export.replace("fake=1", "fake=2"))
+    assert hashell(*command.split(), "export.crm").code == 0
+    values = [hashell("resource", "param", "plain", "show", name).out for name in ("passwd", "fake")]
+    assert values == ["Hush\n", "2\n"] and "******" not in cib_file.read_text()
+
+
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "primitive new ocf:pacemaker:Dummy params passwd=******",
+        "primitive plain ocf:pacemaker:Dummy params fake=db://web:******@db1",
+        'primitive plain ocf:pacemaker:Dummy params fake="-o password=******"',
+        "alert mail /bin/true to smtp://me:******@mail",
+    ],
+)
+@pytest.mark.parametrize("command", ["apply --force", "-F configure load update"])
+@pytest.mark.usefixtures("export")
+def test_a_mask_without_a_stored_value_is_refused(
+    hashell: Hashell, cib_file: Path, statement: str, command: str
+) -> None:
+    before = cib_file.read_bytes()
+    Path("new.crm").write_text(statement)
+    assert hashell("options", "set", "core.check_frequency", "never").code == 0
+    assert hashell(*command.split(), "new.crm").code != 0 and cib_file.read_bytes() == before
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "configure set plain.passwd ******",
+        "resource param plain set passwd ******",
+        "resource meta plain set passwd ******",
+        "node attribute node1 set password ******",
+        "configure property my_password=******",
+    ],
+)
+@pytest.mark.usefixtures("export")
+def test_no_command_stores_a_mask(hashell: Hashell, cib_file: Path, command: str) -> None:
+    assert hashell("-F", *command.split()).code != 0 and "******" not in cib_file.read_text()
+
+
+@pytest.mark.usefixtures("export")
+def test_a_mask_that_is_already_stored_blocks_no_other_change(hashell: Hashell, cib_file: Path) -> None:
+    cib_file.write_text(cib_file.read_text().replace("Hush", "******"))
+    assert hashell("configure", "primitive", "other", "ocf:pacemaker:Dummy").code == 0
+    assert hashell("-F", "configure", "set", "plain.fake", "2").code == 0
+    assert hashell("configure", "verify").code != 0

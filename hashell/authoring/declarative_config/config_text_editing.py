@@ -14,9 +14,10 @@ from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.edit.deletion_and_renaming import keep_order
 from hashell.grammar.edit.legacy_syntax_conversion import preserve_stored
 from hashell.grammar.edit.statements_to_cib import Mode, apply_statements
-from hashell.grammar.editable_cib import Cib, object_id
+from hashell.grammar.editable_cib import Cib, object_error, object_id
 from hashell.grammar.syntax_tree import CONTAINERS, PROPERTY_LIKE, Statement
 from hashell.model.cib.three_way_merge import are_elements_equal
+from hashell.model.secrets import HIDDEN
 
 
 def render_editable(config: Configuration) -> str:
@@ -62,10 +63,13 @@ def apply_edited(config: Configuration, original: str, statements: Sequence[Stat
             seen.add(key)
         apply_statements(config, replacing.values(), Mode.EDIT, previous=before)
         apply_statements(config, adding, Mode.UPDATE)
+        if unknown := restore_secrets(config, before):
+            owner_id, name = unknown[0]
+            raise object_error(
+                f"{owner_id}: cannot determine which secret the placeholder {HIDDEN} stands for in {name}",
+                "enter the real value in place of the placeholder",
+            )
         target, ids = index_objects(config), config.ids()
-        for key, element in target.items():
-            if not are_elements_equal(element, current.get(key)):
-                restore_secrets(element, current.get(key))
         for pair in list_volatile_pairs(before):
             node = next(pair.iterancestors("node"), None)
             owner = config.section("crm_config") if node is None else target.get(Key(object_id(node), True))

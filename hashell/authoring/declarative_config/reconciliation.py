@@ -17,6 +17,7 @@ from hashell.authoring.declarative_config.cib_values_set_at_runtime import (
     is_runtime_option,
     list_runtime_constraints,
 )
+from hashell.authoring.declarative_config.secret_masking import restore_secrets
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.diagnostics import CheckWarning
 from hashell.grammar.edit.deletion_and_renaming import keep_order
@@ -86,6 +87,7 @@ def reconcile(config: Configuration, statements: Sequence[Statement], *, prune: 
                 else:
                     leftovers.extra.append(key.name)
         apply_statements(config, statements, Mode.UPDATE, previous=before)
+        restore_secrets(config, before)  # validation rejects the masks that remain
         # These settings are restored below.
         config.notes[:] = [note for note in config.notes if not isinstance(note, LostRestriction)]
         target, ids = index_objects(config), config.ids()

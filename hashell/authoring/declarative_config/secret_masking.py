@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection
 from copy import deepcopy
+from itertools import islice
 
 from lxml import etree
 
-from hashell.authoring.declarative_config.cib_object_comparison import compute_signature
+from hashell.authoring.declarative_config.cib_object_comparison import compute_signature, index_objects
 from hashell.grammar.cib_object_rendering import Configuration
-from hashell.grammar.editable_cib import object_error, object_id
-from hashell.grammar.syntax_tree import RESOURCES, attributes, detach
-from hashell.model.secrets import HIDDEN, PLACEHOLDER, is_secret, redact_configuration
+from hashell.grammar.editable_cib import Cib
+from hashell.grammar.syntax_tree import attributes, detach, iter_own_elements
+from hashell.model.cib.three_way_merge import are_elements_equal
+from hashell.model.secrets import HIDDEN, PLACEHOLDER, has_masks, is_secret, redact_configuration
 
 Element = etree._Element
 
@@ -46,45 +48,53 @@ def build_masked_copy(config: Configuration, omitted: Collection[str | None] = (
     return Configuration(root, config.agents, config.parser)
 
 
-def restore_secrets(new: Element, old: Element | None) -> None:
-    """Replace the masked secrets in an edited object with the real values from its previous version.
+def restore_secrets(config: Cib, before: Element) -> list[tuple[str, str]]:
+    """Replace the masked secrets in a configuration with the values that the same objects had in the CIB `before`.
 
-    Secrets are matched by name, because XML ids do not survive editing the object as crm text. Raises HashellError if a
-    masked secret matches no previous value, or several different ones.
+    Secrets are matched by name, because XML ids do not survive editing an object as crm text. A mask that matches no
+    previous value, or several different ones, stays. Return the object id and the parameter name of each such mask.
     """
-    former = [] if old is None else list(_iter_own(old))
-    for element in _iter_own(new):
-        for attribute, value in attributes(element):
-            if HIDDEN not in value:
-                continue
-            wanted = (element.tag, element.get("name"), value)
-            found = [each for each in former if (each.tag, each.get("name"), mask_attribute(each, attribute)) == wanted]
-            if len({each.get(attribute) for each in found}) > 1:
-                found = [each for each in found if _describe_scope(each) == _describe_scope(element)]
-            if len({each.get(attribute) for each in found}) != 1:
-                name = element.get("name", attribute)
-                raise object_error(
-                    f"{object_id(new)}: cannot determine which secret the placeholder {HIDDEN} stands for in {name}",
-                    "enter the real value in place of the placeholder",
-                )
-            element.set(attribute, found[0].get(attribute, ""))
+    unknown: list[tuple[str, str]] = []
+    previous = index_objects(Cib(before))
+    for key, new in index_objects(config).items():
+        if not has_masks(new) or are_elements_equal(new, previous.get(key)):
+            continue
+        for element in iter_own_elements(new):
+            for attribute, value in attributes(element):
+                if HIDDEN not in value:
+                    continue
+                stored = _find_stored_values(element, attribute, previous[key]) if key in previous else set()
+                if len(stored) == 1:
+                    element.set(attribute, stored.pop())
+                else:
+                    unknown.append((key.name, element.get("name", attribute)))
+    return unknown
 
 
-def _iter_own(element: Element) -> Iterator[Element]:
-    """Yield a configuration object's XML element and its descendants, skipping member resources."""
-    yield element
-    for child in element.iterchildren(etree.Element):
-        if child.tag not in RESOURCES:
-            yield from child.iter(etree.Element)
+def _find_stored_values(masked: Element, attribute: str, old: Element) -> set[str]:
+    """Return the values in an object's previous version that a masked XML attribute may stand for."""
+    value = masked.get(attribute)
+    is_whole = masked.tag == "nvpair" and value == HIDDEN  # `show` masks any parameter that the user asks it to
+    found = [
+        each
+        for each in iter_own_elements(old)
+        if (each.tag, each.get("name")) == (masked.tag, masked.get("name"))
+        and attribute in each.attrib
+        and (is_whole or value in (each.get(attribute), mask_attribute(each, attribute)))
+    ]
+    if len({each.get(attribute) for each in found}) > 1:
+        found = [each for each in found if _describe_scope(each) == _describe_scope(masked)]
+    return {each.get(attribute, "") for each in found}
 
 
 def _describe_scope(pair: Element) -> list[str]:
     """Return a key that distinguishes an nvpair from others of the same name in one configuration object.
 
-    It consists of the rules of the nvpair's set and the enclosing operation or alert recipient.
+    It consists of the kind, score and rules of the nvpair's set, and the enclosing operation or alert recipient.
     """
     owners = pair.iterancestors("op", "recipient")
     return [
+        *(f"{block.tag} {block.get('score', '')}" for block in islice(pair.iterancestors(), 1)),
         *map(compute_signature, pair.iterfind("../rule")),
         *(mask_attribute(owner, name) for owner in owners for name in ("name", "interval", "value")),
     ]

@@ -46,11 +46,12 @@ from hashell.grammar.checks.storage_start_order import check_storage_order
 from hashell.grammar.cib_object_rendering import Configuration
 from hashell.grammar.diagnostics import AbsentAgent, CheckError, CheckWarning, UnknownNode, UnusableValue
 from hashell.grammar.editable_cib import object_id
-from hashell.grammar.syntax_tree import keyword_of
+from hashell.grammar.render.attribute_sets_and_rules import Style
+from hashell.grammar.syntax_tree import attributes, iter_own_elements, keyword_of
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
 from hashell.model.query import Agent
-from hashell.model.secrets import is_redacted_value
+from hashell.model.secrets import HIDDEN, is_redacted_value
 from hashell.model.text.node_names import suggest_node
 from hashell.model.text.spelling_suggestions import closest_match
 from hashell.model.values import regular_expressions
@@ -98,7 +99,7 @@ def check_objects(config: Configuration, elements: list[Element]) -> list[Diagno
         elif keyword == "tag":
             found += _check_tag(config, element)
     for element in elements:
-        found += _check_redacted_values(element)
+        found += check_redacted_values(config, element)
         found += check_value_types(config, element)
         found += check_old_pacemaker_values(config, element)
     found += check_watchdog_fencing(config, elements)
@@ -145,14 +146,19 @@ def check_value_types(config: Configuration, element: Element) -> Iterator[Diagn
         yield UnusableValue(owner=object_id(element), message=f"invalid rule: {strange.text}", hint=strange.hint)
 
 
-def _check_redacted_values(element: Element) -> Iterator[Diagnostic]:
-    """Yield an error for each secret whose value is a placeholder copied from redacted output."""
-    for pair in element.iter("nvpair"):
-        name = pair.get("name", "")
-        if is_redacted_value(name, value := pair.get("value", "")):
-            yield _error(
-                element, f"{name} is {value}, the placeholder for a redacted secret", f"set {name}=… to the real value"
-            )
+def check_redacted_values(config: Configuration, element: Element) -> Iterator[Diagnostic]:
+    """Yield an error for each value of a configuration object that is a placeholder copied from redacted output."""
+    for inner in iter_own_elements(element):
+        for attribute, value in attributes(inner):
+            if HIDDEN not in value:
+                continue
+            name = inner.get("name", inner.tag) if attribute == "value" else attribute
+            if is_redacted_value(name, value) or (value == HIDDEN and Style(config.obscure).hides(name, value)):
+                yield _error(
+                    element,
+                    f"{name} {'is' if value == HIDDEN else 'contains'} {HIDDEN}, the placeholder for a redacted secret",
+                    f"enter the real value of {name}",
+                )
 
 
 def _list_node_attributes(config: Configuration) -> set[str]:

@@ -34,8 +34,12 @@ def set_pair(cib: Cib, owner: Element, set_id: str, name: str, value: str, *, ta
 
     A new nvpair goes into the object's first attribute set that has no rule. With `own_set`, that set must also have
     the id `set_id`, which matches the behaviour of crm_resource. If there is no suitable set, one is created with the
-    id `set_id`.
+    id `set_id`. Raises HashellError if the value is a mask copied from redacted output.
     """
+    if is_redacted_value(name, value):
+        raise object_error(
+            f"cannot set {name} to {HIDDEN}, the placeholder for a redacted secret", "enter the real value"
+        )
     sets = [block for block in owner.findall(tag) if block.get("id-ref") is None]
     pair = find_pair(owner, tag, name)
     if pair is not None:
@@ -85,10 +89,6 @@ def set_parameter(cib: Cib, resource: str, name: str, value: str, *, tag: str = 
 
     `tag` can select meta or utilization attributes instead.
     """
-    if is_redacted_value(name, value):
-        raise object_error(
-            f"cannot set {name} to {HIDDEN}, the placeholder for a redacted secret", "enter the real value"
-        )
     set_pair(cib, cib.resource(resource), f"{resource}-{tag}", name, value, tag=tag, own_set=True)
 
 

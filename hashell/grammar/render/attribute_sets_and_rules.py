@@ -9,7 +9,7 @@ from lxml import etree
 from hashell.grammar.render.quoting import name_value, quote
 from hashell.grammar.syntax_tree import attributes
 from hashell.lightclass import dataclass, field
-from hashell.model.secrets import HIDDEN
+from hashell.model.secrets import HIDDEN, PLACEHOLDER
 
 Element = etree._Element
 
@@ -25,12 +25,12 @@ class Style:
     referenced: frozenset[str] = frozenset()
     complete: bool = False  # include the ids of all referenced sets and values, even those that `show` omits
 
-    def hides(self, name: str) -> bool:
-        """Return whether the value of a parameter with this name must be redacted in the output."""
-        return any(fnmatch.fnmatchcase(name, pattern) for pattern in self.obscure)
+    def hides(self, name: str, value: str) -> bool:
+        """Return whether a parameter's value must be redacted in the output. `lrm://` reveals nothing."""
+        return value != PLACEHOLDER and any(fnmatch.fnmatchcase(name, pattern) for pattern in self.obscure)
 
     def pair(self, name: str, value: str) -> str:
-        if self.hides(name):
+        if self.hides(name, value):
             return f'{name}="{HIDDEN}"'
         return name_value(name, value)
 

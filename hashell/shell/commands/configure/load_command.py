@@ -11,6 +11,7 @@ from copy import deepcopy
 from lxml import etree
 
 from hashell.api.deletions import refuse_empty_input
+from hashell.authoring.declarative_config.secret_masking import restore_secrets
 from hashell.authoring.input_files import read_source, read_source_bytes
 from hashell.client.diagnostics import Note, Warned, failed
 from hashell.grammar.edit import deletion_and_renaming
@@ -138,6 +139,7 @@ def _apply(session: Session, statements: list[Statement], method: str, *, in_ord
             deletion_and_renaming.erase(space.config)
         statements = convert_legacy(space.config, statements)  # push must keep the defaults that this adds
         apply_statements(space.config, statements, Mode.UPDATE, previous=before)
+        restore_secrets(space.config, before)  # validation rejects the masks that remain
         if method == "push":
             cib = Cib(space.config.root)
             _delete_unnamed(cib, statements, space.present())

@@ -65,6 +65,7 @@ REASONS: dict[str, dict[str, str]] = {
         "rollback-unavailable": "Automatic rollback could not be set up",
         "corosync-config-rejected": "The membership daemon rejected corosync.conf",
         "corosync-config-outdated": "The local corosync.conf lacks nodes of the cluster",
+        "corosync-config-differs": "The nodes' corosync.conf files differ in a setting that must be equal",
     },
     "Resources": {
         "resource-running": "The resource must be stopped first",

@@ -246,6 +246,17 @@ def test_a_ring_that_could_not_start_is_not_written_nor_loaded(cluster: Path) ->
     assert run("corosync", "reload").code == 0
 
 
+def test_reload_refuses_members_with_different_votes(cluster: Path) -> None:
+    file = min(cluster.glob("embedded/node*/**/corosync.conf"))
+    before = file.read_text()
+    file.write_text(before.replace("quorum {", "quorum {\n    expected_votes: 5"))
+    try:
+        refused = run("corosync", "reload")
+    finally:
+        file.write_text(before)
+    assert refused.code != 0 and "quorum.expected_votes" in refused.err
+
+
 def test_a_reload_says_what_it_could_not_bring_into_force(cluster: Path) -> None:
     assert "Stop all nodes together" in run("corosync", "set", "totem.transport", "knet").out
     try:

@@ -10,33 +10,22 @@ from collections.abc import Sequence
 from hashell.client.diagnostics import Warned
 from hashell.client.host_command_runner import Host, local_or_first, map_hosts
 from hashell.deploy.corosync.conf_updates import read_cluster_conf
+from hashell.deploy.corosync.conf_validation import list_differing_settings
 from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
-
-# The sections that must match on all nodes, and the one key in them that may differ.
-_SHARED, _OWN = ("totem", "nodelist", "quorum"), "bindnetaddr"
 
 
 def detect_conf_drift(hosts: Sequence[Host]) -> Warned | None:
     """Return a warning if a reachable host's corosync.conf differs from the local one. Raises HashellError."""
-    own = _shared(CorosyncText(local_or_first(hosts).conf()))
+    own = CorosyncText(local_or_first(hosts).conf())
     texts = zip(hosts, map_hosts(hosts, _cluster))
-    others = [host.name for host, text in texts if text is not None and _shared(text) != own]
+    others = [host.name for host, text in texts if text is not None and list_differing_settings(own, text)]
     if not others:
         return None
     return Warned(
         message=f"corosync.conf on {' '.join(others)} differs from the local one",
         hint="`corosync diff` shows how they differ; run `corosync push` on the node with the correct file, then "
         "`corosync reload`",
-    )
-
-
-def _shared(text: CorosyncText) -> list[tuple[str, list[tuple[str, str]]]]:
-    """Return the corosync.conf settings that must be equal on all nodes, sorted for comparison."""
-    return sorted(
-        (section.path, sorted((key, value) for key, (value, _) in section.keys.items() if key != _OWN))
-        for section in text.sections()
-        if section.path.partition(".")[0] in _SHARED
     )
 
 

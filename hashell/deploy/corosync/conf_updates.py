@@ -12,6 +12,7 @@ from hashell.client.diagnostics import failed
 from hashell.client.host_command_runner import Host, last_line, local_or_first, map_hosts
 from hashell.deploy.corosync.conf_validation import (
     addresses_in,
+    check_agreement,
     check_machines,
     conf_warnings,
     hosts_in_conf,
@@ -237,22 +238,44 @@ def check_encoding(host: Host, data: bytes) -> None:
         )
 
 
-def check_files(tell: ProgressCallback, hosts: Sequence[Host], known: Collection[tuple[str, str]] = ()) -> None:
-    """Raise HashellError if any host's current corosync.conf would make a start or reload fail.
+def check_files(
+    tell: ProgressCallback,
+    hosts: Sequence[Host],
+    known: Collection[tuple[str, str]] = (),
+    ring: Sequence[Host] | None = None,
+) -> None:
+    """Raise HashellError if the hosts' current corosync.conf files or keys would make a start or reload fail.
 
     One such error is that a host does not have the IP address configured for it. `known` lists the (node, address)
     pairs that the cluster already uses. For those pairs, a missing address causes only a warning.
+
+    The files are also compared with each other. `ring` lists the nodes that must communicate afterwards, by default
+    `hosts`. It may include others, whose files are only compared.
     """
+    ring = hosts if ring is None else ring
+    files: list[tuple[Host, str]] = []
     for host in hosts:
         try:
             data = host.read(host.settings.corosync_conf)
         except HashellError as error:
-            warn(tell, f"{error.diagnostics[0].text()}; that node's corosync.conf was not checked for errors")
+            warn(tell, f"{error.diagnostics[0].text()}; that node's corosync.conf and key were not checked")
             continue
         check_encoding(host, data)
         text = decode_conf(data)
         validate_conf(text, f"{host.name}: corosync.conf", bundled=runs_bundled(host.settings))
         check_machines(tell, text, [host], known)
+        files.append((host, text))
+    peers = [host for host in ring if host not in hosts]
+    files += [(host, text) for host, text in zip(peers, map_hosts(peers, _read_valid_conf)) if text]
+    check_agreement(tell, files, [host.name for host in ring])
+
+
+def _read_valid_conf(host: Host) -> str:
+    """Return a host's corosync.conf, or "" if the host is unreachable or the file is unreadable or invalid."""
+    try:
+        return validate_conf(host.conf())
+    except HashellError:
+        return ""
 
 
 def reload(host: Host) -> None:

@@ -10,6 +10,8 @@ import shlex
 import shutil
 import socket
 from collections.abc import Collection, Iterator, Sequence
+from fnmatch import fnmatchcase
+from pathlib import Path
 
 from hashell.client.diagnostics import CommandFailed, Warned
 from hashell.client.host_command_runner import Host, local_hostname, map_hosts
@@ -30,6 +32,15 @@ _NO_KEY = "no key"
 _ASK = (
     "cat /proc/net/fib_trie; echo; cat /proc/net/if_inet6 2>/dev/null; echo; sha256sum < {key} 2>/dev/null || echo {no}"
 )
+# The sections that must match on all nodes, and the one key in them that may differ.
+_SHARED, _OWN = ("totem", "nodelist", "quorum"), "bindnetaddr"
+# Globs of the settings in which a difference splits the cluster, or lets two partitions have quorum.
+_VITAL = (
+    "totem.transport", "totem.secauth", "totem.crypto_hash", "totem.crypto_cipher", "totem.key",
+    "totem.interface.mcastport", "totem.interface.knet_transport", "nodelist.*", "quorum.provider",
+    "quorum.expected_votes", "quorum.two_node", "quorum.auto_tie_breaker*", "quorum.last_man_standing",
+)  # fmt: skip
+_PUSH_HINT = "`corosync diff` shows how they differ; run `corosync push` on the node with the correct file"
 
 
 def runs_bundled(settings: NodeSettings) -> bool:
@@ -100,12 +111,13 @@ def check_machines(
     conf = parse_conf(text, "the new corosync.conf")
     wanted = {node.label: node for node in read_nodes(conf)}
     asked = [host for host in hosts if host.name in wanted]
-    answers = dict(zip([host.name for host in asked], map_hosts(asked, _query_host)))
+    answers = dict(zip([host.name for host in asked], map_hosts(asked, lambda host: _query_host(host, conf))))
     faults: list[Diagnostic] = []
     keys: dict[str, str] = {}
     for name, answer in answers.items():
         if isinstance(answer, HashellError):
-            warn(tell, f"{answer.diagnostics[0].text()}; that node's addresses are not checked against corosync.conf")
+            reason = answer.diagnostics[0].text()
+            warn(tell, f"{reason}; that node's addresses are not checked against corosync.conf, nor is its key")
             continue
         ipv4, ipv6, keys[name] = answer
         for word, fault in _missing_addresses(conf, wanted[name], [*_parse_fib_trie(ipv4), *_parse_if_inet6(ipv6)]):
@@ -113,10 +125,52 @@ def check_machines(
                 warn(tell, fault.text())
             else:
                 faults.append(fault)
-    if crypto_names(conf)[1] != "none" and not (conf.has("totem.key") or conf.has("totem.keyfile")):
-        faults += _check_keys(keys, asked)
+    if asked and _uses_key_file(conf):
+        place = _key_path(asked[0], conf)
+        faults += [*_find_missing_keys(keys, place), *_compare_keys(keys, place)]
     if faults:
         raise HashellError(*faults)
+
+
+def check_agreement(tell: ProgressCallback, files: Sequence[tuple[Host, str]], ring: Collection[str]) -> None:
+    """Raise HashellError if hosts could not form one cluster with their own corosync.conf files and keys.
+
+    The keys of all hosts are compared. The settings are compared only among the nodes named in `ring`, so that the
+    outdated file of a stopped node blocks nothing. A difference that the cluster survives causes only a warning.
+    """
+    confs = {host.name: parse_conf(text, f"{host.name}: corosync.conf") for host, text in files}
+    keyed = [host for host, _ in files if _uses_key_file(confs[host.name])]
+    faults: list[Diagnostic] = []
+    if len(keyed) > 1:
+        answers = zip(keyed, map_hosts(keyed, lambda host: _query_host(host, confs[host.name])))
+        keys = {host.name: answer[2] for host, answer in answers if not isinstance(answer, HashellError)}
+        faults += _compare_keys(keys, _key_path(keyed[0], confs[keyed[0].name]))
+    texts = [(host.name, CorosyncText(text)) for host, text in files if host.name in ring]
+    for name, text in texts[1:]:
+        if settings := list_differing_settings(texts[0][1], text):
+            message = f"{texts[0][0]} and {name} have different settings in corosync.conf: {' '.join(settings)}"
+            if any(fnmatchcase(setting, pattern) for setting in settings for pattern in _VITAL):
+                faults.append(CommandFailed(message=message, hint=_PUSH_HINT, reason="corosync-config-differs"))
+            else:
+                tell(Warned(message=message, hint=_PUSH_HINT))
+    if faults:
+        raise HashellError(*faults)
+
+
+def list_differing_settings(one: CorosyncText, other: CorosyncText) -> list[str]:
+    """Return the dotted keys that must be equal on all nodes, but differ between two corosync.conf files."""
+    return sorted({key for key, _, _ in _shared_settings(one) ^ _shared_settings(other)})
+
+
+def _shared_settings(text: CorosyncText) -> set[tuple[str, str, str]]:
+    """Return the settings that must be equal on all nodes, as (dotted key, node or link that it belongs to, value)."""
+    settings = set()
+    for section in text.sections():
+        values = {key: value for key, (value, _) in section.keys.items() if key != _OWN}
+        owner = next((values[key] for key in ("nodeid", "name", "linknumber", "ringnumber") if key in values), "")
+        if section.path.partition(".")[0] in _SHARED:
+            settings |= {(f"{section.path}.{key}", owner, value) for key, value in values.items()}
+    return settings
 
 
 def addresses_in(text: str) -> set[tuple[str, str]]:
@@ -136,9 +190,9 @@ def hosts_in_conf(text: str, known: Sequence[Host]) -> list[Host]:
     ]
 
 
-def _query_host(host: Host) -> tuple[str, str, str] | HashellError:
+def _query_host(host: Host, conf: Conf) -> tuple[str, str, str] | HashellError:
     """Return a host's kernel IPv4 and IPv6 address tables and authkey checksum, or the connection error."""
-    command = _ASK.format(key=shlex.quote(str(host.settings.authkey)), no=shlex.quote(_NO_KEY))
+    command = _ASK.format(key=shlex.quote(str(_key_path(host, conf))), no=shlex.quote(_NO_KEY))
     try:
         parts = host.run(command).stdout.decode("utf-8", "replace").split("\n\n")
     except HashellError as error:
@@ -197,9 +251,16 @@ def _missing_addresses(
             )
 
 
-def _check_keys(keys: dict[str, str], hosts: Sequence[Host]) -> Iterator[Diagnostic]:
-    """Yield errors for missing or differing authkeys."""
-    place = hosts[0].settings.authkey if hosts else ""
+def _uses_key_file(conf: Conf) -> bool:
+    return crypto_names(conf)[1] != "none" and not conf.has("totem.key")
+
+
+def _key_path(host: Host, conf: Conf) -> Path:
+    return Path(conf.text("totem.keyfile")) if conf.has("totem.keyfile") else host.settings.authkey
+
+
+def _find_missing_keys(keys: dict[str, str], place: Path) -> Iterator[Diagnostic]:
+    """Yield an error for each node without an authkey. `keys` maps node names to checksums."""
     for name, key in keys.items():
         if key in ("", _NO_KEY):
             yield CommandFailed(
@@ -208,10 +269,18 @@ def _check_keys(keys: dict[str, str], hosts: Sequence[Host]) -> Iterator[Diagnos
                 f"cluster copy {place}",
                 reason="secret-missing",
             )
-    there = {key: name for name, key in keys.items() if key not in ("", _NO_KEY)}
-    if len(there) > 1:
+
+
+def _compare_keys(keys: dict[str, str], place: Path) -> Iterator[Diagnostic]:
+    """Yield an error if the nodes' authkeys differ. `keys` maps node names to checksums."""
+    holders: dict[str, list[str]] = {}
+    for name, key in keys.items():
+        if key not in ("", _NO_KEY):
+            holders.setdefault(key, []).append(name)
+    if len(holders) > 1:
+        groups = (names[0] if len(names) == 1 else f"({' '.join(names)})" for names in holders.values())
         yield CommandFailed(
-            message=f"{' and '.join(there.values())} have different keys in {place}",
+            message=f"{' and '.join(groups)} have different keys in {place}",
             hint=f"copy one node's key to all: cluster copy {place}",
             reason="secret-differs",
         )

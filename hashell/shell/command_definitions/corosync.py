@@ -73,6 +73,8 @@ def corosync_level() -> Level:
         Command("log", "cluster.corosync_conf:log", "show the log of Corosync or hashell's membership daemon", (),
                 "log", tells=True, example="log", needs="cluster",
                 crmsh="same"),
-        Command("reload", "corosync:reload", "reload corosync.conf in the running cluster", (), "reload",
+        Command("reload", "corosync:reload", "reload corosync.conf in the running cluster", (),
+                "reload\n\nRefuses if the nodes have different keys. Also refuses if the members' files differ in\n"
+                "encryption, transport, ports, node list or votes, unless you give -F.",
                 example="reload", needs="cluster", crmsh="same", changes_hosts=True),
     ), (LazyLevel("link", "corosync:link_level"),))  # fmt: skip

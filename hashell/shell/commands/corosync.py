@@ -77,6 +77,15 @@ def ring_addresses(session: Session) -> dict[str, Sequence[str]]:
     return {node.name: node.addresses for node in query_membership(session, node_list(_settings(session))).values()}
 
 
+def list_members(session: Session) -> list[Host]:
+    """Return the hosts that are in the membership now. Raises HashellError if no membership daemon answers."""
+    from hashell.status.membership.membership_queries import read_membership
+
+    absent = {each.node for each in session.run(read_membership(LiveSource(_settings(session)))).absent}
+    members = ring_addresses(session).keys() - absent
+    return [host for host in all_hosts(session.environ()) if host.name in members]
+
+
 def status(session: Session, words: list[str]) -> None:
     usage = "corosync status [ring|quorum|cpg|qdevice|qnetd] [--output-as=text|json|xml]"
     form = session.options.form
@@ -213,7 +222,8 @@ def reload(session: Session, words: list[str]) -> None:
 
     settings = _settings(session)
     known = {(name, address) for name, found in ring_addresses(session).items() for address in found}
-    check_files(session.tell, all_hosts(session.environ()), known)
+    ring = [] if session.options.force else list_members(session)
+    check_files(session.tell, all_hosts(session.environ()), known, ring)
     before = _read_loaded_config(session, settings)
     query_membership(session, membership_queries.reload(settings))
     if _read_loaded_config(session, settings) != before:

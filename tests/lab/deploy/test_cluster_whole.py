@@ -87,6 +87,17 @@ def test_a_file_that_no_ring_starts_with_stops_nobody(hosts: list[Host]) -> None
     two.write(CONF, good)
 
 
+def test_a_key_that_one_node_lacks_stops_nobody(hosts: list[Host]) -> None:
+    one, two, *_ = hosts
+    key = "/etc/corosync/authkey"
+    one.run("sh", "-c", f"head -c 256 /dev/urandom >{key}", check=True)
+    for words in (("corosync", "reload"), ("cluster", "restart", "-y"), ("cluster", "restart", "-y", "--all")):
+        assert key in shell(one, *words, code=1)
+    shell(one, "cluster", "copy", key)
+    shell(one, "corosync", "reload")
+    online(two, "node1", "node2", "node3")
+
+
 def test_a_quorum_device_has_a_server(hosts: list[Host]) -> None:
     one, _, _, four = hosts
     before = one.read(CONF)

@@ -282,14 +282,22 @@ def restart(session: Session, words: Arguments) -> ExitCode:
 
 
 def _check_restart(session: Session, words: Arguments) -> None:
-    """Raise HashellError if a node's configuration files would prevent it from starting again."""
+    """Raise HashellError if a node's configuration files would prevent it from starting and rejoining."""
     from hashell.deploy.corosync.conf_updates import check_files
 
     names = _parse_node_arguments(words, "restart")[1]
     if names:
-        check_files(session.tell, chosen_hosts(session.environ(), _explicit_names(names)))
+        hosts = chosen_hosts(session.environ(), _explicit_names(names))
     elif _is_node():
-        check_files(session.tell, [h for h in all_hosts(session.environ()) if h.local])
+        hosts = [h for h in all_hosts(session.environ()) if h.local]
+    else:
+        return
+    ring = [] if session.options.force else list(hosts)
+    if ring:
+        with contextlib.suppress(HashellError):  # this node may be stopped
+            restarted = {host.name for host in hosts}
+            ring += [host for host in corosync.list_members(session) if host.name not in restarted]
+    check_files(session.tell, hosts, ring=ring)
 
 
 def kill(session: Session, words: list[str]) -> None:

@@ -158,14 +158,6 @@ class CorosyncEditor(CorosyncText):
         if int(consensus or default_consensus(token)) < min_consensus(token, nodes):
             self.set("totem.consensus", str(min_consensus(token, nodes)))
 
-    def compute_token(self) -> int | None:
-        """Return the effective token timeout in milliseconds, or None if its settings are not numeric."""
-        given = self.value("totem.token", "3000"), self.value("totem.token_coefficient", "650")
-        if not all(value.isdigit() for value in given):
-            return None
-        token, coefficient = map(int, given)
-        return token + max(0, len(self.names()) - 2) * coefficient
-
     def has_provisional_token(self) -> bool:
         """Return whether the timing is still what `cluster init` chose for a cluster without a fencing lease."""
         is_tuned = any(self.get(f"totem.{key}") for key in _TUNING) or self.get("totem.interface.knet_ping_timeout")

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from ipaddress import ip_address
 
 from hashell.stack.corosyncconf.line_syntax import Kind, read_line
+from hashell.stack.corosyncconf.timing import default_consensus
 
 MAX_LINKS = 8
 
@@ -75,6 +76,22 @@ class CorosyncText:
 
     def names(self) -> list[str]:
         return [n.get("name") or n.get("ring0_addr", "") for n in self.nodes()]
+
+    def compute_token(self) -> int | None:
+        """Return the effective token timeout in milliseconds, or None if its settings are not numeric."""
+        given = self.value("totem.token", "3000"), self.value("totem.token_coefficient", "650")
+        if not all(value.isdecimal() for value in given):
+            return None
+        token, coefficient = map(int, given)
+        return token + max(0, len(self.names()) - 2) * coefficient
+
+    def compute_exclusion_time(self) -> int:
+        """Return the milliseconds for which a silent node can stay a member: the token plus the consensus timeout.
+
+        Return 0 if the token settings are not numeric.
+        """
+        token, consensus = self.compute_token() or 0, self.value("totem.consensus")
+        return token + (int(consensus) if token and consensus.isdecimal() else default_consensus(token))
 
     def voters(self) -> list[str]:
         """Return the names of the nodes that only vote and run no resources."""

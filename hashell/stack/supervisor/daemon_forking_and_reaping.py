@@ -172,6 +172,7 @@ class NodeProcess:
 
     def _ask_daemons(self, now: float, late: float) -> None:
         self._timers[_ASK] = now + PERIOD
+        self._service.allow_pauses(self._settings.corosync_conf)
         for name in self._questions.ask({name: pid for pid, name in self._pids.items()}, late):
             self._apply(self._core.unresponsive(name))
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import socket
 from pathlib import Path
 
+from hashell.atomicfile import write_atomically
 from hashell.stack.supervisor.systemd_notify import ServiceManager
 
 
@@ -32,3 +33,24 @@ def test_nobody_listens(tmp_path: Path) -> None:
 def test_another_process_is_watched(tmp_path: Path) -> None:
     environ = {"NOTIFY_SOCKET": "@abstract", "WATCHDOG_USEC": "30000000", "WATCHDOG_PID": "8"}
     assert ServiceManager(environ, 7).pulse == 0.0
+
+
+def test_watchdog_timeout_grows_with_the_token_and_never_shrinks(tmp_path: Path) -> None:
+    conf = tmp_path / "corosync.conf"
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
+        systemd.bind(str(tmp_path / "notify"))
+        systemd.setblocking(False)
+        manager = ServiceManager({"NOTIFY_SOCKET": str(tmp_path / "notify"), "WATCHDOG_USEC": "30000000"}, 7)
+        manager.allow_pauses(conf)  # the file is missing
+        for totem, seconds, is_longer in [
+            ("token: 5000", 41, True),
+            ("token: 30000", 96, True),
+            ("token: 300", 96, False),
+            ("token: x", 96, False),
+            ("token: 30000\nconsensus: 40000", 100, True),
+        ]:
+            write_atomically(conf, f"totem {{\n{totem}\n}}\n")
+            manager.allow_pauses(conf)
+            if not is_longer:
+                manager.alive()
+            assert systemd.recv(200).decode().split() == [f"WATCHDOG_USEC={seconds}000000", "WATCHDOG=1"]

@@ -20,6 +20,7 @@ from typing import Any
 
 from hashell.linuxcalls import open_process
 from hashell.ra.orphaned_processes import AgentRecord
+from hashell.timeouts import running_timeout
 
 OUTPUT_LIMIT = 64 * 1024
 _CHUNK = 65536
@@ -257,7 +258,7 @@ class RunningProcess:
     async def wait(self, timeout: float = 0.0) -> ProcessResult:
         """Wait up to `timeout` seconds (0: no limit) for the exit. Kill the group on timeout or cancellation."""
         try:
-            async with asyncio.timeout(timeout or None):
+            async with running_timeout(timeout or None):
                 code = await asyncio.shield(self._exited)
         except TimeoutError:
             self.kill_group()

@@ -26,6 +26,7 @@ from hashell.ra.agent_data_types import AgentJob
 from hashell.ra.dbus_client import BusError, BusLost, Call, SystemBus
 from hashell.ra.systemd_journal import UnitJournal, read_journal
 from hashell.ra.systemd_shutdown_order import CLUSTER_UNITS, extend_ordering, reload_drop_ins
+from hashell.timeouts import running_timeout
 
 _OVERRIDE = "50-pacemaker.conf"
 _SERVICE = "org.freedesktop.systemd1"
@@ -162,7 +163,7 @@ class UnitJobs:
             return OperationResult(OcfCode.UNIMPLEMENTED, ExecStatus.NOT_SUPPORTED, reason)
         look = min(_MAX_POLL_SECONDS, job.timeout / 10) if job.timeout else _MAX_POLL_SECONDS
         try:
-            async with asyncio.timeout(job.timeout or None):
+            async with running_timeout(job.timeout or None):
                 await self._adopt_overrides()
                 return await action(unit, job.agent.type, look)
         except TimeoutError:

@@ -21,6 +21,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import Denied, PacemakerClient
 from hashell.stack.wire.pacemaker.envelope import Envelope, make_reference
+from hashell.timeouts import running_timeout
 
 CALL_TIMEOUT = 30.0
 
@@ -201,7 +202,7 @@ class CrmdClient:
         entry = message.get("crm_task", ""), matches, future
         self._waiting.append(entry)
         try:
-            async with asyncio.timeout(timeout):
+            async with running_timeout(timeout):
                 await self._ipc.request(message, timeout)
                 return await future
         finally:

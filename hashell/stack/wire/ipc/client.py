@@ -20,6 +20,7 @@ from hashell.stack.wire.ipc.datagrams import CREDENTIALS_SPACE, largest_datagram
 from hashell.stack.wire.ipc.frame import Credentials, Handshake
 from hashell.stack.wire.ipc.service_names_and_owners import ServedByStranger
 from hashell.stack.wire.ipc.wakeup_notifier import WakeBytes
+from hashell.timeouts import running_timeout
 
 _RETRY_SECONDS = 0.01
 _CLOSE_SECONDS = 1.0
@@ -174,7 +175,7 @@ class IpcClient:
         snatched = 0
         while True:
             try:
-                async with asyncio.timeout(patience):
+                async with running_timeout(patience):
                     return await self._connect_once()
             except (TimeoutError, UntrustedServerError):
                 raise
@@ -304,7 +305,7 @@ class IpcClient:
                 for part in [message] if isinstance(message, bytes) else message:
                     self.send(part)
                 # Not wait_for: before Python 3.12 it loses a cancellation that coincides with the reply.
-                async with asyncio.timeout(timeout):
+                async with running_timeout(timeout):
                     if isinstance(self._transport, _ShmTransport):
                         return await self._poll(self._waiter)
                     return await self._waiter

@@ -103,7 +103,9 @@ class ControllerDaemon(Daemon[Controller]):
                 lambda: self._lost("the executor"),
             )
         )
-        self.remotes = self.own(RemoteConnections(settings, self._build_remote_callbacks()))
+        self.remotes = self.own(
+            RemoteConnections(settings, self._build_remote_callbacks(), lambda: self._timing.current.token)
+        )
         self.attributes = self.own(AttributesConnection(settings))
         self.own(alerter)
         self.leases = self.own(LeaseConnection(settings, self._make_callback(lambda core: core.lease)))
@@ -221,6 +223,7 @@ class ControllerDaemon(Daemon[Controller]):
         while True:
             await asyncio.sleep(_LOAD_PERIOD)
             self._pulse.set_token_timeout(self._timing.current.token)  # it can change at run time
+            self.core.set_timing(self._timing.current)
             options = self.core.ctx.options
             mode = int(load_mode(os.getloadavg()[0], 0.0, cores, options.load_threshold))
             self.perform(self.core.load(mode, options.node_action_limit or 2 * cores, self.now()))

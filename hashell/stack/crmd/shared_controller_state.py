@@ -207,7 +207,8 @@ class Context:
         self._call_id += 1
         if not options & CallOption.DISCARD_REPLY:
             self.pending_cib[self._call_id] = done
-            self._deadlines[self._call_id] = self.now + max(15.0, 10.0 * len(self.peers.active()))
+            # No update completes while the membership waits for a silent node.
+            self._deadlines[self._call_id] = self.now + self.loss_detection + max(15.0, 10.0 * len(self.peers.active()))
             if len(self.pending_cib) == 1:
                 self.emit(SetTimer(CIB_TIMER, _CIB_CHECK))
         self.emit(AskCib(self._call_id, op, section, element, options, host, user))

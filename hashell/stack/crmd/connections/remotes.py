@@ -63,6 +63,7 @@ class _Shared:
 
     settings: NodeSettings
     news: RemoteCallbacks
+    token: Callable[[], float]
     numbers: itertools.count[int] = field(default_factory=lambda: itertools.count(1))
     tasks: BackgroundTasks = field(default_factory=lambda: BackgroundTasks(vital=True))
 
@@ -162,11 +163,12 @@ class _Link(ExecutorCalls):
         waiting = asyncio.get_running_loop().create_future()
         number = self.send(element)
         self._answers[number] = waiting
+        seconds = _REPLY_TIMEOUT + self._shared.token()
         try:
-            async with asyncio.timeout(_REPLY_TIMEOUT):
+            async with asyncio.timeout(seconds):
                 return await waiting
         except TimeoutError:
-            self._closed(f"no answer to a request within {_REPLY_TIMEOUT:g} s")
+            self._closed(f"no answer to a request within {seconds:g} s")
             raise
         finally:
             self._answers.pop(number, None)
@@ -197,10 +199,13 @@ class _Link(ExecutorCalls):
 
 
 class RemoteConnections:
-    """Manages the controller's connections to Pacemaker Remote nodes, and sends requests over them."""
+    """Manages the controller's connections to Pacemaker Remote nodes, and sends requests over them.
 
-    def __init__(self, settings: NodeSettings, news: RemoteCallbacks) -> None:
-        self._shared = _Shared(settings, news)
+    `token()` returns the token timeout in seconds. A remote node may pause for that long, like a cluster node.
+    """
+
+    def __init__(self, settings: NodeSettings, news: RemoteCallbacks, token: Callable[[], float] = lambda: 0.0) -> None:
+        self._shared = _Shared(settings, news, token)
         self._links: dict[str, _Link] = {}
 
     def connect(self, effect: fx.ConnectRemote) -> None:

@@ -262,7 +262,8 @@ class Cluster(ABC):
         """Check whether the controller daemons of the local node and of the DC respond.
 
         Return the local node's name if its controller is unresponsive. Return "" if the DC's controller is
-        unresponsive. Return None if both respond, or if the user may not query them.
+        unresponsive, or `STALLED_RING` if no message can reach it. Return None if both respond, or if the user may not
+        query them.
         """
         return None
 

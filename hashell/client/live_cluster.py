@@ -51,6 +51,7 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.operation.history import is_failure
 from hashell.model.text.xml_format import xpath_literal
+from hashell.model.unresponsive_daemons import STALLED_RING
 from hashell.settings import NodeSettings
 from hashell.stack.watchdog.self_fencing_status import find_watchdog_problem
 from hashell.stack.wire.attrd.client import AttrdClient
@@ -543,12 +544,33 @@ class LiveCluster(Cluster):
                     await client.connect()
                     await client.own_node()
                 silent = ""
-                await client.ping_dc(seconds)
+                if await self._is_ping_stuck_in_ring(client, seconds):
+                    return STALLED_RING
         except HashellError as error:
             return silent if any(isinstance(each, NoAnswer) for each in error.diagnostics) else None
         finally:
             await client.close()
         return None
+
+    async def _is_ping_stuck_in_ring(self, client: CrmdClient, seconds: float) -> bool:
+        """Ping the DC, and return True if it cannot answer because the ring delivers no messages.
+
+        Raises TimeoutError if the DC does not answer although the ring works. A silent node stops the ring for up to
+        the token and consensus timeouts, which can be far longer than `seconds`.
+        """
+        from hashell.stack.wire.corosync.ipc_clients import is_ring_stalled
+
+        ping = asyncio.ensure_future(client.ping_dc(2 * seconds))
+        try:
+            await asyncio.wait([ping], timeout=seconds / 2)
+            if not ping.done() and await is_ring_stalled(self.settings, seconds / 2) and not ping.done():
+                return True
+            async with asyncio.timeout(seconds / 2):
+                await ping
+            return False
+        finally:
+            ping.cancel()
+            await asyncio.gather(ping, return_exceptions=True)
 
     async def wait_idle(self, seconds: float, on_wait: Callable[[str], None] | None = None) -> bool:
         began = time.monotonic()

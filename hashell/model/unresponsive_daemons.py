@@ -11,6 +11,8 @@ ATTRIBUTE = "#silent"
 EXECUTOR = "lrmd"
 # The DC's controller makes the decisions for all nodes.
 CONTROLLER = "crmd"
+#: Stands in for the name of a node with an unresponsive controller if the ring delivers no messages at all.
+STALLED_RING = "(ring)"
 
 
 def format_unresponsive(silent: Mapping[str, int]) -> str | None:

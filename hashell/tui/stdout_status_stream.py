@@ -8,7 +8,7 @@ import os
 import sys
 
 from hashell.client.cluster_selection import Source
-from hashell.model.unresponsive_daemons import CONTROLLER
+from hashell.model.unresponsive_daemons import CONTROLLER, STALLED_RING
 from hashell.status.live.status_stream_format import KEEPALIVE_FRAME, cib_frame, fencing_frame
 from hashell.tui.data_sources.monitored_clusters import target_for_source
 from hashell.tui.data_sources.status_update_loop import (
@@ -55,6 +55,8 @@ async def _write_snapshots(shots: SnapshotSource) -> str:
         if shot.cib is not None:
             _write(cib_frame(shot.cib))
         hang = [(node, since) for node, daemon, since in shot.board.silent if daemon == CONTROLLER]
+        if shot.board.stalled_since is not None:
+            hang.append((STALLED_RING, shot.board.stalled_since))
         last = hang[-1] if hang else None  # earlier ones are recorded in the CIB
         frame = fencing_frame(shot.board.fencing, last, shot.ring)
         if frame != fencing:

@@ -7,14 +7,27 @@ from lxml import etree
 
 from hashell.client.cluster_factory import open_cluster
 from hashell.client.cluster_selection import LiveSource
+from hashell.model.unresponsive_daemons import STALLED_RING
 from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request
 from tests.client.manager import Manager
+from tests.stack.wire.fakering import FakeRing
 
 
 @pytest.mark.parametrize(
-    ("answered", "silent"), [((), "node1"), (("node-info",), ""), (("node-info", "ping"), None), (None, None)]
+    ("answered", "ring_state", "silent"),
+    [
+        ((), "absent", "node1"),
+        (("node-info",), "absent", ""),
+        (("node-info",), "working", ""),
+        (("node-info",), "stalled", STALLED_RING),
+        (("node-info",), "synchronizing", STALLED_RING),
+        (("node-info", "ping"), "stalled", None),
+        (None, "absent", None),
+    ],
 )
-async def test_the_controller_that_hangs_is_found(answered: tuple[str, ...] | None, silent: str | None) -> None:
+async def test_the_controller_that_hangs_is_found(
+    answered: tuple[str, ...] | None, ring_state: str, silent: str | None, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """answered: the questions that the controller answers; None where there is none to connect to."""
 
     def request(client: Client, request: Request) -> None:
@@ -27,14 +40,21 @@ async def test_the_controller_that_hangs_is_found(answered: tuple[str, ...] | No
             client.event(answer)
 
     manager = Manager()
+    ring = FakeRing(settings=manager.settings)
+    ring.try_again = 1000 * (ring_state == "synchronizing")
+    if ring_state == "stalled":
+        monkeypatch.setattr(ring, "confchg", lambda *_, **__: None)
+    if ring_state != "absent":
+        await ring.start()
     await manager.server.start()
     controller = PacemakerServer(manager.settings, "crmd", on_request=request)
     if answered is not None:
         await controller.start()
     cluster = await open_cluster(LiveSource(manager.settings))
     try:
-        assert await cluster.find_unresponsive_controller(60.0 if silent is None else 0.5) == silent
+        assert await cluster.find_unresponsive_controller(60.0 if silent is None else 1.0) == silent
     finally:
         await cluster.close()
         await controller.close()
+        await ring.close()
         await manager.server.close()

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
-from hashell.model.unresponsive_daemons import CONTROLLER
+from hashell.model.unresponsive_daemons import CONTROLLER, STALLED_RING
 
 if TYPE_CHECKING:
     from hashell.status.dashboard.status_model import Board
@@ -24,8 +24,10 @@ def with_hung_controller(board: Board, node: str | None, since: int = 0) -> Boar
 
     `node` is the name of the affected node. Pass "" to mean the DC, or None if no controller is hung. `since` is the
     time at which the hang began, in epoch seconds, or 0 if unknown. If the DC's controller is hung, no resource is
-    shown as about to start.
+    shown as about to start. `STALLED_RING` marks the ring instead of any node.
     """
+    if node == STALLED_RING:
+        return replace(board, stalled_since=since)
     node = board.dc if node == "" else node
     told = any(name == node and daemon == CONTROLLER for name, daemon, _ in board.silent)
     if told or not any(each.name == node and each.state not in ("offline", "UNCLEAN") for each in board.nodes):

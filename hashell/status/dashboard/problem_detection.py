@@ -40,6 +40,10 @@ _UNRESPONSIVE_DC_ADVICE = (
     "; it will be restarted automatically. If that does not help, use {{}} to find a node whose differing "
     "corosync.conf disrupts the membership, and stop the cluster there. Only if there is none, fence {}"
 )
+_STALLED_RING_ADVICE = (
+    "; the cluster continues by itself within the token and consensus timeouts, and {} shows which node is silent. "
+    "If this lasts longer, `corosync diff` finds a differing corosync.conf"
+)
 _BACK = ": {} brings it back"
 _RECONNECT_ADVICE = "; it is reconnected automatically once its host is up, and {} retries now"
 # States shared by problems, notices and events, in addition to node states.
@@ -120,6 +124,9 @@ def _multiple_active_problems(board: Board) -> Iterator[Problem]:
 
 def _root_causes(board: Board) -> Iterator[Problem]:
     """Yield the root causes of most other problems: no quorum, no working DC, and pending or impossible fencing."""
+    if board.stalled_since is not None:
+        what = "the membership is re-forming or a node is paused: the states shown may be out of date"
+        yield Problem(what, "corosync status", _STALLED_RING_ADVICE, since=board.stalled_since)
     if not board.have_quorum:
         yield _without_quorum(board)
     if not board.dc:

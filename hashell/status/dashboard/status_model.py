@@ -248,6 +248,7 @@ class Board:
     unguarded: tuple[str, ...] = ()  # nodes that lack the watchdog that the cluster relies on
     unfenced: tuple[tuple[str, FencingGap], ...] = ()  # nodes that cannot be fenced, and why
     silent: tuple[tuple[str, str, int], ...] = ()  # (node, unresponsive daemon, since when)
+    stalled_since: int | None = None  # when the ring stopped delivering messages; 0 if unknown, None if it works
     no_device: bool = False  # fencing is enabled, but there is neither a device nor a watchdog
     version: tuple[int, int, int] = (0, 0, 0)
     last_change: str = ""

@@ -11,8 +11,8 @@ from hashell.stack.wire.ipc.server import Connection, IpcServer
 
 
 class FakeRing:
-    def __init__(self, nodeid: int = 2) -> None:
-        self.settings = NodeSettings(ipc_prefix=f"f{uuid.uuid4().hex[:6]}-", user="", name="fallback")
+    def __init__(self, nodeid: int = 2, settings: NodeSettings | None = None) -> None:
+        self.settings = settings or NodeSettings(ipc_prefix=f"f{uuid.uuid4().hex[:6]}-", user="", name="fallback")
         self.nodeid = nodeid
         self.keys: dict[bytes, tuple[int, bytes]] = {}
         for position, node in enumerate((1, 2)):

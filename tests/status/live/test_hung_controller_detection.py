@@ -8,6 +8,7 @@ import contextlib
 import pytest
 
 from hashell.lightclass import replace
+from hashell.model.unresponsive_daemons import STALLED_RING
 from hashell.status.dashboard.hung_controller import with_hung_controller
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.status_from_cib import build_board
@@ -48,3 +49,12 @@ def test_another_node_whose_controller_hangs_is_told_by_its_name() -> None:
     told = [each.what for each in problems_of(with_hung_controller(board, "node2")) if "not responding" in each.what]
     assert told == ["crmd is not responding on node2"]
     assert with_hung_controller(board, None) == with_hung_controller(board, "node3") == board
+
+
+def test_stalled_ring_is_a_problem_that_blames_no_node() -> None:
+    board = build_board(cluster(), now=NOW)
+    (problem,) = (
+        each for each in problems_of(with_hung_controller(board, STALLED_RING)) if each not in problems_of(board)
+    )
+    assert (problem.kind, problem.node, problem.remedy) == ("cluster", "", "corosync status")
+    assert problem.grave and "fence" not in problem.text

@@ -19,7 +19,7 @@ from hashell.stack.wire.corosync.binary_codec import (
     Response,
     response_error,
 )
-from hashell.stack.wire.ipc.client import IpcClient
+from hashell.stack.wire.ipc.client import IpcClient, IpcError
 from hashell.stack.wire.ipc.service_names_and_owners import trusted_servers
 
 BUFFER = 1048576
@@ -354,3 +354,25 @@ class CfgClient(_ServiceClient):
 
     async def reload(self) -> None:
         await self._ask(cfg.ReloadConfig())
+
+
+async def is_ring_stalled(settings: NodeSettings, seconds: float) -> bool:
+    """Return whether the ring fails to deliver a message within `seconds`; False if that cannot be tested.
+
+    The message is the join of a private process group. The token's age would not do, because an idle ring holds its
+    token for seconds if the token timeout is long.
+    """
+    delivered = asyncio.Event()
+    client = CpgClient(settings, on_deliver=lambda *_: None, on_confchg=lambda _: delivered.set())
+    try:
+        async with asyncio.timeout(seconds):
+            await client.connect()
+            await client.join(cpg.group_name(f"hashell-probe-{os.urandom(6).hex()}"))
+            await delivered.wait()
+    except TimeoutError:
+        return True
+    except (IpcError, CorosyncError, CodecError, OSError):
+        return False
+    finally:
+        await client.close()
+    return False

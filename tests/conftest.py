@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 
+from hashell.stack import cloud
 from tests.conformance.scheduler_runner import cases_dir
 from tests.hashellcommand import cib_file, hashell
 from tests.prerequisites import pytest_runtest_makereport
@@ -75,3 +76,18 @@ def state_folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
         del os.environ["XDG_STATE_HOME"]
     else:
         os.environ["XDG_STATE_HOME"] = before
+
+
+@pytest.fixture(scope="session", autouse=True)
+def no_cloud(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """Hide this host's DMI data, so that tests get the same timing on a cloud instance as elsewhere."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(cloud, "DMI_DIR", tmp_path_factory.mktemp("no-dmi"))
+        yield
+
+
+@pytest.fixture
+def dmi(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """An empty directory that stands in for this host's DMI data."""
+    monkeypatch.setattr(cloud, "DMI_DIR", tmp_path_factory.mktemp("dmi"))
+    return cloud.DMI_DIR

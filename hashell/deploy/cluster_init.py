@@ -181,8 +181,8 @@ def _addresses_of(hosts: Sequence[Host], *, ipv6: bool) -> dict[str, str]:
 def new_conf(tell: ProgressCallback, options: Options, hosts: Sequence[Host]) -> CorosyncText:
     """Generate the corosync.conf for a new cluster. Raises HashellError.
 
-    The links are derived from the hosts' IP addresses. The token timeout depends on whether fast failover is
-    possible, and on the hosts' CPU scheduling latency.
+    The links are derived from the hosts' IP addresses. The token timeout depends on the cloud, on whether fast
+    failover is possible, and on the hosts' CPU scheduling latency.
     """
     with ThreadPoolExecutor(max_workers=1) as beside:
         choice = beside.submit(choose_initial_token, [this_host(), *hosts], has_device=bool(options.device))

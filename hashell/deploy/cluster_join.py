@@ -32,7 +32,7 @@ from hashell.deploy import node_start_and_stop
 from hashell.deploy.config_file_backups import archive_cib_directory, back_up_file
 from hashell.deploy.corosync import certificates, conf_updates
 from hashell.deploy.corosync.conf_validation import validate_conf
-from hashell.deploy.corosync.initial_token_timeout import can_have_lease
+from hashell.deploy.corosync.initial_token_timeout import can_have_lease, find_cloud
 from hashell.deploy.host_setup import ssh_keys
 from hashell.deploy.host_setup.ip_address_checks import find_local_address, is_reachable
 from hashell.deploy.host_setup.scheduling_latency import choose_token_timeout, measure_latency
@@ -51,6 +51,8 @@ from hashell.lightclass import dataclass, replace
 from hashell.model.cib.secret_references import required_secrets
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.model.query import CibQuery
+from hashell.model.query.dlm import uses_dlm
 from hashell.model.text.character_encodings import encode_text
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.editor import CorosyncEditor
@@ -97,10 +99,19 @@ class JoinTarget:
         return validate_conf(str(text), bundled=True)
 
     def should_shorten_token(self) -> bool:
-        """Return whether this join enables fast failover, and the user has not chosen a token timeout."""
+        """Return whether this join enables fast failover, and nothing requires the current token timeout.
+
+        The user may have chosen it, and DLM and cloud instances need a long one.
+        """
         text = CorosyncEditor(self.new_conf())
         is_due = not self.was_in and text.has_provisional_token() and can_have_lease(text)
-        return is_due and self.contact.run(_PACEMAKER).returncode != 0
+        if not is_due or self.contact.run(_PACEMAKER).returncode == 0:
+            return False
+        with suppress(HashellError):
+            if uses_dlm(CibQuery(fetch_cib(self.contact))):
+                return False
+        # A pause of a voter harms no resource.
+        return not find_cloud([host for host in (this_host(), *self.others) if host.name not in text.voters()])
 
     def is_done(self, running: LocalCluster) -> bool:
         """Return whether this host has already joined: it is online and has the cluster's corosync.conf."""

@@ -16,6 +16,9 @@ SAFE_TOKEN_MS = 1000  # a new cluster's token timeout on other hosts
 TOLERANT_TOKEN_MS = 3650  # the token timeout of a new cluster that cannot have a fencing lease
 DROPOUT_SECONDS = 4  # the network dropout that such a cluster should survive
 MIN_LEASE_NODES = 3
+# From this token timeout on, a new cluster retransmits the token more often, as the cloud vendors prescribe. With
+# Corosync's default, one lost packet would stop the ring for a quarter of the timeout.
+_LONG_TOKEN_MS, _LONG_TOKEN_RETRANSMITS = 20_000, 10
 # Marks the token timeout as chosen by `cluster init`. It is stored in users' files, so the text must not change.
 PROVISIONAL_TOKEN_COMMENT = "# cluster join shortens this token timeout once fast failover is possible"
 # The part of a token timeout that a dropout cannot use: the token's hold time, and two pings to bring a knet link up.
@@ -40,7 +43,8 @@ def totem_timing_lines(token: int, nodes: int) -> list[str]:
     least = min_consensus(token, nodes)
     longer = [f"consensus: {least}"] if default_consensus(token) < least else []
     comment = [PROVISIONAL_TOKEN_COMMENT] if token == TOLERANT_TOKEN_MS else []
-    return [*comment, f"token: {token}", "token_coefficient: 0", *longer]
+    retransmits = [f"token_retransmits_before_loss_const: {_LONG_TOKEN_RETRANSMITS}"] if token >= _LONG_TOKEN_MS else []
+    return [*comment, f"token: {token}", "token_coefficient: 0", *longer, *retransmits]
 
 
 def estimate_survivable_dropout(token: float, consensus: float, nodes: int) -> float:

@@ -2,20 +2,28 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
+from hashell.client.host_command_runner import Host
 from hashell.deploy import cluster_join
 from hashell.deploy.cluster_init import conf_text
 from hashell.deploy.corosync import initial_token_timeout
+from hashell.deploy.corosync.conf_validation import validate_conf
 from hashell.deploy.host_setup.scheduling_latency import HostLatency
 from hashell.deploy.init_and_join_options import Options
 from hashell.deploy.sbd.settings import QDEVICE_TIMEOUTS, Timeouts
 from hashell.lightclass import replace
 from hashell.model.node_loss_timeouts import SBD_LAG, RingTiming
 from hashell.settings import NodeSettings
+from hashell.stack.cloud import AWS
 from hashell.stack.corosyncconf.editor import CorosyncEditor
+from hashell.stack.corosyncconf.parser import parse_conf
 from hashell.stack.corosyncconf.timing import TOLERANT_TOKEN_MS, default_consensus
+from hashell.stack.membership.effective_config import compute_totem_values
 from tests.deploy.test_cluster_init import Machine
+from tests.stack.test_cloud import NITRO, write_dmi
 
 
 def create_conf(nodes: int, token_ms: int = TOLERANT_TOKEN_MS) -> CorosyncEditor:
@@ -26,6 +34,8 @@ def create_conf(nodes: int, token_ms: int = TOLERANT_TOKEN_MS) -> CorosyncEditor
 def target(monkeypatch: pytest.MonkeyPatch) -> cluster_join.JoinTarget:
     """node3 is about to join a new cluster of two nodes."""
     monkeypatch.setattr(cluster_join, "local_hostname", lambda: "node3")
+    monkeypatch.setattr(cluster_join, "this_host", lambda: Host("node3", NodeSettings(), local=True))
+    monkeypatch.setattr(cluster_join, "Host", Machine)
     monkeypatch.setattr(Machine, "answers", {"pgrep": (1, b"")})
     return cluster_join.JoinTarget(Machine("node1", NodeSettings()), create_conf(2), ["192.0.2.3"], None)
 
@@ -75,3 +85,39 @@ def test_shrinking_warns_about_a_short_token_without_a_lease(nodes: int, token: 
 def test_the_default_msgwait_covers_the_slowest_detection(timeouts: Timeouts, device: int) -> None:
     ring = RingTiming(TOLERANT_TOKEN_MS / 1000, default_consensus(TOLERANT_TOKEN_MS) / 1000, quorum_device=device)
     assert timeouts.msgwait >= ring.detection + SBD_LAG + timeouts.watchdog
+
+
+class ShellHost(Host):
+    """Another host, whose commands run in a local shell instead of over SSH."""
+
+    def _build_argv(self, command: str) -> list[str]:
+        return ["sh", "-c", command]
+
+
+@pytest.mark.parametrize("is_local", [True, False])
+@pytest.mark.parametrize(("nodes", "has_device"), [(1, False), (2, True), (3, False)])
+def test_init_uses_the_vendors_timing_if_any_host_is_on_a_cloud(
+    dmi: Path, nodes: int, has_device: bool, is_local: bool
+) -> None:
+    write_dmi(dmi, NITRO)
+    hosts = [*(Machine(f"node{n}", NodeSettings()) for n in range(1, nodes)), ShellHost("c", NodeSettings(), is_local)]
+    token, reason = initial_token_timeout.choose_initial_token(hosts, has_device=has_device)
+    assert token == 30000 and AWS.name in reason
+    conf = create_conf(nodes, token)
+    values = compute_totem_values(parse_conf(validate_conf(str(conf), bundled=True), "corosync.conf"), nodes)
+    assert (values["token"], values["consensus"]) == (30000, 36000)
+    assert not conf.has_provisional_token()
+
+
+def test_join_keeps_the_token_for_a_cloud_node_but_not_for_a_cloud_voter(
+    target: cluster_join.JoinTarget, dmi: Path
+) -> None:
+    write_dmi(dmi, NITRO)
+    assert not target.should_shorten_token()
+    assert replace(target, voter=True).should_shorten_token()
+
+
+def test_join_keeps_the_token_for_dlm(target: cluster_join.JoinTarget) -> None:
+    dlm = b'<primitive id="dlm" class="ocf" provider="pacemaker" type="controld"/>'
+    Machine.answers["cibadmin"] = 0, b"<cib><configuration><resources>%b</resources></configuration></cib>" % dlm
+    assert not target.should_shorten_token()

@@ -15,13 +15,14 @@ from hashell.deploy.corosync import conf_updates
 from hashell.deploy.corosync.conf_validation import hosts_in_conf, validate_conf
 from hashell.deploy.corosync.initial_token_timeout import plan_short_token_warning
 from hashell.deploy.corosync.removed_node_detection import detect_removal
-from hashell.deploy.host_setup.systemd_and_firewall_setup import RELEASE_UNITS, UNIT, run_hashell_on
+from hashell.deploy.host_setup.systemd_and_firewall_setup import NODE_SECONDS, RELEASE_UNITS, UNIT, run_hashell_on
 from hashell.deploy.local_cluster_interface import LocalCluster
 from hashell.deploy.lock_for_nodelist_changes import lock_node_list
 from hashell.deploy.peer_cib_download import PeerCib, fetch_peer_cib
 from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.sbd import host_operations as sbdmachine
 from hashell.deploy.sbd import rollout
+from hashell.deploy.sbd.host_operations import sbd_delay
 from hashell.deploy.setup_plan import Plan, Step, execute_plan
 from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.editor import CorosyncEditor
@@ -262,7 +263,7 @@ def _stop_step(host: Host) -> Step:
 
 def _start_again(host: Host) -> None:
     """Restart a node that may still be stopping. Raises HashellError."""
-    result = run_hashell_on(host, "-y cluster stop && hashell cluster start")
+    result = run_hashell_on(host, "-y cluster stop && hashell cluster start", NODE_SECONDS + sbd_delay())
     if result.returncode:
         raise failed(
             f"{host.name} was stopped and failed to restart: {last_line(result.stderr)}",

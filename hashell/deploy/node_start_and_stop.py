@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from hashell.client.cluster_selection import is_running
 from hashell.client.diagnostics import NO_CLUSTER_HINT, CommandFailed, failed
 from hashell.client.host_command_runner import Host, last_line
-from hashell.deploy.host_setup.systemd_and_firewall_setup import UNIT, has_unit, run_hashell_on
+from hashell.deploy.host_setup.systemd_and_firewall_setup import NODE_SECONDS, UNIT, has_unit, run_hashell_on
 from hashell.deploy.progress_events import ProgressCallback, mark_changed, note
 from hashell.deploy.sbd.host_operations import sbd_delay
 from hashell.model.diagnostics import HashellError
@@ -59,10 +59,11 @@ def _control_in_parallel(tell: ProgressCallback, verb: str, hosts: Sequence[Host
     """Run `cluster VERB` on `hosts` in parallel and return each host's error message, or "" on success."""
     others = [h for h in hosts if not h.local]
     fine = {"start": ExitCode.EXISTS, "stop": ExitCode.NOT_RUNNING}.get(verb)
+    seconds = NODE_SECONDS + (0 if verb == "stop" else sbd_delay())  # all nodes have the same delay
 
     def one(host: Host) -> str:
         try:
-            result = run_hashell_on(host, f"{'-y ' if agreed else ''}cluster {verb}")
+            result = run_hashell_on(host, f"{'-y ' if agreed else ''}cluster {verb}", seconds)
         except HashellError as error:
             return error.diagnostics[0].text()
         if result.returncode == 0 and (verb not in _UNCHANGED or _UNCHANGED[verb].encode() not in result.stdout):

@@ -309,7 +309,7 @@ def _answers_on(monkeypatch: pytest.MonkeyPatch, serving: Disk, *, online: bool 
         return subprocess.CompletedProcess([], int(not said), said.encode())
 
     monkeypatch.setattr(peer_cib_download, "run_hashell_on", elsewhere)
-    monkeypatch.setattr(node_removal, "run_hashell_on", lambda host, words: host.run(f"hashell cluster {words}"))
+    monkeypatch.setattr(node_removal, "run_hashell_on", lambda host, words, *_: host.run(f"hashell cluster {words}"))
 
 
 @pytest.mark.parametrize("online", [True, False])

@@ -50,9 +50,9 @@ def has_unit() -> bool:
     return subprocess.run(["sh", "-c", _UNIT_INSTALLED]).returncode == 0
 
 
-def run_hashell_on(host: Host, words: str) -> subprocess.CompletedProcess[bytes]:
+def run_hashell_on(host: Host, words: str, seconds: float = NODE_SECONDS) -> subprocess.CompletedProcess[bytes]:
     """Run a hashell command on `host`. Raises HashellError if hashell is not installed there."""
-    result = replace(host, seconds=NODE_SECONDS).run(f"hashell {words}")
+    result = replace(host, seconds=seconds).run(f"hashell {words}")
     if result.returncode == _MISSING:
         raise failed(
             f"{host.name}: hashell not found in the PATH of ssh sessions",

@@ -5,10 +5,11 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from dataclasses import asdict
+from math import ceil
 
 from hashell.client.diagnostics import failed
 from hashell.lightclass import dataclass, replace
-from hashell.model.node_loss_timeouts import compute_sbd_agent_timeout
+from hashell.model.node_loss_timeouts import SBD_LAG, RingTiming, compute_sbd_agent_timeout
 from hashell.stack.watchdog.sbd_config_file import split_devices
 
 MAX_DEVICES = 3
@@ -17,6 +18,8 @@ RACE_SECONDS = 30
 # Timeout names, as in crmsh and `sbd dump`, with their `sbd create` options.
 TIMEOUTS = {"watchdog": "-1", "allocate": "-2", "loop": "-3", "msgwait": "-4"}
 _LEAST_STONITH_TIMEOUT = 60
+# The default sync_timeout of a quorum device.
+_QDEVICE_SECONDS = 30
 # systemd's default start timeout.
 _UNIT_SECONDS = 90
 
@@ -68,6 +71,20 @@ class Timeouts:
 
 #: With a quorum device, which may take 30 s to vote, during which a node has no quorum (docs/internals/timing.md).
 QDEVICE_TIMEOUTS = Timeouts(watchdog=35, msgwait=85)
+
+
+def choose_timeouts(token: float, *, quorum_device: bool) -> Timeouts:
+    """Return the timeouts for new SBD disks, given the token timeout in seconds.
+
+    The watchdog must not reset a node for a pause that the token tolerates. `msgwait` then covers the slowest detection
+    of a split (docs/internals/timing.md).
+    """
+    usual = QDEVICE_TIMEOUTS if quorum_device else Timeouts()
+    watchdog = ceil(2 * token)
+    if watchdog <= usual.watchdog:
+        return usual
+    ring = RingTiming(token, 1.2 * token, quorum_device=_QDEVICE_SECONDS if quorum_device else 0)
+    return Timeouts(watchdog=watchdog, msgwait=ceil(ring.detection + SBD_LAG + watchdog))
 
 
 @dataclass(frozen=True)

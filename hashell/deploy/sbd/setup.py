@@ -9,7 +9,7 @@ from hashell.client.diagnostics import failed
 from hashell.client.host_command_runner import Host
 from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.sbd import host_operations
-from hashell.deploy.sbd.settings import MAX_DEVICES, QDEVICE_TIMEOUTS, TIMEOUTS, Timeouts, parse_devices
+from hashell.deploy.sbd.settings import MAX_DEVICES, TIMEOUTS, Timeouts, choose_timeouts, parse_devices
 from hashell.lightclass import dataclass, field, replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.character_encodings import decode_text
@@ -43,6 +43,7 @@ def new_setup(
     watchdog: str = "",
     *,
     quorum_device: bool = False,
+    token_ms: int | None = None,
 ) -> Setup:
     """Build a new SBD configuration for the given disks and watchdog (a device path or driver name).
 
@@ -61,7 +62,7 @@ def new_setup(
     variables.set("SBD_PACEMAKER", "yes")
     for warning in check_lines(str(variables), f"{hosts[0].name}: sbd settings", refuse=False):
         tell(warning)
-    setup = Setup(str(variables), QDEVICE_TIMEOUTS if quorum_device else Timeouts())
+    setup = Setup(str(variables), choose_timeouts((token_ms or 0) / 1000, quorum_device=quorum_device))
     return with_watchdog(hosts, inspect_disks(tell, hosts, devices, setup), watchdog)
 
 
@@ -79,7 +80,8 @@ def new_setup_for_running_cluster(
             "`sbd device add DEVICE` adds a disk; `hashell -F cluster init sbd -s DEVICE` replaces the disks",
             reason="already-configured",
         )
-    return new_setup(tell, hosts, devices, watchdog, quorum_device=has_quorum_device(hosts[0]))
+    token_ms = CorosyncText(hosts[0].conf()).compute_token()
+    return new_setup(tell, hosts, devices, watchdog, quorum_device=has_quorum_device(hosts[0]), token_ms=token_ms)
 
 
 def with_watchdog(hosts: Sequence[Host], setup: Setup, watchdog: str) -> Setup:

@@ -13,7 +13,7 @@ from hashell.deploy.corosync import initial_token_timeout
 from hashell.deploy.corosync.conf_validation import validate_conf
 from hashell.deploy.host_setup.scheduling_latency import HostLatency
 from hashell.deploy.init_and_join_options import Options
-from hashell.deploy.sbd.settings import QDEVICE_TIMEOUTS, Timeouts
+from hashell.deploy.sbd.settings import QDEVICE_TIMEOUTS, Timeouts, choose_timeouts
 from hashell.lightclass import replace
 from hashell.model.node_loss_timeouts import SBD_LAG, RingTiming
 from hashell.settings import NodeSettings
@@ -121,3 +121,11 @@ def test_join_keeps_the_token_for_dlm(target: cluster_join.JoinTarget) -> None:
     dlm = b'<primitive id="dlm" class="ocf" provider="pacemaker" type="controld"/>'
     Machine.answers["cibadmin"] = 0, b"<cib><configuration><resources>%b</resources></configuration></cib>" % dlm
     assert not target.should_shorten_token()
+
+
+@pytest.mark.parametrize("device", [0, 30])
+@pytest.mark.parametrize("token", [0.3, 3.65, 20, 30])
+def test_new_sbd_disks_outlast_the_token_and_cover_the_slowest_detection(token: float, device: int) -> None:
+    timeouts = choose_timeouts(token, quorum_device=bool(device))
+    assert timeouts.watchdog >= 2 * token and timeouts.msgwait >= 2 * timeouts.watchdog and not timeouts.fault()
+    assert timeouts.msgwait >= RingTiming(token, 1.2 * token, 0, device).detection + SBD_LAG + timeouts.watchdog

@@ -68,15 +68,16 @@ def init(session: Session, words: Arguments) -> ExitCode:
     if options.install:
         packages.install_missing(session.tell, [this_host(), *others], "hashelld")
     text = cluster_init.new_conf(session.tell, options, others)
-    disks = _disks(session, options, [this_host(), *others]) if options.disks else None
+    disks = _disks(session, options, [this_host(), *others], text.compute_token()) if options.disks else None
     lifecycle.forget_changes(NodeSettings())
     return execute_plan(cluster_init.plan(running, options, text, others, disks), session.tell)
 
 
-def _disks(session: Session, options: Options, hosts: list[Host]) -> sbdsetup.Setup:
+def _disks(session: Session, options: Options, hosts: list[Host], token_ms: int | None) -> sbdsetup.Setup:
     slow = bool(options.device)
     return sbd.confirm_overwrite(
-        session, sbdsetup.new_setup(session.tell, hosts, options.disks, options.watchdog, quorum_device=slow)
+        session,
+        sbdsetup.new_setup(session.tell, hosts, options.disks, options.watchdog, quorum_device=slow, token_ms=token_ms),
     )
 
 

@@ -557,19 +557,27 @@ class Workspace:
     def warn_of_unsafe_timing(self, cluster: Cluster) -> None:
         """Warn if the commit sets timeouts that are unsafe with the node's membership, sbd, booth or DRBD timing.
 
-        The check is skipped if no timing setting changes, because reading an sbd disk can be slow.
+        The check is skipped if no timing setting changes, because reading an sbd disk can be slow. A commit that
+        introduces DLM is checked against the token timeout.
         """
         from hashell.client.cluster_selection import LiveSource
         from hashell.model.query import CibQuery
+        from hashell.model.query.dlm import uses_dlm
         from hashell.model.split_brain_timeout_checks import TimingSettings, read_settings
 
         if not isinstance(cluster.source, LiveSource):
             return
-        settings = read_settings(CibQuery(self.config.root))
-        if settings != TimingSettings() and settings != read_settings(CibQuery(self._base)):
+        query, base = CibQuery(self.config.root), CibQuery(self._base)
+        settings = read_settings(query)
+        if settings != TimingSettings() and settings != read_settings(base):
             from hashell.client.fencing_and_ticket_timeouts import check_timing
 
-            self._dialogue.tell(*self._connection.run(check_timing(cluster.source.settings, settings)).hazards)
+            report = self._connection.run(check_timing(cluster.source.settings, settings))
+            self._dialogue.tell(*report.hazards, *report.mismatches)
+        if uses_dlm(query) and not uses_dlm(base):
+            from hashell.client.fencing_and_ticket_timeouts import check_dlm_token
+
+            self._dialogue.tell(*self._connection.run(check_dlm_token(cluster.source.settings)))
 
     def _is_restricted_by_acls(self) -> bool:
         from hashell.client.per_object_cib_requests import is_acl_filtered

@@ -8,7 +8,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from hashell.lightclass import dataclass
+from hashell.lightclass import dataclass, field
 from hashell.model.node_loss_timeouts import CMAP_KEYS, TWO_NODE_KEY, RingTiming, is_two_node
 from hashell.model.split_brain_timeout_checks import (
     DrbdResource,
@@ -18,6 +18,7 @@ from hashell.model.split_brain_timeout_checks import (
     UnsafeTiming,
     find_hazards,
 )
+from hashell.model.token_checks import TokenMismatch, check_dlm, check_watchdog
 from hashell.model.values.durations import milliseconds
 from hashell.settings import NodeSettings
 from hashell.stack.watchdog import sbd
@@ -26,6 +27,7 @@ from hashell.stack.wire.corosync.ipc_clients import CmapClient, CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
 
 BOOTH = Path("/etc/booth")
+_ADAPTIVE = "totem.hashell_token"
 _TIMEOUT = 10.0
 DRBDADM_PATH = "/usr/sbin:/sbin:/usr/local/sbin"
 #: The timeout options of crm-fence-peer.sh and crm-fence-peer.9.sh, with their defaults in seconds.
@@ -41,6 +43,7 @@ class TimingReport:
 
     hazards: list[UnsafeTiming]
     unreadable: list[str]  #: the sources of timeouts that could not be read
+    mismatches: list[TokenMismatch] = field(default_factory=list)  #: safe, but a brief stall resets a node
 
 
 async def check_timing(node: NodeSettings, settings: TimingSettings) -> TimingReport:
@@ -64,7 +67,14 @@ async def check_timing(node: NodeSettings, settings: TimingSettings) -> TimingRe
     tickets = _read_booth(unreadable) if settings.tickets else {}
     handlers = {} if two_node else await _read_drbd(settings.drbd, unreadable)
     timing = NodeTiming(ring, two_node, watchdog, disks, tickets, handlers)
-    return TimingReport(find_hazards(settings, timing), unreadable)
+    return TimingReport(find_hazards(settings, timing), unreadable, check_watchdog(settings, timing))
+
+
+async def check_dlm_token(node: NodeSettings) -> list[TokenMismatch]:
+    """Check a running node's token timeout against the needs of DLM. The result is empty if it cannot be read."""
+    values = {} if node.embedded else await _read_cmap(node, [])
+    token_ms = round(1000 * RingTiming.from_cmap(values).token)
+    return check_dlm(token_ms, is_adaptive=values.get(_ADAPTIVE) == "auto") if token_ms else []
 
 
 async def _read_cmap(node: NodeSettings, unreadable: list[str]) -> dict[str, object]:
@@ -72,7 +82,7 @@ async def _read_cmap(node: NodeSettings, unreadable: list[str]) -> dict[str, obj
     try:
         async with asyncio.timeout(_TIMEOUT):
             await cmap.connect()
-            return {key: await cmap.get(key) for key in (*CMAP_KEYS, TWO_NODE_KEY)}
+            return {key: await cmap.get(key) for key in (*CMAP_KEYS, TWO_NODE_KEY, _ADAPTIVE)}
     except (IpcError, CorosyncError, TimeoutError):
         unreadable.append("the token timeout")
         return {}

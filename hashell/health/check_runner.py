@@ -35,6 +35,7 @@ _CHECKS: Mapping[str, Callable[[Context], Iterable[Check]]] = {
     "fence-devices": fence_devices.check_fence_devices,
     "timeouts": fencing.check_timeouts,
     "links": network.check_network,
+    "token": network.check_token,
     "lease": network.check_lease,
     "keys": cross_node_consistency.check_keys,
     "releases": cross_node_consistency.check_releases,

@@ -39,6 +39,7 @@ def check_timeouts(context: Context) -> list[Check]:
         return []
     report = context.connection.run(check_timing(context.settings, settings))
     found = [Check("timeouts", State.PROBLEM, each.text(), each.remedy(), separator=": ") for each in report.hazards]
+    found += [Check("timeouts", State.NOTE, each.text(), each.remedy()) for each in report.mismatches]
     for source in report.unreadable:
         found.append(
             Check("timeouts", State.UNKNOWN, f"the fencing timeouts were not fully checked: cannot read {source}")

@@ -1,4 +1,4 @@
-"""Health checks of the cluster network: links, encryption and the fencing lease."""
+"""Health checks of the cluster network: links, encryption, the token timeout and the fencing lease."""
 
 from __future__ import annotations
 
@@ -9,7 +9,10 @@ from hashell.client.connection import Connection
 from hashell.client.host_command_runner import read_local_conf
 from hashell.health.check_result_types import Check, State, conclude
 from hashell.health.cluster_snapshot import Context
+from hashell.model.query.dlm import uses_dlm
+from hashell.model.token_checks import advise_token, check_dlm
 from hashell.settings import NodeSettings
+from hashell.stack.cloud import detect_local_cloud
 from hashell.stack.corosyncconf.section_and_value_lookup import is_open
 from hashell.stack.wire.corosync.ipc_clients import CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
@@ -43,6 +46,23 @@ def check_network(context: Context) -> Iterator[Check]:
             for link, node in down
         )
         yield from conclude("links", found, "this node's links to the other members are up")
+
+
+def check_token(context: Context) -> Iterator[Check]:
+    """Check that the token timeout is long enough for DLM, and for the cloud that this host runs on."""
+    if not context.has_real_hosts or context.ring is None:
+        return
+    token_ms, is_adaptive = round(1000 * context.ring.token), context.ring.false_alarms is not None
+    cloud = detect_local_cloud(context.settings)
+    if uses_dlm(context.query):
+        for each in check_dlm(token_ms, is_adaptive=is_adaptive):
+            yield Check("token", State.PROBLEM, each.text(), each.remedy())
+    if cloud and token_ms < cloud.token_ms:
+        message = (
+            f"the token timeout is {token_ms} ms, but {cloud.name} prescribes {cloud.token_ms} ms: "
+            "host maintenance can get this node fenced"
+        )
+        yield Check("token", State.NOTE, message, advise_token(cloud.token_ms, is_adaptive=is_adaptive))
 
 
 def _check_encryption(connection: Connection, settings: NodeSettings) -> Iterator[Check]:

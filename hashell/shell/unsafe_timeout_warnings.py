@@ -5,9 +5,10 @@ from __future__ import annotations
 from contextlib import suppress
 
 from hashell.client.cluster_selection import LiveSource
-from hashell.client.fencing_and_ticket_timeouts import TimingReport, check_timing
+from hashell.client.fencing_and_ticket_timeouts import TimingReport, check_dlm_token, check_timing
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
+from hashell.model.query.dlm import uses_dlm
 from hashell.model.split_brain_timeout_checks import TimingSettings, read_settings
 from hashell.shell.session import Session
 
@@ -24,7 +25,10 @@ def check_cluster_timing(session: Session) -> TimingReport | None:
 
 
 def warn_of_unsafe_timing(session: Session) -> None:
-    """Warn if fencing or ticket timeouts are unsafe after a change to corosync.conf or the SBD settings."""
+    """Warn if fencing, ticket or token timeouts are unsuitable after a change to corosync.conf or the SBD settings."""
     with suppress(HashellError):  # a voter has no CIB
         if report := check_cluster_timing(session):
-            session.tell(*report.hazards)
+            session.tell(*report.hazards, *report.mismatches)
+        source = session.cluster().source
+        if isinstance(source, LiveSource) and uses_dlm(CibQuery(session.cib().root)):
+            session.tell(*session.run(check_dlm_token(source.settings)))

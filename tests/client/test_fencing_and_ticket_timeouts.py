@@ -5,7 +5,12 @@ from __future__ import annotations
 import pytest
 
 from hashell.client import fencing_and_ticket_timeouts
-from hashell.client.fencing_and_ticket_timeouts import check_timing, parse_acquire_after, parse_handler_timeouts
+from hashell.client.fencing_and_ticket_timeouts import (
+    check_dlm_token,
+    check_timing,
+    parse_acquire_after,
+    parse_handler_timeouts,
+)
 from hashell.model.node_loss_timeouts import CONSENSUS_KEY, TOKEN_KEY
 from hashell.model.split_brain_timeout_checks import DrbdResource, SbdDevice, TimingSettings
 from hashell.stack.watchdog import sbd
@@ -102,3 +107,15 @@ async def test_drbd_handlers_are_read_where_drbd_is_installed(tmp_path, monkeypa
     finally:
         await ring.close()
     assert (len(report.hazards), len(report.unreadable)) == (hazards, unreadable)
+
+
+@pytest.mark.parametrize(("token", "mode", "warnings"), [(300, "file", 1), (3000, "file", 0), (3000, "auto", 1)])
+async def test_dlm_is_checked_against_the_running_ring(token, mode, warnings):
+    ring = FakeRing()
+    ring.put(TOKEN_KEY, CmapType.U32, token)
+    ring.put("totem.hashell_token", CmapType.STRING, mode)
+    await ring.start()
+    try:
+        assert len(await check_dlm_token(ring.settings)) == warnings
+    finally:
+        await ring.close()

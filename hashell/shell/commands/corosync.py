@@ -123,10 +123,17 @@ def _print_qnetd(session: Session, _settings: NodeSettings) -> None:
 
 def tune(session: Session, words: list[str]) -> None:
     form = session.options.form
+    from hashell.model.query import CibQuery
+    from hashell.model.query.dlm import uses_dlm
+    from hashell.stack.cloud import detect_local_cloud
     from hashell.status.membership import output_formats
     from hashell.status.membership.token_timeout_recommendation import propose
 
-    proposal = propose(_view(session, _settings(session)))
+    settings = _settings(session)
+    view, has_dlm = _view(session, settings), False
+    with suppress(HashellError):  # a voter has no CIB
+        has_dlm = uses_dlm(CibQuery(session.cib().root))
+    proposal = propose(view, detect_local_cloud(settings), has_dlm=has_dlm)
     session.out(
         {"text": output_formats.tune_text, "json": output_formats.tune_json, "xml": output_formats.tune_xml}[form](
             proposal

@@ -12,6 +12,7 @@ import time
 
 from hashell.model.node_loss_timeouts import CONSENSUS_KEY, TOKEN_KEY
 from hashell.stack.background_tasks import BackgroundTasks
+from hashell.stack.cloud import detect_local_cloud
 from hashell.stack.membership.auto_token_timeout.estimator import LEAST, TokenEstimator
 from hashell.stack.membership.auto_token_timeout.timeout_negotiation import CommonToken
 from hashell.stack.membership.socket_and_timer_io import RingHost
@@ -37,6 +38,7 @@ class TokenTuner:
         self.host = host
         self._common = CommonToken(host.node, host.perform, self._record_false_alarm, os.getpid())
         self._need: TokenEstimator | None = None
+        self._cloud = detect_local_cloud(host.settings)
         self._written = ""
         self._timer: asyncio.TimerHandle | None = None
         self._tasks = BackgroundTasks()
@@ -64,12 +66,15 @@ class TokenTuner:
                 self._common.stop()
                 self._publish()
             return
+        file = round(host.node.config.totem.token * 1000)
         if self._need is None:
-            file = round(host.node.config.totem.token * 1000)
             self._need = TokenEstimator(file, now, host.storage.token_need())
             host.least_token = LEAST / 1000
         self._need.late(host.stalls.lateness.worst(host.now()), host.node.totem.rotation_time, now)
-        self._common.tick(self._need.milliseconds(now), self._need.alarms(now), host.now())
+        # A day's measurements do not predict a cloud's host maintenance. The timeout is not raised above the file's,
+        # because the timeouts of sbd or booth may depend on that.
+        least = min(file, self._cloud.token_ms) if self._cloud else 0
+        self._common.tick(max(least, self._need.milliseconds(now)), self._need.alarms(now), host.now())
         self._save_history(self._need.text())
         self._publish()
 

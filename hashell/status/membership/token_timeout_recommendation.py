@@ -16,7 +16,9 @@ import math
 from collections.abc import Iterator
 
 from hashell.lightclass import dataclass, replace
+from hashell.model.token_checks import DLM_REASON, DLM_TOKEN_MS
 from hashell.model.values.scalars import integer
+from hashell.stack.cloud import Cloud
 from hashell.stack.corosyncconf.timing import (
     DROPOUT_SECONDS,
     FAST_TOKEN_MS,
@@ -68,8 +70,30 @@ class _TimeoutBound:
     text: str
 
 
-def propose(view: RingView) -> Proposal:
+def propose(view: RingView, cloud: Cloud | None = None, *, has_dlm: bool = False) -> Proposal:
     """Recommend a Totem token timeout from the measured scheduling delays, network latency and packet loss.
+
+    A cloud or DLM sets a minimum, because an hour's measurements do not show rare stalls. A longer timeout is then
+    kept.
+    """
+    measured = _propose_for_cluster_size(view)
+    if cloud:
+        least, reason = cloud.token_ms, f"{cloud.name} prescribes {cloud.token_ms} ms to survive host maintenance"
+    elif has_dlm:
+        least, reason = DLM_TOKEN_MS, DLM_REASON
+    else:
+        return measured
+    token_ms = round(view.token * 1000)
+    if measured.effective > max(least, token_ms):
+        return measured
+    if token_ms >= least:
+        return Proposal(measured.current, measured.retransmits, token_ms, measured.current, (reason,))
+    flatten = bool(view.coefficient and len(view.names) > 2)
+    return Proposal(least, measured.retransmits, least, measured.current, (reason,), flatten)
+
+
+def _propose_for_cluster_size(view: RingView) -> Proposal:
+    """Recommend a token timeout that covers the measured delays and suits the cluster's size.
 
     A cluster that cannot have a fencing lease gains little from a short timeout, so it gets one that survives network
     dropouts. The result includes the reasons for the recommendation.

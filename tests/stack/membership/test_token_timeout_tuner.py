@@ -8,7 +8,10 @@ from pathlib import Path
 
 import pytest
 
+from hashell.stack.cloud import AWS
+from hashell.stack.membership import token_timeout_tuner
 from hashell.stack.membership.auto_token_timeout.estimator import TokenEstimator
+from hashell.stack.membership.auto_token_timeout.timeout_negotiation import CommonToken
 from hashell.stack.membership.token_timeout_tuner import ALARMS
 from tests.stack.membership.test_daemon import Lab, until
 
@@ -44,3 +47,14 @@ async def test_what_one_node_remembers_holds_for_all_until_the_file_says_otherwi
     await until(lambda: not any(ALARMS in host.node.cmap.values for host in hosts))
     assert {host.node.timing.token for host in hosts} == {0.9}
     await until(lambda: hosts[0].stalls.interval == 0.05)
+
+
+async def test_cloud_node_never_proposes_less_than_the_file(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(token_timeout_tuner, "detect_local_cloud", lambda _settings: AWS)
+    announced: list[int] = []
+    monkeypatch.setattr(CommonToken, "tick", lambda _self, needed, *_: announced.append(needed))
+    lab.write(5000, f"{WISH}  token_coefficient: 0\n")
+    host = await lab.start(1)
+    host.storage.store_token_need(TokenEstimator(150, time.time()).text())
+    await until(lambda: bool(announced))
+    assert announced[0] == 5000

@@ -119,6 +119,7 @@ TOPICS = (
           "move, and they are fenced unless they return within `dropout-tolerance` (see `help Fencing`). "
           "`cluster init` "
           "chooses 300 or 1000 ms where fast failover is possible, and otherwise 3650 ms until a third vote joins. "
+          "On Azure and Amazon EC2 it chooses 30000 ms, and on Google Cloud 20000 ms. DLM needs at least 3000 ms. "
           "`corosync tune` compares the timeout with the delays measured in the last hour, "
           "and suggests a better value if there is one.\n\nThe cluster can also choose a timeout between 150 and "
           "1000 ms from each day's measurements: run `corosync set totem.hashell_token auto`, then `corosync push` "

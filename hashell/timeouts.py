@@ -28,6 +28,7 @@ async def running_timeout(seconds: float | None) -> AsyncIterator[None]:
         loop = asyncio.get_running_loop()
         deadline = loop.time() + seconds
         latest = deadline + _MAX_EXTENSION
+        handle: asyncio.TimerHandle
 
         def schedule(now: float) -> asyncio.TimerHandle:
             due = min(deadline, now + _PERIOD)

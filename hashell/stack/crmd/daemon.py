@@ -181,6 +181,7 @@ class ControllerDaemon(Daemon[Controller]):
         await self.executor.connect(_CONNECT_WAIT)
         await self.link.connect()
         self._pulse.set_token_timeout(self._timing.current.token)
+        self.core.set_timing(self._timing.current)
         self.perform(self.core.start(self.now(), await self.executor.registered()))
         if self.settings.leaves:
             self.core.startup.inherit()

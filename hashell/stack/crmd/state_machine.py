@@ -206,8 +206,12 @@ class StateMachine:
         }[state]
 
     def _dc_wait(self) -> float:
-        """Return the seconds to wait for a join offer: `dc-deadtime`, or less if all nodes are present."""
-        longest = self.ctx.options.dc_deadtime
+        """Return the seconds to wait for a join offer: `dc-deadtime`, or less if all nodes are present.
+
+        The token timeout applies if it is longer. A knet link needs half of it to come up, and an early DC would fence
+        the nodes that it has not seen yet.
+        """
+        longest = max(self.ctx.options.dc_deadtime, self.ctx.ring.token)
         return min(_ALL_HERE_WAIT * 2**self._vain, longest) if self.ctx.peers.all_here() else longest
 
     def _shorten_wait(self) -> None:

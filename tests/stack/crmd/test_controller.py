@@ -10,6 +10,7 @@ import pytest
 from lxml import etree
 
 from hashell.model.cib.document import CallOption
+from hashell.model.node_loss_timeouts import RingTiming
 from hashell.stack.crmd.controller import Controller
 from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.crmd.membership.peers import OURS, THEIRS
@@ -752,3 +753,26 @@ def test_a_member_that_somebody_removed_from_the_nodes_comes_back_before_its_ser
     world.run_until(is_back, 60)
     world.run(5)
     assert is_back()
+
+
+@pytest.mark.parametrize(("token", "seconds"), [(0.3, 20), (30, 30)])
+def test_starting_node_waits_for_a_dc_at_least_as_long_as_the_token(token: float, seconds: float) -> None:
+    world = PerfectWorld(3)
+    world.start(1)
+    core = world.hosts[1].core
+    core.ctx.peers.set_node_list([(n, f"n{n}") for n in (1, 2, 3)])
+    core.set_timing(RingTiming(token, 1.2 * token))
+    world.run(seconds - 1)
+    assert not core.ctx.is_dc
+    world.run(2)
+    assert core.ctx.is_dc
+
+
+def test_cib_request_outlasts_the_wait_for_a_silent_node() -> None:
+    core = cluster(2).hosts[1].core
+    core.set_timing(RingTiming(30, 36))
+    call_id = core.ctx.cib("cib_modify")
+    core.ctx.now += 70
+    assert not core.ctx.overdue()
+    core.ctx.now += 60
+    assert call_id in dict(core.ctx.overdue())

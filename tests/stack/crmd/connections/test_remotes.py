@@ -78,8 +78,11 @@ class Bench:
 
     def __init__(self, settings: NodeSettings) -> None:
         self.news: list[tuple[object, ...]] = []
+        self.token = 0.0
         self.connections = RemoteConnections(
-            settings, RemoteCallbacks(**{name: self._note(name) for name in RemoteCallbacks.__annotations__})
+            settings,
+            RemoteCallbacks(**{name: self._note(name) for name in RemoteCallbacks.__annotations__}),
+            lambda: self.token,
         )
 
     def _note(self, name: str) -> Callable[..., None]:
@@ -185,3 +188,11 @@ async def test_nobody_there_may_change(bench: Bench) -> None:
     bench.connect("r1", port)
     await bench.until("refused")
     assert bench.news[0][4] is False
+
+
+async def test_remote_node_may_take_the_token_timeout_to_reply(bench: Bench, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(remotes, "_REPLY_TIMEOUT", 0.0)
+    bench.token = 30.0
+    async with serving() as remote:
+        bench.connect("r1", remote.port)
+        await bench.until("connected")

@@ -70,9 +70,12 @@ def check_status(context: Context) -> Iterator[Check]:
         found["node"].append(Check("pending-node", State.PROBLEM, message, advice, name))
     found["resource"] += _check_replicas(context)
     is_stale = board.unwatched() or any(daemon == EXECUTOR for _, daemon, _ in board.silent)
+    unknown = {"resource"} if is_stale or any(resource.lost for resource in board.resources) else set()
+    if board.stalled_since is not None:
+        unknown = {"node", "resource"}
     for kind, checks in found.items():
-        if kind == "resource" and (is_stale or any(resource.lost for resource in board.resources)):
-            yield from checks  # a notice or the node's problem says why their state is not known
+        if kind in unknown:
+            yield from checks  # a notice or another problem says why their state is not known
         else:
             yield from conclude(f"status-{kind}", checks, _HEALTHY[kind])
     yield from (_convert(notice, State.NOTE) for notice in notices if notice.state != PENDING)

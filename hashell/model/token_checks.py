@@ -36,13 +36,13 @@ def advise_token(token_ms: int, *, is_adaptive: bool) -> str:
 def check_dlm(token_ms: int, *, is_adaptive: bool) -> list[TokenMismatch]:
     """Return a warning if the token timeout is too short for DLM, or if `hashell_token: auto` can make it so."""
     if token_ms < DLM_TOKEN_MS:
-        problem = f"the token timeout of {token_ms} ms is too short for DLM"
+        problem = f"the token timeout of {token_ms} ms is too short"
     elif is_adaptive:
-        problem = "hashell_token: auto can make the token timeout too short for DLM"
+        problem = "hashell_token: auto can make the token timeout too short"
     else:
         return []
     advice = advise_token(max(token_ms, DLM_TOKEN_MS), is_adaptive=is_adaptive)
-    return [TokenMismatch(problem=f"{problem}; {DLM_REASON}", advice=advice)]
+    return [TokenMismatch(problem=f"{problem}: {DLM_REASON}", advice=advice)]
 
 
 def check_watchdog(settings: TimingSettings, node: NodeTiming) -> list[TokenMismatch]:

@@ -12,7 +12,7 @@ from lxml import etree
 from hashell.client.cluster_selection import FileSource
 from hashell.client.diagnostics import failed
 from hashell.exporter.health_check_metrics import HealthCollector
-from hashell.health import check_runner, node_loss_simulation
+from hashell.health import check_runner, network, node_loss_simulation
 from hashell.health.check_result_types import Check, Report, State
 from hashell.health.check_runner import run_checks
 from hashell.health.cluster_snapshot import Context, Scope
@@ -24,9 +24,11 @@ from hashell.status.dashboard.status_from_cib import build_board
 from hashell.tui.data_sources.health_check_runner import HealthWatch
 from tests.hashellcommand import Hashell
 from tests.health.conftest import Settle
+from tests.stack.test_cloud import NITRO, write_dmi
 
 WEB = "primitive web Dummy op monitor interval=10s\n"
 CLONE = f"{WEB}clone webs web\n"
+DLM = "primitive dlm ocf:pacemaker:controld op monitor interval=30s\n"
 EXAMPLES = Path(__file__).parents[2] / "examples"
 
 
@@ -191,3 +193,23 @@ def test_storage_passes_only_while_writes_succeed(
     passed = Check("storage", State.OK, "the CIB can be stored")
     monkeypatch.setitem(check_runner._CHECKS, "hosts", lambda _: [passed])
     assert (passed in run_checks(context)) == passes
+
+
+def test_stalled_ring_confirms_neither_nodes_nor_resources(settle: Settle) -> None:
+    context = settle(WEB)
+    context.board = replace(context.board, stalled_since=0)
+    states = {check.id: check.state for check in run_checks(context)}
+    assert states["status-cluster"] is State.PROBLEM and not states.keys() & {"status-node", "status-resource"}
+
+
+@pytest.mark.parametrize(
+    ("configuration", "on_cloud", "token", "expected"),
+    [(WEB, False, 0.3, []), (DLM, False, 0.3, [State.PROBLEM]), (WEB, True, 0.3, [State.NOTE]), (DLM, True, 30, [])],
+)
+def test_token_is_compared_with_dlm_and_the_cloud(
+    settle: Settle, dmi: Path, configuration: str, on_cloud: bool, token: float, expected: list[State]
+) -> None:
+    write_dmi(dmi, NITRO if on_cloud else {})
+    context = settle(configuration)
+    context.is_live, context.ring = True, Mock(token=token, false_alarms=None)
+    assert [check.state for check in network.check_token(context)] == expected

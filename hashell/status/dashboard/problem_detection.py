@@ -41,7 +41,7 @@ _UNRESPONSIVE_DC_ADVICE = (
     "corosync.conf disrupts the membership, and stop the cluster there. Only if there is none, fence {}"
 )
 _STALLED_RING_ADVICE = (
-    "; the cluster continues by itself within the token and consensus timeouts, and {} shows which node is silent. "
+    "; the cluster continues by itself within the token and consensus timeouts, and {} shows the links to each node. "
     "If this lasts longer, `corosync diff` finds a differing corosync.conf"
 )
 _BACK = ": {} brings it back"

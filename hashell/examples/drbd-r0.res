@@ -14,7 +14,7 @@ resource r0 {
     }
     handlers {
         # Both timeouts must exceed the time that the cluster needs to detect and fence a lost node.
-        fence-peer "/usr/lib/drbd/crm-fence-peer.sh --fencing-attribute drbd-host --timeout 70 --dc-timeout 70";
+        fence-peer "/usr/lib/drbd/crm-fence-peer.sh --fencing-attribute drbd-host --timeout 60 --dc-timeout 60";
         after-resync-target "/usr/lib/drbd/crm-unfence-peer.sh";
     }
 

@@ -31,15 +31,9 @@ from hashell.settings import NodeSettings
 
 if TYPE_CHECKING:
     from hashell.ra.orphaned_processes import AgentRecord
-
-
-def agent_working_directory(_settings: NodeSettings) -> Path:
-    """Return the working directory for all agents, which is `/`.
-
-    Pacemaker uses /var/lib/pacemaker/cores, but that directory disappears with Pacemaker's packages. No agent could be
-    started after that, not even to stop a resource or to fence a node.
-    """
-    return Path("/")
+#: Agents run here. Pacemaker uses /var/lib/pacemaker/cores, but that directory disappears with Pacemaker's packages. No
+#: agent could be started after that, not even to stop a resource or to fence a node.
+AGENT_WORKING_DIRECTORY = Path("/")
 
 
 def standard_classes(
@@ -57,7 +51,7 @@ def standard_classes(
     cannot run them.
     """
     env = daemon_environment(settings, os.environ if inherited is None else inherited, python)
-    cwd = agent_working_directory(settings)
+    cwd = AGENT_WORKING_DIRECTORY
     stonith = StonithClass(FenceAgents(env, python, cwd, with_bundled=with_bundled))
     classes: list[AgentClass] = [OcfClass(settings, env, python, cwd, record, with_bundled=with_bundled), stonith]
     if not settings.embedded:

@@ -51,6 +51,8 @@ class World(Protocol):
 
     def fence(self, by: int, target: str, action: str, done: Callable[[bool], None]) -> None: ...
 
+    def is_powered_on(self, node: str) -> bool: ...
+
 
 @dataclass
 class Machine:
@@ -58,6 +60,7 @@ class Machine:
 
     active: dict[str, None] = field(default_factory=dict)
     registered: dict[str, AgentId] = field(default_factory=dict)  #: what the executor knows
+    is_on: bool = True  #: as a fence device reports it
     fail: dict[tuple[str, str], int] = field(default_factory=dict)  #: (resource, action) to the code it ends with
     clock_shift: float = 0.0  #: by how much the time of day was set forward, seconds
 
@@ -174,6 +177,9 @@ class ControllerHost:
                 effect.action,
                 lambda ok: self.do(lambda core: core.fencing_result(token, ok, True, world.now)),
             )
+        elif isinstance(effect, fx.QueryPowerState):
+            token, node = effect.token, effect.target
+            self.later(world.latency(), lambda core: core.power_state(token, world.is_powered_on(node), world.now))
         elif isinstance(effect, fx.AttrdUpdate):
             self._attributes(effect)
         elif isinstance(effect, fx.AttrdClearFailures) and not effect.operation:

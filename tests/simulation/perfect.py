@@ -91,6 +91,7 @@ class PerfectWorld:
     def start(self, *node_ids: int) -> None:
         for node_id in node_ids:
             self._instance += 1
+            self.machines[node_id].is_on = True
             cpu = self._cpu.get(node_id, node_id)
             self.hosts[node_id] = ControllerHost(
                 self,
@@ -113,6 +114,7 @@ class PerfectWorld:
         host.alive = False
         self.remotes.host_gone(host.name)
         if machine:
+            self.machines[node_id].is_on = False
             self.machines[node_id].active.clear()
             self.machines[node_id].registered.clear()
         self._views(machine_stays=() if machine else (node_id,))
@@ -206,6 +208,9 @@ class PerfectWorld:
     def configure(self, section: str, text: str) -> None:
         """A user's change of the configuration."""
         self._apply(self.up()[0] if self.up() else 1, AskCib(-1, "cib_modify", section, None, 8), text.encode())
+
+    def is_powered_on(self, node: str) -> bool:
+        return self.machines[int(node[1:])].is_on
 
     def fence(self, by: int, target: str, action: str, done: Callable[[bool], None]) -> None:
         def finish() -> None:

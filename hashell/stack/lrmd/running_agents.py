@@ -15,7 +15,7 @@ from hashell.model.cluster_log_events import EventId
 from hashell.model.operation import OperationResult
 from hashell.ra.agent_data_types import AgentJob
 from hashell.ra.agent_exit_status import exit_reason, process_outcome
-from hashell.ra.installed_agents import AgentRegistry, agent_working_directory
+from hashell.ra.installed_agents import AGENT_WORKING_DIRECTORY, AgentRegistry
 from hashell.ra.redaction import redact_assignments, redact_values
 from hashell.ra.subprocess_runner import RunningProcess
 from hashell.settings import NodeSettings
@@ -112,10 +112,7 @@ class AgentRuns:
         user = self._settings.user if os.geteuid() == 0 else None
         try:
             process = await RunningProcess.begin(
-                [asked.path],
-                env={**os.environ, **given},
-                cwd=agent_working_directory(self._settings),
-                user=user or None,
+                [asked.path], env={**os.environ, **given}, cwd=AGENT_WORKING_DIRECTORY, user=user or None
             )
             result = process_outcome(await process.wait(asked.timeout), asked.timeout)
         except (OSError, KeyError, ValueError) as error:

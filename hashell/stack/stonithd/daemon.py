@@ -26,7 +26,7 @@ from hashell.model.values.scalars import integer_of
 from hashell.ra.agent_data_types import AgentId, AgentJob, FenceResult
 from hashell.ra.environment import daemon_environment
 from hashell.ra.fence_agent_runner import FenceAgents
-from hashell.ra.installed_agents import agent_working_directory
+from hashell.ra.installed_agents import AGENT_WORKING_DIRECTORY
 from hashell.ra.orphaned_processes import AgentRecord
 from hashell.ra.secrets import SecretMissing, resolve, secrets_folder
 from hashell.settings import NodeSettings
@@ -87,7 +87,7 @@ class FencerDaemon(Daemon[Fencer]):
         env = daemon_environment(settings, os.environ, sys.executable)
         env["PCMK_service"] = "pacemaker-fenced"
         self._record = AgentRecord(settings.run_dir / "agents-stonithd")
-        self._agents = FenceAgents(env, sys.executable, agent_working_directory(settings), self._record)
+        self._agents = FenceAgents(env, sys.executable, AGENT_WORKING_DIRECTORY, self._record)
         self._runs: dict[int, asyncio.Task[None]] = {}
         self._rebuild: asyncio.Handle | None = None
         self._keeping = asyncio.Lock()

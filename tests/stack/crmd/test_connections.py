@@ -272,7 +272,12 @@ async def test_a_fencing_of_others_counts_as_what_its_notification_says(settings
     told: list[tuple[str, bool, FencingTiming]] = []
     alerts: list[AlertEvent] = []
     link = FencerConnection(
-        settings, lambda *_: None, lambda node, *rest: told.append((node, *rest[-2:])), alerts.append, bool
+        settings,
+        lambda *_: None,
+        lambda *_: None,
+        lambda node, *rest: told.append((node, *rest[-2:])),
+        alerts.append,
+        bool,
     )
     await until(lambda: len(told) == 4)
     await link.close()

@@ -300,7 +300,8 @@ class TransitionEngine:
         request = _with_key(action.element, self._key(action))
         message = self._invocation("lrm_invoke", "lrmd", action, request)
         seconds = (action.timeout_ms + action.start_delay_ms) / 1000 if action.timeout_ms > 0 else 0.0
-        period = self._start_timer(action, seconds + self.graph.cluster_delay)
+        # No result arrives while the membership waits for a silent node.
+        period = self._start_timer(action, seconds + max(self.graph.cluster_delay, self.ctx.loss_detection))
         sent = SentAction(action.node, action.resource_id, action.task, period, action, self._key(action))
         self.in_flight[SentAction][action] = sent
         self.slow_remotes.track_start(sent)

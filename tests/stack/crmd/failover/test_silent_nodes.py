@@ -340,7 +340,7 @@ def test_a_node_that_comes_back_unfenced_puts_down_what_was_taken_over() -> None
     world.run(30)
     assert world.holders("web") == world.holders("ip") == [host]
     assert world.holders("disk") == [2] and world.operations("disk").count("disk_start_0") == 1  # it waited
-    assert world.holders("door") == [2] and world.operations("door").count("door_start_0") == 2  # it was mute
+    assert world.holders("door") == [2] and world.operations("door").count("door_start_0") == 1  # it resumed
     assert "ip_stop_0" not in before and world.operations("ip").count("ip_stop_0") == 1
 
 

@@ -172,7 +172,6 @@ def test_a_slow_device_ends_the_life_that_it_was_asked_to_end(frozen: bool, told
     world.run(20)
     assert len(answers) == (1 if frozen else 2)
     answers[-1](True)
-    world.run_until(world.settled, 60)
-    state = world.cib.find(f"status/node_state[@uname='{world.name(victim)}']")
-    assert state is not None and state.get("expected") == "down"
+    recorded = f"status/node_state[@uname='{world.name(victim)}'][@expected='down']"
+    world.run_until(lambda: world.settled() and world.cib.find(recorded) is not None, 60)
     assert world.holders("a")

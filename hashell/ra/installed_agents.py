@@ -31,6 +31,7 @@ from hashell.settings import NodeSettings
 
 if TYPE_CHECKING:
     from hashell.ra.orphaned_processes import AgentRecord
+
 #: Agents run here. Pacemaker uses /var/lib/pacemaker/cores, but that directory disappears with Pacemaker's packages. No
 #: agent could be started after that, not even to stop a resource or to fence a node.
 AGENT_WORKING_DIRECTORY = Path("/")

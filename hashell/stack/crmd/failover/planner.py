@@ -106,10 +106,12 @@ class FailoverPlanner:
         The DC must be idle or waiting for an action to finish. Fencing leases must be enabled. At least one other node
         must be active, and all active nodes must support failover plans. Check this again after a CIB query, because
         the conditions may have changed.
+
+        Plans computed during a fencing hold would use up the budget, and be outdated within seconds.
         """
         peers = self.ctx.peers
         several = len(peers.active()) > 1 and peers.all_support_plans()
-        return several and self.ctx.leases and self._waits
+        return several and self.ctx.leases and self._waits and not self.te.fencing_hold.is_active
 
     def stop(self) -> None:
         """Stop precomputing failover plans, because the DC has other work."""

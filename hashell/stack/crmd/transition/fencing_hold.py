@@ -74,6 +74,11 @@ class FencingHold:
         self._failed: set[tuple[str, str]] = set()
         self._held_otherwise: frozenset[int] = frozenset()
 
+    @property
+    def is_active(self) -> bool:
+        """Whether the fencing of any node is being held."""
+        return bool(self._held)
+
     def list_holds(self) -> Iterator[Hold]:
         """Yield the holds in progress, for the DC's list of waits."""
         for name, held in self._held.items():

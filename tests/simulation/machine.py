@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from hashell.model.agent_result_codes import ExecStatus, OcfCode
 from hashell.model.operation import OperationResult
 from hashell.ra.agent_data_types import AgentJob
-from hashell.ra.virtual_ip.fencing_lease_registration import ORDERED_AT
+from hashell.ra.virtual_ip.fencing_lease_registration import ORDERED_AT, SILENCED
 from tests.simulation.disk import Disk
 from tests.simulation.replica import Replica
 from tests.simulation.sites import REPLICATED
@@ -68,12 +68,12 @@ class Machine:
             if late:
                 done(OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.TIMEOUT, "too slow"))
                 return
+            is_blocked = self.filter.is_silenced(job.resource)
             code = self._outcome(job)
-            done(
-                OperationResult(
-                    self.replica.ended(job.action, code) if job.resource == REPLICATED else code, ExecStatus.DONE
-                )
-            )
+            reason = SILENCED if is_blocked and code == OcfCode.NOT_RUNNING else ""
+            if job.resource == REPLICATED:
+                code = self.replica.ended(job.action, code)
+            done(OperationResult(code, ExecStatus.DONE, reason))
 
         self._node.after(min(seconds, job.timeout or seconds), end)
 

@@ -260,7 +260,7 @@ def test_a_node_that_is_back_before_the_ring_misses_it_is_not_written_down_as_fe
     assert not scenario.amiss()
 
 
-def test_a_node_that_was_frozen_for_a_moment_is_fenced_once() -> None:
+def test_a_node_that_was_frozen_beyond_the_tolerance_is_fenced_once() -> None:
     """It is back long before the device cuts its power; no service has to wait for a second cut."""
     scenario = ClusterScenario(3, rounds=0)
     scenario.run()
@@ -268,7 +268,7 @@ def test_a_node_that_was_frozen_for_a_moment_is_fenced_once() -> None:
     victim = next(node for node in cluster.nodes.values() if not node.processes["crmd"].core.ctx.is_dc)
     cluster.power.delay = 14.0
     cluster.judge.touch(victim.id)
-    victim.freeze(2.0)
+    victim.freeze(8.0)
     scenario.net.run(60.0)
     assert sum(f"reboot of {victim.name}" in line for line in cluster.log) == 1
 

@@ -132,7 +132,9 @@ def test_a_partition_may_race_with_maintenance(calm: Scenario, before: str, afte
     run_in_copy(steps)
 
 
-def test_a_blocked_unmanaged_address_causes_no_stops_after_a_later_dropout(calm: Scenario) -> None:
+def test_a_blocked_unmanaged_address_causes_no_stops_after_a_later_dropout(calm: Scenario, monkeypatch) -> None:
+    monkeypatch.setattr("hashell.stack.crmd.failover.resumption.find_resumable", lambda *_: [])
+
     def steps() -> None:
         calm.set_maintenance("b", "true")
         calm.net.run(0.02)

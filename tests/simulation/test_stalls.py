@@ -10,7 +10,7 @@ from hashell.model.cluster_log_events import EventId
 from hashell.model.dc_wait_reasons import Expiry, WaitReason
 from hashell.stack.wire.attrd import messages as attrd_messages
 from tests.simulation.cluster import Layout
-from tests.simulation.cluster_scenario import PAIR, WITH_VOTER, ClusterScenario
+from tests.simulation.cluster_scenario import PAIR, WITH_REMOTE, WITH_VOTER, ClusterScenario
 from tests.simulation.sites import COLD, DATABASE, pairs
 from tests.simulation.stalls import FAULTS, Stalls
 from tests.simulation.test_dropouts import LENGTHS, NOTIFIED, THREE
@@ -80,10 +80,43 @@ def test_a_monitor_of_a_blocked_address_causes_no_restart():
         'id="b-monitor" name="monitor" interval="10s"', 'id="b-monitor" name="monitor" interval="20ms"'
     )
     stalls = start(replace(DATABASE, resources=often))
+    home = stalls.find_holder("b")
+    home.machine.takes["b", "monitor"] = 0.005
+    home.processes["crmd"].leases.delay = 0.2  # the monitor notices the exclusion before the controller does
     for fault in FAULTS:
-        stalls.stall(stalls.find_holder("b"), fault, 2.0)
+        stalls.stall(home, fault, 2.0)
         stalls.settle()
     assert list_stateful_actions(stalls) == []
+
+
+@pytest.mark.parametrize(
+    ("target", "replacement"),
+    [
+        ("hashell.stack.crmd.failover.resumption.find_resumable", lambda *_: []),
+        ("hashell.stack.crmd.failover.resumption.ResumptionCheck.proceed", lambda *_: None),
+        ("hashell.stack.crmd.join.dc_side.RESUMES", "unknown"),
+        ("tests.simulation.daemons.membership.RingProcess.resume_virtual_ips", lambda *_: None),
+    ],
+    ids=["refused", "no answer", "older DC", "unblocking fails"],
+)
+def test_an_address_that_does_not_resume_is_restarted(monkeypatch, target, replacement):
+    monkeypatch.setattr(target, replacement)
+    stalls = start()
+    home = stalls.find_holder("b")
+    stalls.stall(home, "cut", 2.0)
+    assert stalls.measure(lambda: home.machine.filter.speaks("b")) < 11.0
+    assert list_stateful_actions(stalls) == ["stop b", "start b"]
+
+
+@pytest.mark.parametrize("fault", FAULTS)
+def test_a_stall_of_a_connection_host_gets_no_node_fenced(fault):
+    stalls = start(COLD, WITH_REMOTE)
+    remote = stalls.cluster.remote
+    for seconds in LENGTHS:
+        stalls.stall(remote.sockets[0].node, fault, seconds)
+        stalls.settle()
+    assert not stalls.count(EventId.FENCING_REQUESTED)
+    assert not {"stop a", "stop b"} & set(stalls.actions)
 
 
 @pytest.mark.parametrize("fault", FAULTS)
@@ -147,6 +180,25 @@ def test_a_node_that_returns_while_the_device_acts_is_fenced_once(fault, seconds
     stalls.net.run(15.0)
     assert stalls.cluster.judge.fencings == {node.name: 1}
     stalls.settle()
+
+
+def test_the_result_for_a_former_dc_does_not_confirm_a_later_request():
+    stalls = start(COLD)
+    cluster, victim = stalls.cluster, stalls.find_dc()
+    cluster.judge.touch(*cluster.nodes)
+    cluster.power.delay, cluster.power.untold, cluster.power.boot_time = 3.0, [], (2.0, 2.0)
+    stalls.stall(victim, "freeze", 6.8)
+    stalls.net.run(25.0)
+    cluster.power.delay = 10.0
+    location = '<constraints><rsc_location id="l" rsc="a" node="{}" score="{}"/></constraints>'
+    cluster.configure(victim.id, "constraints", location.format(victim.name, "INFINITY"))
+    stalls.net.run(5.0)
+    victim.machine.broken["a", "stop"] = 1
+    cluster.configure(victim.id, "constraints", location.format(victim.name, "-INFINITY"))
+    stalls.net.run(3.0)
+    cluster.power.tell()
+    stalls.net.run(3.0)
+    assert cluster.holders("a") == [victim.name]
 
 
 @pytest.mark.parametrize("fault", FAULTS)
@@ -249,6 +301,24 @@ def test_a_resource_that_was_stopped_before_the_loss_waits_for_fencing():
     stalls.cluster.configure(lost.id % 3 + 1, "resources", role.format(pairs("m", target_role="Started")))
     stalls.net.run(5.0)
     assert not stalls.cluster.holders("a")
+
+
+def test_a_demotion_during_the_hold_gets_all_its_notifications():
+    stalls = start(NOTIFIED)
+    cluster, primary = stalls.cluster, stalls.find_holder("b")
+    lost = next(node for node in cluster.nodes.values() if node is not primary)
+    cluster.judge.touch(*cluster.nodes)
+    ban = f'<constraints><rsc_location id="ban" rsc="database" node="{lost.name}" score="-INFINITY"/></constraints>'
+    cluster.configure(primary.id, "constraints", ban)
+    stalls.net.run(8.0)
+    stalls.actions.clear()
+    stalls.isolate(lost)
+    stalls.net.run(1.0)
+    meta = f'<meta_attributes id="database-meta">{pairs("role", target_role="Unpromoted")}</meta_attributes>'
+    cluster.configure(primary.id, "resources", f'<resources><clone id="database">{meta}</clone></resources>')
+    stalls.net.run(3.0)
+    replicas = [action.split()[0] for action in stalls.actions if action.endswith("replica")]
+    assert replicas == ["notify", "notify", "demote", "notify", "notify"]
 
 
 def test_a_slow_action_does_not_prolong_the_hold():

@@ -459,7 +459,7 @@ class Controller(StateMachine):
             RECORD_TIMER: self.fencing.write_again,
             FENCING_HOLD_TIMER: self.te.fencing_hold.check,
             MONITOR_TIMER: self.lease_recovery.resumption.report_findings,
-            REPLY_TIMER: self.lease_recovery.resumption.give_up,
+            REPLY_TIMER: self.lease_recovery.check_resumption,
             RETRY_TIMER: self.scheduling.retry,
             LEASE_RECOVERY_TIMER: self.lease_recovery.end_lease_wait,
             LEASE_REQUEST_TIMER: self.startup.lease_request.check_suspension,

@@ -128,11 +128,12 @@ class SelfFencing:
         return compute_self_fencing_wait(self.waiting_ms / 1000, told / 1000, detection) if self.waiting_ms else 0.0
 
     def record_exclusions(self, is_excluded: Callable[[str], bool], now: float | None) -> None:
-        """Record since when this partition has had quorum without each lost node, after a membership change."""
-        self._exclusions = {name: entry for name, entry in self._exclusions.items() if is_excluded(name)}
-        for name in filter(is_excluded, self._known):
-            if now is not None and (seconds := self.seconds(name)):
-                self._exclusions.setdefault(name, (now, seconds))
+        """Record which lost nodes a new membership excludes.
+
+        Earlier memberships do not count, because this node may have missed one in which a lost node had quorum.
+        """
+        excluded = filter(is_excluded, self._known)
+        self._exclusions = {} if now is None else {name: (now, self.seconds(name)) for name in excluded}
 
     def compute_remaining_wait(self, target: str, now: float) -> float:
         """Return the seconds from `now` until the target has certainly self-fenced, or 0 if self-fencing is disabled.
@@ -144,7 +145,7 @@ class SelfFencing:
         if not whole or target.lower() not in self._exclusions:
             return whole
         since, former = self._exclusions[target.lower()]
-        return max(SBD_LAG, max(whole, former) - max(0.0, now - since))
+        return max(SBD_LAG, max(whole, former) - max(0.0, now - since)) if former else whole
 
     def check_watchdog(self, target: str, *, member: bool) -> tuple[bool, Outcome | None]:
         """Return (possible, failure) for fencing a node by waiting until its watchdog resets it.

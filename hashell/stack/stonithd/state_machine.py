@@ -256,19 +256,18 @@ class Fencer(Operations):
 
         With `now`, the wait for a lost node's watchdog counts from this change instead of from the fencing request.
         """
-        early = [drive for drive in self._drives.values() if drive.resetting and not self._is_excluded(drive.op.target)]
+        early = [ident for ident, drive in self._drives.items() if not self._is_excluded(drive.op.target)]
         self._quorate = quorate
         self._ring.update_members(nodes)
         self._needless.quorum(quorate)
         self._selves.record_exclusions(self._is_excluded, now)
-        for drive in self._drives.values():
-            if not self._is_excluded(drive.op.target):  # the time of its earlier exclusion no longer counts
-                drive.reset_seconds = max(drive.reset_seconds, self._selves.seconds(drive.op.target))
         effects: list[Effect] = []
-        for drive in early:
-            if drive.op.outcome is None and self._is_excluded(drive.op.target):
-                # The target may have fed its watchdog until now.
-                drive.reset_seconds = max(drive.reset_seconds, self._selves.seconds(drive.op.target))
+        for ident, drive in self._drives.items():
+            # The target may have fed its watchdog until now, so time since an earlier exclusion no longer counts.
+            whole = self._selves.seconds(drive.op.target)
+            restarts = drive.reset_seconds < whole or (ident in early and self._is_excluded(drive.op.target))
+            drive.reset_seconds = max(drive.reset_seconds, whole)
+            if restarts and drive.resetting and drive.op.outcome is None:
                 effects += self._announce_timeout(drive, watchdog_fencing_coordinator.start_wait(drive))
         return effects
 

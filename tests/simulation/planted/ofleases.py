@@ -153,8 +153,8 @@ FAULTS = (
         "mute-address-is-well",
         "stack.crmd.failover.lease_expiry_handling",
         "LeaseRecovery._plan_stops",
-        "self.lrm.mark_failed",
-        "(lambda *_told: None)",
+        "self.resumption.begin(",
+        "list(",
         "mute_address",
     ),
     Fault(

@@ -316,8 +316,9 @@ def test_the_wait_counts_from_the_first_quorate_membership_without_the_target(me
         ([(600, "n1 n2", True)], 4),
         ([(6, "n1 n2", True), (3, "n1 n2 n3", True), (2, "n1 n2", True)], 12),
         ([(6, "n1 n2", True), (3, "n1", False), (2, "n1 n2", True)], 12),
+        ([(6, "n1 n2", True), (2, "n1 n2", True)], 12),
     ],
-    ids=["held", "long ago", "target returned", "quorum was lost"],
+    ids=["held", "long ago", "target returned", "quorum was lost", "a ring may have been missed"],
 )
 def test_uninterrupted_time_since_the_exclusion_counts_towards_the_wait(changes, seconds):
     bus = cluster(*NAMES)
@@ -327,14 +328,15 @@ def test_uninterrupted_time_since_the_exclusion_counts_towards_the_wait(changes,
     assert waited(bus) == (seconds, ("0", "0"))
 
 
-def test_a_return_during_a_shortened_wait_restores_the_whole_wait():
+@pytest.mark.parametrize("rings", [[NAMES, ("n1", "n2")], [("n1", "n2")]])
+def test_a_new_membership_during_a_shortened_wait_restores_the_whole_wait(rings):
     bus = cluster(*NAMES)
     fencer, client = bus.cores["n1"], bus.client("n1")
     bus.kill("n3")
     fencer.set_membership(["n1", "n2"], now=bus.now - 6)
     bus.fence(client, "n3", "reboot")
     bus.run(1)
-    for members in (NAMES, ("n1", "n2")):
+    for members in rings:
         bus.apply("n1", fencer.set_membership(members, now=bus.now))
     excluded = bus.now
     bus.run()

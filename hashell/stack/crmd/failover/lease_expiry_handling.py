@@ -119,6 +119,11 @@ class LeaseRecovery:
         self._answer = answer
         self._continue_join()
 
+    def check_resumption(self) -> None:
+        """Check that the addresses which cannot have failed over are transmitting again."""
+        # The lease state also covers the addresses that are still being stopped.
+        self.resumption.check(is_blocked=None if self._waiting or self._reading or self._doubt else self._mute)
+
     def advance(self) -> None:
         """Continue stopping resources one at a time after this node's fencing lease expired.
 

@@ -32,7 +32,7 @@ from hashell.stack.state_machine_outputs import SetTimer
 
 REQUEST, REPLY = "resume_request", "resume_reply"
 MONITOR_TIMER, REPLY_TIMER = "blocked-monitors", "resume-reply"
-# Seconds after which an unanswered request counts as refused, so that no blocked address stays unreported.
+# Seconds after a request by which its addresses must be unblocked. Otherwise they are marked as failed.
 _REPLY_TIMEOUT = 10.0
 BLOCKED_REASON = "traffic blocked since the node was excluded from the membership"
 # Seconds by which a monitor's result "blocked" may precede the lease report, or follow the unblocking.
@@ -55,11 +55,12 @@ class Resumption:
 
     def begin(self, addresses: Iterable[str]) -> None:
         """Record which address resources are blocked. An answer to an earlier request no longer counts."""
-        self._blocked, self._request = list(addresses), ""
+        self._blocked, self._request, self._resumed = list(addresses), "", {}
 
     def discard(self, resources: Collection[str]) -> None:
         """Forget the addresses that are being stopped or started."""
         self._blocked = [id for id in self._blocked if id not in resources]
+        self._resumed = {id: time for id, time in self._resumed.items() if id not in resources}
 
     def prepare_join(self, answer: etree._Element) -> None:
         """Mark the blocked addresses as failed before a join, if the DC that sent `answer` cannot clear them."""
@@ -77,11 +78,18 @@ class Resumption:
             self._ctx.send(message)
             self._ctx.emit(SetTimer(REPLY_TIMER, _REPLY_TIMEOUT))
 
-    def give_up(self) -> None:
-        """Mark the blocked addresses as failed if the DC has not answered. Without quorum, keep waiting."""
-        if self._request and not self._ctx.have_quorum:
-            self._ctx.emit(SetTimer(REPLY_TIMER, _REPLY_TIMEOUT))
+    def check(self, *, is_blocked: bool | None) -> None:
+        """Mark the addresses as failed if the DC has not answered, or if unblocking them has had no effect.
+
+        `is_blocked` is whether the lease still blocks one of them, or None if that cannot be known yet.
+        """
+        if not self._ctx.have_quorum or (is_blocked is None and not self._request):
+            if self._request or self._resumed:
+                self._ctx.emit(SetTimer(REPLY_TIMER, _REPLY_TIMEOUT))
         elif self._request:
+            self._finish(())
+        elif not self._blocked:
+            self._blocked = list(self._resumed) if is_blocked else []
             self._finish(())
 
     def handle_reply(self, message: etree._Element) -> None:

@@ -173,11 +173,13 @@ class Fencing:
         """Handle the success of a fencing that this node requested in an earlier term as DC.
 
         The fencer notifies only the other controllers. This one may be the next DC, and would fence the node again.
+        The result proves nothing about a controller that has started since the request.
         """
         if (request := self._unanswered.pop(token, None)) is None:
             return
         node, since = request.node, request.period.since
-        if self.ctx.peers.get(node) and node.lower() != self.ctx.name.lower() and not self._lost_again(node, since):
+        peer = self.ctx.peers.get(node)
+        if peer is not None and peer.name != self.ctx.name and peer.came < since:
             self._handle_fenced(node, self.ctx.name, since)
 
     def handle_quorum_loss(self) -> None:

@@ -250,13 +250,15 @@ def _find_preparations(graph: Transition, fencing: Action, failed: Collection[tu
     earlier = find_reachable(late, inputs)
     candidates, urgent = [], []
     for action in graph.actions.values():
-        if action.id in late or action.kind == "pseudo_event" or action.task == "monitor":
+        # A notification after an action follows that action, whether it is held or not.
+        follows = action.task == "monitor" or action.attributes.get("CRM_meta_notify_type") == "post"
+        if action.id in late or action.kind == "pseudo_event" or follows:
             continue
         is_healthy = action.kind == "rsc_op" and (action.node, action.resource_id) not in failed
         if action.task in ("start", "promote"):
             can_wait = is_healthy and action.is_fence_device
         else:
-            can_wait = is_healthy and (action.id in earlier or action.task == "notify")
+            can_wait = is_healthy and action.id in earlier
         if can_wait:
             candidates.append(action)
         else:

@@ -133,7 +133,7 @@ def test_a_partition_may_race_with_maintenance(calm: Scenario, before: str, afte
 
 
 def test_a_blocked_unmanaged_address_causes_no_stops_after_a_later_dropout(calm: Scenario, monkeypatch) -> None:
-    monkeypatch.setattr("hashell.stack.crmd.failover.resumption.find_resumable", lambda *_: [])
+    monkeypatch.setattr("hashell.stack.crmd.failover.clearance.Clearance._list_not_starting", lambda *_: [])
 
     def steps() -> None:
         calm.set_maintenance("b", "true")

@@ -75,6 +75,32 @@ def test_a_free_address_moves_during_the_hold_and_a_tied_one_resumes_on_return(f
     assert (list_stateful_actions(stalls), stalls.count(EventId.LEASE_RESUMED)) == ([], 1)
 
 
+@pytest.mark.parametrize("role", ROLES)
+@pytest.mark.parametrize("fault", FAULTS)
+def test_a_tied_address_resumes_while_the_cib_managers_are_busy(fault, role):
+    stalls = start(COLD)
+    cluster, home = stalls.cluster, choose(stalls, role)
+    cluster.judge.touch(*cluster.nodes)
+    location = f'<constraints><rsc_location id="l" rsc="b" node="{home.name}" score="INFINITY"/></constraints>'
+    cluster.configure(home.id, "constraints", location)
+    stalls.settle()
+    stalls.stall(home, fault, 2.0)
+    for node in cluster.nodes.values():
+        node.processes["cib"].freeze(2.0)
+    assert stalls.measure(lambda: home.machine.filter.speaks("b")) < 0.5
+
+
+def test_the_dc_clears_an_address_while_another_node_is_lost():
+    stalls = start(layout=Layout(5), dropout_tolerance="60s")
+    home = stalls.find_holder("b")
+    other = next(node for node in stalls.cluster.nodes.values() if node is not home)
+    stalls.isolate(home, other)
+    stalls.net.run(2.0)
+    stalls.isolate(other)
+    assert stalls.measure(lambda: home.machine.filter.speaks("b")) < 2.0
+    assert list_stateful_actions(stalls) == []
+
+
 def test_a_monitor_of_a_blocked_address_causes_no_restart():
     often = DATABASE.resources.replace(
         'id="b-monitor" name="monitor" interval="10s"', 'id="b-monitor" name="monitor" interval="20ms"'
@@ -92,8 +118,8 @@ def test_a_monitor_of_a_blocked_address_causes_no_restart():
 @pytest.mark.parametrize(
     ("target", "replacement"),
     [
-        ("hashell.stack.crmd.failover.resumption.find_resumable", lambda *_: []),
-        ("hashell.stack.crmd.failover.resumption.ResumptionCheck.proceed", lambda *_: None),
+        ("hashell.stack.crmd.failover.clearance.Clearance._list_not_starting", lambda *_: []),
+        ("hashell.stack.crmd.failover.clearance.Clearance._reply", lambda *_: None),
         ("hashell.stack.crmd.join.dc_side.RESUMES", "unknown"),
         ("tests.simulation.daemons.membership.RingProcess.resume_virtual_ips", lambda *_: None),
     ],

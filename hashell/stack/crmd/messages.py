@@ -14,7 +14,7 @@ from hashell.model.cib.acl import SUPERUSERS
 from hashell.model.dc_wait_reasons import WAITS, Wait, encode_waits
 from hashell.model.exit_codes import ExitCode
 from hashell.stack.crmd.compat.shutdown_delay_after_crash import InheritedResources
-from hashell.stack.crmd.failover import resumption
+from hashell.stack.crmd.failover import clearance
 from hashell.stack.crmd.failover.lease_expiry_handling import LeaseRecovery
 from hashell.stack.crmd.failover.plan_execution import FailoverRunner
 from hashell.stack.crmd.failover.planner import TASK
@@ -74,7 +74,7 @@ class Router:
         self.standing = standing
         self.lease_recovery = lease_recovery
         self.inheritance = InheritedResources(context, lease_recovery.lrm.state)
-        self.resumption_check = resumption.ResumptionCheck(context, self.te.in_flight)
+        self.clearance = clearance.Clearance(context, lease_recovery.lrm.state, self.te.in_flight)
         self._vote = vote
         self._waits = waits
         self._checks_left = 0
@@ -97,8 +97,8 @@ class Router:
             MAINTENANCE: hosting.handle_maintenance,
             "throttle": self._throttle,
             TASK: standing.told,
-            resumption.REQUEST: self.resumption_check.handle_request,
-            resumption.REPLY: lease_recovery.resumption.handle_reply,
+            clearance.REQUEST: self.clearance.handle_request,
+            clearance.REPLY: lease_recovery.resumption.handle_reply,
         }
 
     def from_peer(self, sender: str, message: etree._Element) -> None:

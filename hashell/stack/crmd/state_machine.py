@@ -177,7 +177,7 @@ class StateMachine:
         if previous is State.FIN and following is State.PE:
             self.states.write_all()
         if following is State.PE:
-            self.router.resumption_check.proceed()
+            self.router.clearance.proceed()
         if following in (State.IDLE, State.TE):
             self.preparation.settle()
         elif previous in (State.IDLE, State.TE):

@@ -185,7 +185,7 @@ class LeaseHolder:
         self.ring.beat()
 
     def _resume(self, words: list[str]) -> None:
-        """Unblock the virtual IPs that the DC has cleared, given the words of the key `lease.resume`."""
+        """Unblock the virtual IPs that the other nodes have cleared, given the words of the key `lease.resume`."""
         if self._cards is not None and words and words[0].isdecimal():
             self._cards.resume(words[1:], int(words[0]))
             self._look()

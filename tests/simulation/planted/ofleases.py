@@ -152,9 +152,9 @@ FAULTS = (
     Fault(
         "mute-address-is-well",
         "stack.crmd.failover.lease_expiry_handling",
-        "LeaseRecovery._plan_stops",
-        "self.resumption.begin(",
-        "list(",
+        "LeaseRecovery._list_addresses",
+        "each.active",
+        "False",
         "mute_address",
     ),
     Fault(

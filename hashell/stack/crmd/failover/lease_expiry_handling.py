@@ -7,7 +7,7 @@ therefore stops them in reverse start order before it joins. Meanwhile its peers
 starting. If it is the DC, it runs the scheduler for its peers without having joined itself.
 
 Resources that must wait for fencing cannot have failed over, so they keep running. Their virtual IPs are blocked too,
-until the DC has cleared them (`resumption.py`).
+until the other nodes have cleared them (`resumption.py`).
 
 If the node learns of the expiry only after joining, it refuses conflicting starts during the stops
 (`executor/lease_expiry_start_guard.py`). A restarted controller does not know which resources are running. It joins
@@ -61,6 +61,7 @@ class LeaseRecovery:
         self.resumption = Resumption(context, lrm)
         self._confirm = confirm
         self._mute = False
+        self._is_blocked = False  # as last reported; unlike `_mute`, not reset to await a new report
         self._doubt = False
         self._reading = False
         self._early = False  # the CIB was read before the DC's join reply and may be stale
@@ -99,7 +100,7 @@ class LeaseRecovery:
         `mute` is true if the lease has expired. Repeated reports of one expiry are ignored, so resources started since
         the first report keep running.
         """
-        before, self._mute = self._mute, mute
+        before, self._mute, self._is_blocked = self._mute, mute, mute
         if not mute:
             self._clearing = self._early = False
         elif not before:
@@ -107,9 +108,15 @@ class LeaseRecovery:
 
     def _begin(self) -> None:
         self._doubt = False
+        self.resumption.begin(self._list_addresses())
         if not self._reading:
             self._early, self._reading = self._answer is None, True
             self.ctx.cib("cib_query", None, None, 0, self._plan_stops)
+
+    def _list_addresses(self) -> list[str]:
+        """Return the virtual IP resources that are active on this node."""
+        resources = self.lrm.state.resources.values()
+        return [each.id for each in resources if each.active and _is_address(each.agent, each.parameters)]
 
     def handle_join_reply(self, answer: etree._Element) -> None:
         """Hold the DC's reply to a join request until the resources with an expired fencing lease have stopped.
@@ -122,7 +129,7 @@ class LeaseRecovery:
     def check_resumption(self) -> None:
         """Check that the addresses which cannot have failed over are transmitting again."""
         # The lease state also covers the addresses that are still being stopped.
-        self.resumption.check(is_blocked=None if self._waiting or self._reading or self._doubt else self._mute)
+        self.resumption.check(is_blocked=None if self._waiting or self._reading or self._doubt else self._is_blocked)
 
     def advance(self) -> None:
         """Continue stopping resources one at a time after this node's fencing lease expired.
@@ -169,19 +176,18 @@ class LeaseRecovery:
 
     def _plan_stops(self, rc: int, cib: etree._Element | None) -> None:
         self._reading = False
-        active, begun = set(self.lrm.state.active()), set(self.lrm.state.begun())
+        begun = set(self.lrm.state.begun())
         taken = self._read(cib)
-        self._taken, self._clearing = frozenset(taken), True
+        self._taken, self._clearing = frozenset(taken), self._is_blocked
         self._met = {resource.id for resource in self.lrm.state.resources.values() if resource.last is not None}
         mute = [id for id in reversed(taken) if id in begun]
         for id in mute:
             self.lrm.stop_monitoring(id)
         # A stop from an earlier recovery may still be running. It stays first, so that it is not repeated.
         self._waiting = list(dict.fromkeys([*self._waiting[:1], *mute, *self._waiting]))
-        kept = (each for each in self.lrm.state.resources.values() if each.id in active and each.id not in taken)
-        self.resumption.begin(each.id for each in kept if _is_address(each.agent, each.parameters))
+        self.resumption.keep(id for id in self._list_addresses() if id not in taken)
         if self._answer is None:
-            self.resumption.ask()  # the join may already be over
+            self.resumption.ask_dc()  # the join may already be over
         if rc:
             self.ctx.log(
                 "error",
@@ -267,17 +273,19 @@ class LeaseRecovery:
         if answer is not None:
             self.resumption.prepare_join(answer)
         if self._waiting:
-            if answer is not None and self.joiner.postpone_join(answer, self._waiting):
+            # The DC may start whatever is reported as stopped, so that must not include an address that transmits.
+            is_silent = self.resumption.resumed.keys().isdisjoint(self._waiting)
+            if answer is not None and is_silent and self.joiner.postpone_join(answer, self._waiting):
                 # The DC would take a failed monitor or a completed start for a second active instance.
                 self.lrm.told_stopped = frozenset(self._waiting)
                 self._answer, self.put_off = None, True
-                self.resumption.ask()
+                self.resumption.ask_dc()
             return
         self.lrm.told_stopped = frozenset()
         put_off, self.put_off, self._answer = self.put_off, False, None
         if answer is not None:
             self._confirm(answer)
-            self.resumption.ask()
+            self.resumption.ask_dc()
         elif put_off and (self.ctx.is_dc or self.ctx.state is State.PEN):
             self.joiner.begin()
 

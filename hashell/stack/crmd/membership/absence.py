@@ -39,11 +39,13 @@ class Absence:
     def __init__(self) -> None:
         self.since: float | None = None  #: when the peer was last seen; None while it is present
         self.is_decided = False  #: the peer is to be fenced for this absence, whatever tolerance remains
+        self.was_harmless = False  #: the peer is back, and this node knows of no fencing for its last absence
         self._excluded: float | None = None  # since when a quorate partition has continued without it
         self._budget = Budget()
 
     def begin(self, since: float, tolerance: float, *, quorate: bool) -> None:
         """Record that the peer left the membership. A peer that has not fully returned stays in its earlier absence."""
+        self.was_harmless = False
         if self.since is None:
             self.since, self._excluded = since, since if quorate else None
             self._budget.begin(since, tolerance)
@@ -58,6 +60,7 @@ class Absence:
 
     def end(self, now: float, *, was_down: bool) -> None:
         """Record the peer's return. After fencing or a shutdown, it gets the whole tolerance again."""
+        self.was_harmless = self.since is not None and not (was_down or self.is_decided)
         if was_down:
             self._budget = Budget()
         elif self._excluded is not None:

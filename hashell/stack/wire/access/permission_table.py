@@ -74,7 +74,7 @@ _CONTROLLER = (
             ("remote_state", "reports that a remote node joined or left"),
             ("maintenance_nodes", "lists the remote nodes in maintenance mode"),
             ("standing_orders", "distributes the precomputed failover plan"),
-            ("resume_request", "asks the DC whether blocked virtual IPs may transmit again"),
+            ("resume_request", "asks whether blocked virtual IPs may transmit again"),
             ("resume_reply", "names the virtual IPs that may transmit again"),
         )
     ),

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.stack.crmd.failover.resumption import find_resumable
+from hashell.stack.crmd.failover.clearance import find_resumable
 from tests.simulation.sites import DATABASE
 
 RUNNING = 'operation="start" op-status="0" rc-code="0"'

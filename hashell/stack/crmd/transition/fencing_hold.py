@@ -16,6 +16,7 @@ from hashell.model.dc_wait_reasons import Expiry, HoldEnd, WaitReason
 from hashell.model.fencing_lease_policy.failover_before_fencing import running_histories
 from hashell.model.fencing_lease_policy.resource_dependency_chains import find_reachable
 from hashell.model.fencing_lease_policy.unclean_nodes import is_due_for_fencing, is_member
+from hashell.model.node_loss_timeouts import compute_fencing_hold
 from hashell.model.operation.history import was_active
 from hashell.model.query import CibQuery
 from hashell.model.query.dlm import uses_dlm
@@ -125,6 +126,7 @@ class FencingHold:
                 self._end(held.peer, HoldEnd.EXPIRED)
             elif name not in fencings or name not in self._candidates:
                 self._end(held.peer, HoldEnd.CANCELLED)
+        self._log_exhausted(fencings)
         for name, independent in self._candidates.items():
             peer = self._ctx.peers.get(name)
             if name in fencings and name not in self._held and peer is not None and self._has_time_left(peer):
@@ -136,6 +138,15 @@ class FencingHold:
             held.actions = [fencings[name], *_find_preparations(graph, fencings[name], self._failed)]
             graph.held.update(action.id for action in held.actions)
         self._query_devices()
+
+    def _log_exhausted(self, targets: Collection[str]) -> None:
+        """Log the fencing targets that get no hold because they have no tolerance left."""
+        ctx = self._ctx
+        has_holds = ctx.has_third_vote and compute_fencing_hold(ctx.ring, ctx.options.dropout_tolerance)
+        for peer in ctx.peers.all() if has_holds else ():
+            is_new = peer.name in targets and peer.away.since is not None and not peer.away.is_decided
+            if is_new and not self._has_time_left(peer):
+                ctx.log("notice", f"not holding the fencing of {peer.name}: {_END_TEXTS[HoldEnd.EXPIRED]}")
 
     def _begin(self, peer: Peer, independent: frozenset[str]) -> None:
         self._held[peer.name] = _HeldNode(peer, independent)

@@ -337,7 +337,9 @@ def test_a_node_that_comes_back_unfenced_puts_down_what_was_taken_over() -> None
     world.run(1)
     before = world.operations("ip")
     world.thaw()
-    world.run(30)
+    world.run(5)
+    world.tell()  # no address is blocked any more
+    world.run(25)
     assert world.holders("web") == world.holders("ip") == [host]
     assert world.holders("disk") == [2] and world.operations("disk").count("disk_start_0") == 1  # it waited
     assert world.holders("door") == [2] and world.operations("door").count("door_start_0") == 1  # it resumed
@@ -587,7 +589,9 @@ def test_a_member_starts_nothing_on_an_address_that_it_still_puts_down(
         world.clean_up(2, "web")
     world.run(20)
     assert world.holders("ip") == [2] and not world.holders("web")
-    world.run(20)
+    world.run(11)
+    world.tell()  # no address is blocked any more
+    world.run(9)
     assert world.settled() and len(world.holders("web")) == 1 and world.holders("web") == world.holders("ip")
     assert not list(world.cib.iterfind(".//nvpair[@name='fail-count-web#start_0']"))
 

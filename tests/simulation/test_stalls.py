@@ -76,8 +76,8 @@ def test_a_free_address_moves_during_the_hold_and_a_tied_one_resumes_on_return(f
 
 
 @pytest.mark.parametrize("role", ROLES)
-@pytest.mark.parametrize("fault", FAULTS)
-def test_a_tied_address_resumes_while_the_cib_managers_are_busy(fault, role):
+@pytest.mark.parametrize(("fault", "pause"), [("freeze", 0.0), ("cut", 0.0), ("cut", 0.6)])
+def test_a_tied_address_resumes_while_the_cib_managers_are_busy(fault, pause, role):
     stalls = start(COLD)
     cluster, home = stalls.cluster, choose(stalls, role)
     cluster.judge.touch(*cluster.nodes)
@@ -87,7 +87,9 @@ def test_a_tied_address_resumes_while_the_cib_managers_are_busy(fault, role):
     stalls.stall(home, fault, 2.0)
     for node in cluster.nodes.values():
         node.processes["cib"].freeze(2.0)
-    assert stalls.measure(lambda: home.machine.filter.speaks("b")) < 0.5
+        if node is not home:
+            node.processes["crmd"].freeze(pause)
+    assert stalls.measure(lambda: home.machine.filter.speaks("b")) < pause + 0.5
 
 
 def test_the_dc_clears_an_address_while_another_node_is_lost():

@@ -180,6 +180,7 @@ class Controller(StateMachine):
         self._detect_rejoin(before)
         self.startup.try_started()
         self._shorten_wait()
+        self.router.clearance.vouch()
         return self._finish()
 
     def lease(self, state: str, silent: Collection[int], now: float) -> list[Effect]:

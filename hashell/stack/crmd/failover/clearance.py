@@ -52,15 +52,31 @@ class Clearance:
         self._executor = executor
         self._in_flight = in_flight
         self._requests: dict[str, etree._Element] = {}  # to the DC, the latest of each node
+        self._polls: dict[str, etree._Element] = {}  # the same for requests to all members
 
     def handle_request(self, message: etree._Element) -> None:
         name = message.get("src", "")
         if message.get("crm_sys_to") == "dc":
             self._requests[name] = message
             self.proceed()
-        elif (peer := self._ctx.peers.get(name)) is not None and self._can_vouch_for(peer):
-            cleared = [id for id in self._list_not_starting(message) if self._stays_stopped(id)]
-            self._reply(message, cleared, self._ctx.peers.active_names())
+        elif name != self._ctx.name:
+            self._polls[name] = message
+            self.vouch()
+
+    def vouch(self) -> None:
+        """Answer the requests to all members, where this node can.
+
+        A request may be read before the membership change that preceded it, or just after a pause of this process.
+        """
+        if self._polls:
+            self._ctx.run_when_confirmed(self._vouch)
+
+    def _vouch(self) -> None:
+        for name, request in list(self._polls.items()):
+            if (peer := self._ctx.peers.get(name)) is not None and self._can_vouch_for(peer):
+                del self._polls[name]
+                cleared = [id for id in self._list_not_starting(request) if self._stays_stopped(id)]
+                self._reply(request, cleared, self._ctx.peers.active_names())
 
     def _can_vouch_for(self, returned: Peer) -> bool:
         """Return whether this node saw the peer return unfenced, and every node that may run its addresses can answer.
@@ -69,8 +85,9 @@ class Clearance:
         """
         ctx = self._ctx
         is_complete = all(peer.active or (peer.expected == "down" and not peer.member) for peer in ctx.peers.all())
-        is_current = ctx.have_quorum and not ctx.held
-        return is_current and is_complete and not len(ctx.remotes) and returned.active and returned.away.was_harmless
+        return (
+            ctx.have_quorum and is_complete and not len(ctx.remotes) and returned.active and returned.away.was_harmless
+        )
 
     def _stays_stopped(self, id: str) -> bool:
         """Return whether a resource is known to be stopped on this node, and not to move on the lease alone."""

@@ -62,6 +62,23 @@ def test_a_short_stall_of_any_node_fences_and_restarts_nothing(site, layout, tok
     assert set(stalls.list_hold_ends()) == {"returned"}
 
 
+@pytest.mark.parametrize("scope", ["node", "resources"])
+def test_a_stall_during_maintenance_restarts_no_dependent(scope):
+    stalls = start(DEPENDENT)
+    cluster, home = stalls.cluster, stalls.find_holder("b")
+    if scope == "node":
+        attributes = f'<instance_attributes id="rest">{pairs("rest", maintenance="true")}</instance_attributes>'
+        cluster.configure(1, "nodes", f'<nodes><node id="{home.id}" uname="{home.name}">{attributes}</node></nodes>')
+    for tag, id in [("primitive", "b"), ("clone", "database")] if scope == "resources" else []:
+        meta = f'<meta_attributes id="{id}-rest">{pairs(id, maintenance="true")}</meta_attributes>'
+        cluster.configure(1, "resources", f'<resources><{tag} id="{id}">{meta}</{tag}></resources>')
+    stalls.net.run(5.0)
+    for fault in FAULTS:
+        stalls.stall(home, fault, 3.0)
+        stalls.net.run(8.0)
+    assert (list_stateful_actions(stalls), stalls.list_reset_nodes()) == ([], [])
+
+
 @pytest.mark.parametrize("fault", FAULTS)
 def test_a_free_address_moves_during_the_hold_and_a_tied_one_resumes_on_return(fault):
     stalls = start()

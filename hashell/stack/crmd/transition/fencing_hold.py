@@ -14,12 +14,13 @@ from lxml import etree
 from hashell.model.cluster_log_events import EventId
 from hashell.model.dc_wait_reasons import Expiry, HoldEnd, WaitReason
 from hashell.model.fencing_lease_policy.failover_before_fencing import running_histories
-from hashell.model.fencing_lease_policy.resource_dependency_chains import find_reachable
+from hashell.model.fencing_lease_policy.resource_dependency_chains import Chains, find_reachable
 from hashell.model.fencing_lease_policy.unclean_nodes import is_due_for_fencing, is_member
 from hashell.model.node_loss_timeouts import compute_fencing_hold
 from hashell.model.operation.history import was_active
 from hashell.model.query import CibQuery
 from hashell.model.query.dlm import uses_dlm
+from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
 from hashell.stack.crmd.membership.peers import Peer
 from hashell.stack.crmd.shared_controller_state import Context, Period
@@ -72,6 +73,7 @@ class FencingHold:
         self._release = release
         self._held: dict[str, _HeldNode] = {}
         self._candidates: dict[str, frozenset[str]] = {}  # by node, its independent resources in the last input
+        self._tied: dict[str, set[str]] = {}  # by node, the resources that are tied to one of its own
         self._failed: set[tuple[str, str]] = set()
         self._held_otherwise: frozenset[int] = frozenset()
 
@@ -88,12 +90,13 @@ class FencingHold:
 
     def read(self, cib: etree._Element) -> None:
         """Find the lost nodes whose fencing may be held according to a scheduler input, and end the other holds."""
-        self._candidates = {}
+        self._candidates, self._tied = {}, {}
         for peer in filter(self._has_time_left, self._ctx.peers.all()):
             if reason := self._find_obstacle(peer, cib):
                 self._end(peer, reason)
             else:
                 self._candidates[peer.name] = _find_independent_resources(cib, peer.node_id)
+                self._tied[peer.name] = _find_tied_resources(cib, peer.node_id)
         self._failed = find_failed_resources(cib) if self._candidates else set()
 
     def _compute_deadline(self, peer: Peer) -> float:
@@ -135,7 +138,7 @@ class FencingHold:
             held.independent &= self._candidates[name]
             graph.unlink(fencings[name], _select_starts(graph, held.independent))
         for name, held in self._held.items():
-            held.actions = [fencings[name], *_find_preparations(graph, fencings[name], self._failed)]
+            held.actions = [fencings[name], *_find_preparations(graph, fencings[name], self._tied[name], self._failed)]
             graph.held.update(action.id for action in held.actions)
         self._query_devices()
 
@@ -245,16 +248,27 @@ def _find_independent_resources(cib: etree._Element, lost: int) -> frozenset[str
     return frozenset(uncloned & running & stopped)
 
 
+def _find_tied_resources(cib: etree._Element, lost: int) -> set[str]:
+    """Return the resources that groups and mandatory constraints tie to one that is active on the lost node."""
+    configuration = cib.find("configuration")
+    histories = cib.iterfind(f"status/node_state[@id='{lost}']/lrm/lrm_resources/lrm_resource")
+    active = [base_name(history.get("id", "")) for history in histories if was_active(history)]
+    return set() if configuration is None else Chains(configuration).find_connected(active)
+
+
 def _select_starts(graph: Transition, resources: Collection[str]) -> list[Action]:
     return [a for a in graph.actions.values() if a.is_change and a.task == "start" and a.resource_id in resources]
 
 
-def _find_preparations(graph: Transition, fencing: Action, failed: Collection[tuple[str, str]]) -> list[Action]:
+def _find_preparations(
+    graph: Transition, fencing: Action, tied: Collection[str], failed: Collection[tuple[str, str]]
+) -> list[Action]:
     """Return the actions on surviving nodes that are needless if the target of a fencing returns.
 
     These are the stops, demotions and notifications that precede the recovery of its resources, and the move of its
-    fence devices. An action is left out if a failed resource, a start that needs no fencing or an unrelated stop waits
-    for it.
+    fence devices. The stops of `tied` resources count too, because a resource that is unmanaged or has nowhere to go
+    gets no recovery. An action is left out if a failed resource, a start that needs no fencing or an unrelated stop
+    waits for it.
     """
     inputs = {action.id: synapse.inputs for synapse in graph.synapses for action in synapse.actions}
     late = find_reachable([fencing.id], graph.followers())
@@ -269,7 +283,7 @@ def _find_preparations(graph: Transition, fencing: Action, failed: Collection[tu
         if action.task in ("start", "promote"):
             can_wait = is_healthy and action.is_fence_device
         else:
-            can_wait = is_healthy and action.id in earlier
+            can_wait = is_healthy and (action.id in earlier or base_name(action.resource_id) in tied)
         if can_wait:
             candidates.append(action)
         else:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import shutil
 import subprocess
+from functools import cache
+from pathlib import Path
 
 from tests.compat.test_release import RELEASES
 from tests.lab.harness import peerlab
@@ -14,10 +16,23 @@ _LIBRARY = peerlab.HOST_LIB.lstrip("/")
 
 def install_release(host: Host) -> None:
     """Install the released version from the repository's history."""
+    _replace_package(host.root, RELEASES["1.0.0"])
+
+
+@cache  # Rebuilding would remove the files under running hosts.
+def build_layer(revision: str) -> Path:
+    """Return an overlay directory like `peerlab.library_layer`, with a git revision of hashell."""
+    layer = peerlab.HOME / f"hashell-{revision}"
+    shutil.rmtree(layer, ignore_errors=True)
+    shutil.copytree(peerlab.library_layer(), layer, symlinks=True)
+    _replace_package(layer, revision)
+    peerlab._compile(layer, layer / _LIBRARY / "hashell")
+    return layer
+
+
+def _replace_package(root: Path, revision: str) -> None:
     unpack = 'rm -r "$2/hashell" && git archive "$1" hashell | tar -x -C "$2"'
-    subprocess.run(
-        ["sh", "-c", unpack, "sh", RELEASES["1.0.0"], str(host.root / _LIBRARY)], cwd=peerlab.REPO, check=True
-    )
+    subprocess.run(["sh", "-c", unpack, "sh", revision, str(root / _LIBRARY)], cwd=peerlab.REPO, check=True)
 
 
 def install_checkout(host: Host) -> None:

@@ -16,8 +16,9 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from itertools import pairwise
 from pathlib import Path
+from typing import Self
 
-from tests.lab.harness import peerlab
+from tests.lab.harness import peerlab, release
 from tests.lab.harness.fencing import is_on, mon, wire_the_machine
 from tests.lab.harness.peerlab import HOME, NET, PREFIX, Host, wait_for
 
@@ -56,11 +57,12 @@ class Ring:
     transport: str = "knet"
     token: int = 300
     totem: tuple[str, ...] = ()  #: further lines of the totem section
+    coefficient: int = 0  #: `token_coefficient`, in milliseconds
 
     def conf(self, count: int, voters: tuple[int, ...] = ()) -> str:
         crypto = "yes" if self.transport == "knet" else "no"
         text = peerlab.peerlab("conf", str(count), self.transport, str(self.token), crypto)
-        more = "".join(f"    {line}\n" for line in ("token_coefficient: 0", *self.totem))
+        more = "".join(f"    {line}\n" for line in (f"token_coefficient: {self.coefficient}", *self.totem))
         text = text.replace(f"    token: {self.token}\n", f"    token: {self.token}\n{more}")
         if self.transport == "knet" and self.token < _LEAST_KNET:
             text = text.replace("nodelist {", f"totem {{\n    interface {{\n{_PINGS}    }}\n}}\nnodelist {{")
@@ -110,6 +112,8 @@ class Power:
     def __init__(self) -> None:
         self.lies = False
         self.takes = 0.0
+        self.reports_state = True  #: if False, the agent's `status` action fails
+        self.status_takes = 0.0  #: seconds until the power state is reported
         self.prompt: set[str] = set()  #: for these it takes no time
         self._enough = threading.Event()
         self.before_lie: Callable[[Host], None] = lambda _host: None
@@ -119,9 +123,21 @@ class Power:
 
         class Answers(http.server.BaseHTTPRequestHandler):
             def do_GET(self) -> None:
-                name = self.path.rpartition("/")[2]
-                power.asked.append(name)
+                _, action, name = self.path.split("/")
                 number = int(name.removeprefix("node"))
+                if action == "status":
+                    self._report_state(number)
+                else:
+                    self._switch_off(name, number)
+
+            def _report_state(self, number: int) -> None:
+                time.sleep(power.status_takes)
+                self.send_response(200 if power.reports_state else 501)
+                self.end_headers()
+                self.wfile.write(b"on" if is_on(number) else b"off")
+
+            def _switch_off(self, name: str, number: int) -> None:
+                power.asked.append(name)
                 power._enough.wait(0.0 if name in power.prompt else power.takes)
                 if power.lies and is_on(number):
                     power.before_lie(Host(number))
@@ -155,8 +171,11 @@ class VisitedLab:
     """Hosts 1 to `count` with the service; those of `voters` only vote, with our ring daemon. `real`: the others run
     Corosync and Pacemaker."""
 
-    def __init__(self, ring: Ring, service: str, *, real: bool, count: int, voters: tuple[int, ...]) -> None:
+    def __init__(
+        self, ring: Ring, service: str, *, real: bool, count: int, voters: tuple[int, ...], revision: str = ""
+    ) -> None:
         self.ring, self.real, self.voters = ring, real, voters
+        self._revision = revision
         self.hosts = [Host(number) for number in range(1, count + 1)]
         self.nodes = [host for host in self.hosts if host.number not in voters]
         self._service = _COMMON % " ".join(host.name for host in self.nodes) + service
@@ -175,13 +194,17 @@ class VisitedLab:
         count: int = 3,
         voters: tuple[int, ...] = (),
         visits: tuple[float, float] = CLOSE,
-    ) -> Iterator[VisitedLab]:
-        """The lab, with the service answering. `visits`: how often the visitor asks, and for how long it waits."""
+        revision: str = "",
+    ) -> Iterator[Self]:
+        """The lab, with the service answering. `visits`: how often the visitor asks, and for how long it waits.
+
+        With `revision`, the hosts run that git revision of hashell instead of the working tree.
+        """
         peerlab.down()
         wire_the_machine(_CONTROLLER)
         key = HOME / "authkey"
         key.write_bytes(os.urandom(256))
-        lab = cls(ring, service, real=real, count=count, voters=voters)
+        lab = cls(ring, service, real=real, count=count, voters=voters, revision=revision)
         lab.patience = visits[1]
         try:
             for host in lab.hosts:
@@ -206,7 +229,7 @@ class VisitedLab:
         conf = self.ring.conf(len(self.hosts), self.voters)
         lower = HOME / "image-trixie"
         real = self.real and host in self.nodes
-        peerlab.peerlab("host", str(host.number), str(lower) if real else f"{peerlab.library_layer()}:{lower}")
+        peerlab.peerlab("host", str(host.number), str(lower) if real else f"{self._get_library()}:{lower}")
         host.write("/etc/nginx/nginx.conf", NGINX % host.name)
         host.write("/usr/sbin/fence_lab", FENCE_AGENT)
         host.place("/usr/sbin/fence_lab").chmod(0o755)
@@ -217,6 +240,9 @@ class VisitedLab:
         host.write("/etc/corosync/corosync.conf", conf)
         host.place("/etc/corosync/authkey").write_bytes((HOME / "authkey").read_bytes())
         peerlab.start_ours(host)
+
+    def _get_library(self) -> Path:
+        return release.build_layer(self._revision) if self._revision else peerlab.library_layer()
 
     def _configure(self) -> None:
         host, path = self.nodes[0], "/root/service.crm"
@@ -310,11 +336,7 @@ class VisitedLab:
 
     def visits(self, size: int = _RECENT) -> list[Visit]:
         """The answers in the last `size` bytes of the notes, by default those of the last minute and more."""
-        with self._notes.open("rb") as file:
-            end = file.seek(0, os.SEEK_END)
-            file.seek(max(0, end - size))
-            whole = file.read().decode().rpartition("\n")[0]
-        return _noted(whole.splitlines()[end > size :])
+        return read_visits(self._notes, size)
 
     def failures(self) -> list[Visit]:
         """The requests that failed, with the reason for a host.
@@ -326,6 +348,15 @@ class VisitedLab:
         return [one for one in _noted(whole.splitlines()) if not (short and one.host == "TimeoutError")]
 
 
+def read_visits(notes: Path, size: int = _RECENT) -> list[Visit]:
+    """Return the answers in the last `size` bytes of a client's log."""
+    with notes.open("rb") as file:
+        end = file.seek(0, os.SEEK_END)
+        file.seek(max(0, end - size))
+        whole = file.read().decode().rpartition("\n")[0]
+    return _noted(whole.splitlines()[end > size :])
+
+
 def _noted(lines: Iterable[str]) -> list[Visit]:
     return [Visit(float(asked), float(answered), host) for asked, answered, host in map(str.split, lines)]
 
@@ -334,7 +365,6 @@ def _noted(lines: Iterable[str]) -> list[Visit]:
 def _visitor(notes: Path, every: float, patience: float) -> Iterator[None]:
     """A machine of its own on the hosts' network, from which somebody visits the address."""
     space, card = f"{PREFIX}{_VISITOR}", f"{PREFIX}v{_VISITOR}"
-    notes.write_text("")
     # A run that was killed leaves them, and the card outlives its machine for a moment.
     for words in (f"link del {card}", f"netns del {space}"):
         subprocess.run(["ip", *words.split()], capture_output=True, check=False)
@@ -346,19 +376,28 @@ def _visitor(notes: Path, every: float, patience: float) -> Iterator[None]:
         f"-n {space} link set eth0 up",
     ):
         subprocess.run(["ip", *words.split()], check=True)
-    program = [sys.executable, str(Path(__file__).with_name("visitor.py")), ADDRESS, str(notes)]
-    program += [str(every), str(patience)]
-    visitor = subprocess.Popen(["ip", "netns", "exec", space, *program])
     try:
-        yield
+        with run_client(ADDRESS, notes, every, patience):
+            yield
     finally:
-        visitor.kill()
-        visitor.wait()
         subprocess.run(["ip", "netns", "del", space], check=True)
 
 
+@contextlib.contextmanager
+def run_client(server: str, notes: Path, every: float, timeout: float) -> Iterator[None]:
+    """Poll `server`, given as ADDRESS[:PORT], from the client host of a running lab, and log the answers in `notes`."""
+    notes.write_text("")
+    program = [sys.executable, str(Path(__file__).with_name("visitor.py")), server, str(notes)]
+    client = subprocess.Popen(["ip", "netns", "exec", f"{PREFIX}{_VISITOR}", *program, str(every), str(timeout)])
+    try:
+        yield
+    finally:
+        client.kill()
+        client.wait()
+
+
 FENCE_AGENT = f"""#!/bin/sh
-# fence_lab: has the lab's power controller switch a host off.
+# fence_lab: has the lab's power controller switch a host off, or report its power state.
 while read -r line; do
     case "$line" in action=*) A=${{line#*=}};; port=*|plug=*) P=${{line#*=}};; nodename=*) N=${{line#*=}};; esac
 done
@@ -376,7 +415,8 @@ metadata) cat <<'END'
 <action name="monitor"/><action name="metadata"/><action name="list"/></actions></resource-agent>
 END
 exit 0;;
-monitor|status|on|list) exit 0;;
+monitor|on|list) exit 0;;
+status) case $(curl -sf -m 20 "http://{_CONTROLLER}:{_PORT}/status/${{P:-$N}}") in on) exit 0;; off) exit 2;; esac;;
 off|reboot) exec curl -sf -m 20 "http://{_CONTROLLER}:{_PORT}/off/${{P:-$N}}";;
 esac
 exit 1

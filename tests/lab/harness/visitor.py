@@ -1,7 +1,7 @@
 """Asks a web server again and again, each time anew, and notes each answer: when asked, when answered, by whom.
 
-visitor.py ADDRESS FILE EVERY PATIENCE; all times are in seconds, those in the file of CLOCK_MONOTONIC. Requests that
-failed are noted in FILE.failed: when asked, when given up, and why.
+visitor.py ADDRESS[:PORT] FILE EVERY PATIENCE; all times are in seconds, those in the file of CLOCK_MONOTONIC. Requests
+that failed are noted in FILE.failed: when asked, when given up, and why.
 """
 
 import asyncio
@@ -11,9 +11,10 @@ import time
 
 async def ask(address, notes, failures, patience):
     began = time.monotonic()
+    host, _, port = address.partition(":")
     try:
         async with asyncio.timeout(patience):
-            reader, writer = await asyncio.open_connection(address, 80)
+            reader, writer = await asyncio.open_connection(host, int(port or 80))
             writer.write(b"GET / HTTP/1.0\r\n\r\n")
             data = await reader.read()
             writer.transport.abort()

@@ -1,0 +1,191 @@
+"""What a stall or a power loss of one node costs on the default timing of hashell and of Pacemaker.
+
+One cluster carries a free virtual IP and an address that is tied to a promotable primary. To measure some stacks only,
+without updating the figures: python -m tests.benchmarks.node_stalls hashell baseline
+"""
+
+from __future__ import annotations
+
+import argparse
+import statistics
+from collections.abc import Collection, Iterable, Iterator
+from dataclasses import dataclass, field
+from enum import StrEnum
+from itertools import product
+
+from hashell.stack.corosyncconf.timing import FAST_TOKEN_MS
+from tests.lab.harness import peerlab, stalls
+from tests.lab.harness.peerlab import Host
+from tests.lab.harness.stalls import Outcome, StallLab
+from tests.lab.harness.visited import Ring
+
+#: The last commit that fenced a lost node at once.
+BASELINE = "126e3252"
+_HASHELL_RING = Ring("knet", FAST_TOKEN_MS)
+_COROSYNC_RING = Ring("knet", 3000, coefficient=650)  # Corosync's defaults: 3650 ms for three nodes
+_STACKS = ("hashell", "baseline", "pacemaker")
+_STALL_SECONDS = (0.5, 1.0, 2.0, 4.0)
+_FAULTS = {"frozen": stalls.freeze, "cut off": stalls.cut}
+#: How long the fence device takes to switch a host off, and to report its power state.
+_SWITCH_SECONDS, _STATUS_SECONDS = 3.0, 0.5
+_CALM_SECONDS = 2.0  # before a fault, so that failover plans are ready
+_OBSERVED_SECONDS = 2.0  # after a stall, even if the cluster is idle sooner
+
+
+class _Role(StrEnum):
+    ACTIVE = "active"  # runs the services and is not the DC
+    STANDBY = "standby"  # is neither
+    DC = "DC"  # also runs the services, which is the harder case
+
+
+@dataclass
+class _Results:
+    """The measurements of one stack."""
+
+    stalls: dict[tuple[_Role, str, float], Outcome] = field(default_factory=dict)
+    losses: list[Outcome] = field(default_factory=list)
+    losses_without_state: list[Outcome] = field(default_factory=list)
+    #: Fencing requests and restarts between two stalls, which belong to no row.
+    late_fencings: int = 0
+    late_restarts: int = 0
+
+
+def main(runs: int, stacks: Collection[str] = _STACKS) -> int:
+    """Measure the stacks, with `runs` power losses per series, and print the tables."""
+    if why := peerlab.missing():
+        print(f"skipped the node stall benchmark: {why}")
+        return 0
+    results = {stack: _measure(stack, runs) if stack in stacks else _Results() for stack in _STACKS}
+    print("\n".join(_format_stalls(results["hashell"], results["pacemaker"])))
+    print("\n".join(_format_losses(*results.values())))
+    print("\n".join(_format_goals(*results.values())))
+    return 0
+
+
+def _measure(stack: str, runs: int) -> _Results:
+    results, real = _Results(), stack == "pacemaker"
+    ring, revision = _COROSYNC_RING if real else _HASHELL_RING, BASELINE if stack == "baseline" else ""
+    with StallLab.start(ring, real=real, revision=revision) as lab:
+        lab.power.takes, lab.power.status_takes = _SWITCH_SECONDS, _STATUS_SECONDS
+        if stack != "baseline":
+            _measure_stalls(lab, stack, results)
+        results.losses = _measure_losses(lab, stack, runs)
+        if stack == "hashell":  # The others never ask for the power state of a node in `pcmk_host_list`.
+            lab.power.reports_state = False
+            results.losses_without_state = _measure_losses(lab, f"{stack} without power state", runs)
+    return results
+
+
+def _measure_stalls(lab: StallLab, stack: str, results: _Results) -> None:
+    # The active node and the standby alternate, so that one regains its budget while the other stalls.
+    for roles in ((_Role.ACTIVE, _Role.STANDBY), (_Role.DC,)):
+        for fault, seconds, role in product(_FAULTS, _STALL_SECONDS, roles):
+            outcome = lab.stall(_FAULTS[fault], _prepare(lab, role), seconds, _OBSERVED_SECONDS)
+            results.stalls[role, fault, seconds] = outcome
+            print(f"  {stack}, {role} {fault} for {seconds} s: {_describe(outcome)}", flush=True)
+    lab.wait_until_ready(lab.primary(), stalls.TOLERANCE)
+    results.late_fencings = len(lab.power.asked) - sum(outcome.fencings for outcome in results.stalls.values())
+    results.late_restarts = lab.count_unplanned_restarts() - sum(each.restarts for each in results.stalls.values())
+
+
+def _measure_losses(lab: StallLab, name: str, runs: int) -> list[Outcome]:
+    outcomes = []
+    for run in range(runs):
+        role = _Role.DC if run % 2 else _Role.ACTIVE
+        outcomes.append(lab.cut_power(_prepare(lab, role)))
+        print(f"  {name}, power loss of the {role} node: {_describe(outcomes[-1])}", flush=True)
+    return outcomes
+
+
+def _prepare(lab: StallLab, role: _Role) -> Host:
+    """Place the services as the role requires, and return the node to disturb once it is ready."""
+    dc = lab.dc()
+    members = sorted((host for host in lab.nodes if host is not dc), key=lambda host: host is not lab.primary())
+    lab.place_services(dc if role is _Role.DC else members[0])
+    victim = {_Role.ACTIVE: members[0], _Role.STANDBY: members[1], _Role.DC: dc}[role]
+    lab.wait_until_ready(victim, _CALM_SECONDS)
+    return victim
+
+
+def _describe(outcome: Outcome) -> str:
+    gaps = f"free {outcome.free_gap:.2f} s, tied {outcome.tied_gap:.2f} s"
+    return f"{gaps}, fenced {outcome.fencings}, restarts {outcome.restarts}, load {outcome.load:.1f}"
+
+
+def _format_stalls(hashell: _Results, pacemaker: _Results) -> Iterator[str]:
+    def format_cells(outcome: Outcome | None) -> str:
+        if outcome is None:
+            return f"{'-':>7}{'':30}"
+        counts = f"{outcome.fencings:7}{outcome.restarts:9}"
+        return f"{outcome.free_gap:7.2f}{outcome.tied_gap:7.2f}{counts}{outcome.load:7.1f}"
+
+    header = f"{'free':>7}{'tied':>7}{'fenced':>7}{'restarts':>9}{'load':>7}"
+    yield "\nstall of one node, once each; longest gap between answers at the free and the tied address, in seconds"
+    yield f"{'stack':<26}{'hashell':<40}Pacemaker"
+    yield f"{'':<23}{header}   {header}"
+    for key in product(_Role, _FAULTS, _STALL_SECONDS):
+        cells = "   ".join(format_cells(results.stalls.get(key)) for results in (hashell, pacemaker))
+        yield f"{'{}, {} {} s'.format(*key):<23}{cells}".rstrip()
+
+
+def _format_losses(hashell: _Results, baseline: _Results, pacemaker: _Results) -> Iterator[str]:
+    series = {
+        "hashell, device reports off": hashell.losses,
+        "hashell, no power state": hashell.losses_without_state,
+        f"hashell {BASELINE}": baseline.losses,
+        "Pacemaker": pacemaker.losses,
+    }
+    yield f"\npower loss of the active node, every second time the DC; the device takes {_SWITCH_SECONDS:.0f} s"
+    yield f"{'':<28}{'losses':>7}{'free':>7}{'worst':>7}{'tied':>7}{'worst':>7}{'fenced':>7}{'load':>7}"
+    for name, outcomes in series.items():
+        if outcomes:
+            free, tied = [each.free_gap for each in outcomes], [each.tied_gap for each in outcomes]
+            gaps = "".join(f"{statistics.median(values):7.2f}{max(values):7.2f}" for values in (free, tied))
+            fencings, load = sum(each.fencings for each in outcomes), statistics.fmean(each.load for each in outcomes)
+            yield f"{name:<28}{len(outcomes):7}{gaps}{fencings:7}{load:7.1f}"
+
+
+def _format_goals(hashell: _Results, baseline: _Results, pacemaker: _Results) -> Iterator[str]:
+    def summarize(results: _Results) -> tuple[float | None, ...]:
+        outcomes = results.stalls.values()
+        disruptions = sum(each.fencings + each.restarts for each in outcomes)
+        if not outcomes:
+            return None, None, None
+        return (
+            disruptions + results.late_fencings + results.late_restarts,
+            max(each.free_gap for each in outcomes),
+            max(each.tied_gap - seconds for (_, _, seconds), each in results.stalls.items()),
+        )
+
+    def find_median(gaps: Iterable[float]) -> float | None:
+        values = list(gaps)
+        return statistics.median(values) if values else None
+
+    disruptions, free_gaps, tied_gaps = zip(summarize(hashell), summarize(pacemaker), strict=True)
+    free = [find_median(o.free_gap for o in hashell.losses + hashell.losses_without_state)]
+    free.append(find_median(o.free_gap for o in baseline.losses))
+    with_state, without_state, peer = (
+        find_median(o.tied_gap for o in outcomes)
+        for outcomes in (hashell.losses, hashell.losses_without_state, pacemaker.losses)
+    )
+    yield f"\n{'goals':<52}{'hashell':>8}{'peer':>8}{'limit':>8}"
+    yield _format_goal("stalls: fencings, restarts and demotions", *disruptions, limit=0, digits=0)
+    yield _format_goal("stalls: worst gap, free address", *free_gaps, limit=0.6)
+    yield _format_goal("stalls: worst gap beyond the stall, tied address", *tied_gaps, limit=1.0)
+    yield _format_goal(f"power loss: free address, beside {BASELINE}", *free, limit=free[1] and 1.1 * free[1])
+    yield _format_goal("power loss: tied address, device reports off", with_state, peer, limit=peer and peer / 2)
+    yield _format_goal("power loss: tied address, no power state", without_state, peer, limit=peer)
+
+
+def _format_goal(name: str, value: float | None, peer: float | None, *, limit: float | None, digits: int = 2) -> str:
+    cells = "".join(f"{'-':>8}" if number is None else f"{number:8.{digits}f}" for number in (value, peer, limit))
+    verdict = "" if value is None or limit is None else "  met" if value <= limit else "  MISSED"
+    return f"{name:<52}{cells}{verdict}"
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("stacks", nargs="+", choices=_STACKS)
+    parser.add_argument("--runs", type=int, default=5, help="power losses per series (default 5)")
+    options = parser.parse_args()
+    raise SystemExit(main(options.runs, options.stacks))

@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import argparse
 import statistics
+import time
 from collections.abc import Collection, Iterable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from enum import StrEnum
 from itertools import product
@@ -28,7 +30,6 @@ _STALL_SECONDS = (0.5, 1.0, 2.0, 4.0)
 _FAULTS = {"frozen": stalls.freeze, "cut off": stalls.cut}
 #: How long the fence device takes to switch a host off, and to report its power state.
 _SWITCH_SECONDS, _STATUS_SECONDS = 3.0, 0.5
-_CALM_SECONDS = 2.0  # before a fault, so that failover plans are ready
 _OBSERVED_SECONDS = 2.0  # after a stall, even if the cluster is idle sooner
 
 
@@ -38,6 +39,10 @@ class _Role(StrEnum):
     DC = "DC"  # also runs the services, which is the harder case
 
 
+#: The active node and the standby alternate, so that one regains its budget while the other stalls.
+_ROLE_SERIES = ((_Role.ACTIVE, _Role.STANDBY), (_Role.DC,))
+
+
 @dataclass
 class _Results:
     """The measurements of one stack."""
@@ -45,9 +50,8 @@ class _Results:
     stalls: dict[tuple[_Role, str, float], Outcome] = field(default_factory=dict)
     losses: list[Outcome] = field(default_factory=list)
     losses_without_state: list[Outcome] = field(default_factory=list)
-    #: Fencing requests and restarts between two stalls, which belong to no row.
-    late_fencings: int = 0
-    late_restarts: int = 0
+    #: All fencing requests and restarts in the series of stalls, including late ones that belong to no row.
+    disruptions: int = 0
 
 
 def main(runs: int, stacks: Collection[str] = _STACKS) -> int:
@@ -63,29 +67,50 @@ def main(runs: int, stacks: Collection[str] = _STACKS) -> int:
 
 
 def _measure(stack: str, runs: int) -> _Results:
-    results, real = _Results(), stack == "pacemaker"
-    ring, revision = _COROSYNC_RING if real else _HASHELL_RING, BASELINE if stack == "baseline" else ""
-    with StallLab.start(ring, real=real, revision=revision) as lab:
-        lab.power.takes, lab.power.status_takes = _SWITCH_SECONDS, _STATUS_SECONDS
-        if stack != "baseline":
-            _measure_stalls(lab, stack, results)
+    """Measure one stack.
+
+    hashell gets a new cluster for each series. It limits the time that it spends on failover plans, so after many
+    faults the benchmark would wait longer and longer for them.
+    """
+    results = _Results()
+    if stack == "pacemaker":
+        with _start(stack) as lab:
+            for roles in _ROLE_SERIES:
+                _measure_stalls(lab, stack, roles, results)
+            results.losses = _measure_losses(lab, stack, runs)
+        return results
+    with _start(stack) as lab:
         results.losses = _measure_losses(lab, stack, runs)
-        if stack == "hashell":  # The others never ask for the power state of a node in `pcmk_host_list`.
+    if stack == "hashell":  # The others never ask for the power state of a node in `pcmk_host_list`.
+        with _start(stack) as lab:
             lab.power.reports_state = False
             results.losses_without_state = _measure_losses(lab, f"{stack} without power state", runs)
+        for roles in _ROLE_SERIES:
+            with _start(stack) as lab:
+                _measure_stalls(lab, stack, roles, results)
     return results
 
 
-def _measure_stalls(lab: StallLab, stack: str, results: _Results) -> None:
-    # The active node and the standby alternate, so that one regains its budget while the other stalls.
-    for roles in ((_Role.ACTIVE, _Role.STANDBY), (_Role.DC,)):
-        for fault, seconds, role in product(_FAULTS, _STALL_SECONDS, roles):
-            outcome = lab.stall(_FAULTS[fault], _prepare(lab, role), seconds, _OBSERVED_SECONDS)
-            results.stalls[role, fault, seconds] = outcome
-            print(f"  {stack}, {role} {fault} for {seconds} s: {_describe(outcome)}", flush=True)
-    lab.wait_until_ready(lab.primary(), stalls.TOLERANCE)
-    results.late_fencings = len(lab.power.asked) - sum(outcome.fencings for outcome in results.stalls.values())
-    results.late_restarts = lab.count_unplanned_restarts() - sum(each.restarts for each in results.stalls.values())
+@contextmanager
+def _start(stack: str) -> Iterator[StallLab]:
+    real = stack == "pacemaker"
+    ring, revision = _COROSYNC_RING if real else _HASHELL_RING, BASELINE if stack == "baseline" else ""
+    with StallLab.start(ring, real=real, revision=revision) as lab:
+        lab.power.takes, lab.power.status_takes = _SWITCH_SECONDS, _STATUS_SECONDS
+        yield lab
+
+
+def _measure_stalls(lab: StallLab, stack: str, roles: Iterable[_Role], results: _Results) -> None:
+    def count_disruptions() -> int:
+        return len(lab.power.asked) + lab.count_unplanned_restarts()
+
+    before = count_disruptions()
+    for fault, seconds, role in product(_FAULTS, _STALL_SECONDS, roles):
+        outcome = lab.stall(_FAULTS[fault], _prepare(lab, role), seconds, _OBSERVED_SECONDS)
+        results.stalls[role, fault, seconds] = outcome
+        print(f"  {stack}, {role} {fault} for {seconds} s: {_describe(outcome)}", flush=True)
+    time.sleep(stalls.TOLERANCE)  # A hold that was never ended would expire now.
+    results.disruptions += count_disruptions() - before
 
 
 def _measure_losses(lab: StallLab, name: str, runs: int) -> list[Outcome]:
@@ -103,7 +128,7 @@ def _prepare(lab: StallLab, role: _Role) -> Host:
     members = sorted((host for host in lab.nodes if host is not dc), key=lambda host: host is not lab.primary())
     lab.place_services(dc if role is _Role.DC else members[0])
     victim = {_Role.ACTIVE: members[0], _Role.STANDBY: members[1], _Role.DC: dc}[role]
-    lab.wait_until_ready(victim, _CALM_SECONDS)
+    lab.wait_until_ready(victim)
     return victim
 
 
@@ -148,11 +173,10 @@ def _format_losses(hashell: _Results, baseline: _Results, pacemaker: _Results) -
 def _format_goals(hashell: _Results, baseline: _Results, pacemaker: _Results) -> Iterator[str]:
     def summarize(results: _Results) -> tuple[float | None, ...]:
         outcomes = results.stalls.values()
-        disruptions = sum(each.fencings + each.restarts for each in outcomes)
         if not outcomes:
             return None, None, None
         return (
-            disruptions + results.late_fencings + results.late_restarts,
+            results.disruptions,
             max(each.free_gap for each in outcomes),
             max(each.tied_gap - seconds for (_, _, seconds), each in results.stalls.items()),
         )

@@ -10,6 +10,8 @@ from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
 from typing import Self
 
+from lxml import etree
+
 from hashell.model.cluster_log_events import Event, EventId, decode_line
 from tests.lab.harness import pausing, visited
 from tests.lab.harness.fencing import is_on
@@ -22,7 +24,7 @@ TOLERANCE = 6.0
 BUDGET_MARGIN = 0.5
 
 _TIED_ADDRESS, _TIED_PORT = f"{NET}.101", 8080
-_ACTION_LOG = "/var/log/stateful-actions"
+_LOG, _ACTION_LOG = "/var/log/hashell/hashell.log", "/var/log/stateful-actions"
 # The order and colocation are those of the database recipes. A restart of the address also restarts `db-user`.
 _DATABASE = f"""primitive db-server ocf:pacemaker:Stateful params envfile={_ACTION_LOG} \
     op monitor interval=10s role=Promoted op monitor interval=11s role=Unpromoted
@@ -36,6 +38,7 @@ order promote-then-access Mandatory: db:promote db-access:start
 # The server behind the tied address runs outside the cluster, so that it is independent of the free address's.
 _TIED_SERVER = visited.NGINX.replace("listen 80", f"listen {_TIED_PORT}").replace("nginx.pid", "tied.pid")
 _LATEST_BYTES = 256
+_CALM_SECONDS = 0.5  # before a fault, so that the lab's own queries have ended
 
 
 def freeze(host: Host) -> AbstractContextManager[None]:
@@ -81,7 +84,7 @@ class EventLog:
 
     @staticmethod
     def _read(host: Host) -> str:
-        return _read_file(host, "/var/log/hashell/hashell.log")
+        return _read_file(host, _LOG)
 
 
 @dataclass(frozen=True)
@@ -131,12 +134,14 @@ class StallLab(VisitedLab):
             self._planned_restarts += self.count_unplanned_restarts() - before
         self.wait_idle()
 
-    def wait_until_ready(self, victim: Host, calm: float = 0.0) -> None:
-        """Wait for hashell's leases, for the full budget of `victim`, and for at least `calm` seconds."""
-        ready = max(time.monotonic() + calm, self._present_since[victim] + TOLERANCE + BUDGET_MARGIN)
+    def wait_until_ready(self, victim: Host) -> None:
+        """Wait until `victim` has its full budget, and hashell has its leases and a plan for the loss of `victim`."""
         if not self.real:
             wait_for("a lease on every node", self._have_leases, 60)
-        time.sleep(max(0.0, ready - time.monotonic()))
+        if not self.real and victim is self.active():
+            wait_for(f"a failover plan for {victim.name}", lambda: self._has_current_plan(victim))
+        ready = max(time.monotonic() + _CALM_SECONDS, self._present_since[victim] + TOLERANCE + BUDGET_MARGIN)
+        time.sleep(ready - time.monotonic())
 
     def stall(self, fault: Fault, victim: Host, seconds: float, observed: float = 0.0) -> Outcome:
         """Stall a node, and return the cost up to when the cluster is idle again, at least `observed` seconds later."""
@@ -207,6 +212,13 @@ class StallLab(VisitedLab):
 
     def _read_tied(self) -> list[Visit]:
         return visited.read_visits(self._tied_notes)
+
+    def _has_current_plan(self, victim: Host) -> bool:
+        """Return whether the DC has logged a failover plan for the current CIB. It has no event for that."""
+        cib = etree.fromstring(victim.run("cibadmin", "--query", "--no-children", check=True).stdout)
+        version = ".".join(cib.get(name) for name in ("admin_epoch", "epoch", "num_updates"))
+        pattern = re.compile(rf"failover plan for {victim.name}: .* version {re.escape(version)} ")
+        return any(pattern.search(_read_file(host, _LOG)) for host in self.nodes)
 
     def _have_leases(self) -> bool:
         return all("held" in host.run("corosync-cmapctl", "-g", "runtime.lease.state").stdout for host in self.nodes)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import subprocess
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 
@@ -27,9 +27,11 @@ class Cluster:
 
     def __init__(self, count: int, image: str) -> None:
         self.hosts = [Host(number) for number in range(1, count + 1)]
+        #: Called before the controller switches a host off, which it can delay.
+        self.before_power_off: Callable[[Host], object] = lambda _host: None
         self._image = image
         wire_the_machine(f"{NET}.254")
-        power = Power(is_on, lambda number: Host(number).kill(), lambda number: self._power_on(Host(number)))
+        power = Power(is_on, lambda number: self._power_off(Host(number)), lambda number: self._power_on(Host(number)))
         self.controller = Controller(f"{NET}.254", tuple(host.number for host in self.hosts), power, HOME / "redfish")
 
     @classmethod
@@ -114,6 +116,10 @@ class Cluster:
         host.run("hostname", f"{host.name}.{_DOMAIN}", check=True)
         # Lab hosts stop at basic.target, where pam_nologin still rejects the database accounts.
         host.start_unit("systemd-user-sessions")
+
+    def _power_off(self, host: Host) -> None:
+        self.before_power_off(host)
+        host.kill()
 
     def _power_on(self, host: Host) -> None:
         self._boot(host)

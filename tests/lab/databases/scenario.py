@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
+import threading
 import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from dataclasses import replace
+from itertools import cycle, islice, pairwise
 
+from hashell.model.cluster_log_events import EventId
+from hashell.model.dc_wait_reasons import HoldEnd
 from tests.docs.walkthroughs import DatabaseSection
 from tests.lab.databases.cluster import Cluster
 from tests.lab.databases.recipes import VIRTUAL_IP, Recipe
 from tests.lab.harness.packaged import build_image
 from tests.lab.harness.peerlab import Host, wait_for
+from tests.lab.harness.stalls import BUDGET_MARGIN, TOLERANCE, EventLog, Fault
 from tests.lab.harness.website import run
 from tests.writecheck.client import Client
 from tests.writecheck.databases import DatabaseStore
@@ -19,6 +24,8 @@ from tests.writecheck.history import Attempt, Failover
 from tests.writecheck.verdict import find_violations, summarize
 
 _WRITES_PER_CHECK = 4
+#: A repeated stall, and the time between two. Three of them exceed the tolerance.
+_REPEATED_SECONDS, _MAX_REPETITIONS = 2.5, 5
 
 
 class Scenario:
@@ -47,6 +54,10 @@ class Scenario:
             with closing(store), Client(store, list(hosts)) as client:
                 yield cls(recipe, cluster, store, client)
 
+    @property
+    def hosts(self) -> list[Host]:
+        return self._cluster.hosts
+
     def switch_over(self) -> None:
         """Move the primary to another node."""
         target = self._cluster.list_others(self._primary)[0]
@@ -65,6 +76,67 @@ class Scenario:
         replicated = self._wait_for_replicas()
         with self._cluster.partition(self._primary):
             self._check_failover(replicated)
+
+    def stall_briefly(self, fault: Fault, host: Host, seconds: float) -> None:
+        """Stall a node, and check that it is not fenced and that no resource is stopped or changes its role."""
+        primary, events = self._primary, self._wait_for_budget()
+        began = time.monotonic()
+        with fault(host):
+            time.sleep(seconds)
+        assert wait_for("the end of the hold", lambda: events.list_hold_ends(host), 60) == [HoldEnd.RETURNED]
+        run(primary, "cluster", "wait_for_startup", "120")
+        self._check_health()
+        assert self._primary == primary
+        results = (event for node in self.hosts for event in events.find(EventId.OPERATION_RESULT, node))
+        assert not [event for event in results if event["action"] in ("start", "stop", "promote", "demote")]
+        times = [began, *(write.answered for write in self._list_writes(began))]
+        gap = max(later - earlier for earlier, later in pairwise(times))
+        role = "primary" if host == primary else "standby"
+        print(f"{fault.__name__} of {role} {host.name} for {seconds} s: {gap:.1f} s without a write", flush=True)
+
+    def stall_primary(self, fault: Fault, seconds: float) -> None:
+        """Stall the primary for longer than the DC holds its fencing, and check the failover."""
+        victim, events, replicated = self._primary, self._wait_for_budget(), self._wait_for_replicas()
+        injected = time.monotonic()
+        with fault(victim):
+            time.sleep(seconds)
+        self._check_failover(replicated, injected)
+        assert events.list_hold_ends(victim) == [HoldEnd.EXPIRED]
+
+    def return_during_fencing(self, fault: Fault) -> None:
+        """Stall the primary until the fence device acts, let it rejoin before it is off, and check the failover."""
+        victim, witness = self._primary, self._cluster.list_others(self._primary)[0]
+        self._wait_for_budget()
+        replicated, ordered, returned = self._wait_for_replicas(), threading.Event(), threading.Event()
+
+        def delay_power_off(_host: Host) -> None:
+            ordered.set()
+            returned.wait()
+
+        self._cluster.before_power_off = delay_power_off
+        injected = time.monotonic()
+        try:
+            with fault(victim):
+                assert ordered.wait(60), f"{victim.name} was not fenced"
+            wait_for(
+                f"{victim.name} in the membership", lambda: victim.name in witness.run("crm_node", "-p").stdout, 15
+            )
+        finally:
+            returned.set()
+        self._check_failover(replicated, injected)
+
+    def stall_primary_repeatedly(self, *faults: Fault) -> None:
+        """Stall the primary briefly with each fault in turn until its fencing is requested, and check the failover."""
+        victim, events, replicated = self._primary, self._wait_for_budget(), self._wait_for_replicas()
+        injected = time.monotonic()
+        for fault in islice(cycle(faults), _MAX_REPETITIONS):
+            with fault(victim):
+                time.sleep(_REPEATED_SECONDS)
+            time.sleep(_REPEATED_SECONDS)
+            if events.find(EventId.FENCING_REQUESTED, victim):
+                break
+        assert HoldEnd.RETURNED in events.list_hold_ends(victim), "the first short stall caused fencing"
+        self._check_failover(replicated, injected)
 
     def recover_node(self) -> None:
         """Bring the last failed primary back as a replica."""
@@ -89,6 +161,12 @@ class Scenario:
     def _run_section(self, heading: str, *leading: Host) -> None:
         self._cluster.run_steps(self._recipe.read_steps(heading), *leading)
 
+    def _wait_for_budget(self) -> EventLog:
+        """Wait until every node may be away for the whole tolerance again, and return the events from then on."""
+        run(self._primary, "cluster", "wait_for_startup", "120")
+        time.sleep(TOLERANCE + BUDGET_MARGIN)
+        return EventLog(self.hosts)
+
     def _list_writes(self, since: float = 0.0) -> list[Attempt]:
         return [attempt for attempt in self._client.history if attempt.acknowledged and attempt.sent > since]
 
@@ -111,8 +189,9 @@ class Scenario:
         wait_for(f"{replicas} to follow the primary", lambda: all(map(follows, replicas)), step=1)
         return now
 
-    def _check_failover(self, replicated: float) -> None:
-        victim, injected = self._primary, time.monotonic()
+    def _check_failover(self, replicated: float, injected: float | None = None) -> None:
+        """Check the failover after a fault that began at `injected`, by default now."""
+        victim, injected = self._primary, injected or time.monotonic()
         failover = Failover(victim.name, injected, self._cluster.wait_for_fencing(victim, replicated))
         self._failovers.append(failover if self._recipe.synchronous else replace(failover, replicated=replicated))
         self._primary = self._wait_for_writer()

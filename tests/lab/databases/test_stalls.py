@@ -1,0 +1,29 @@
+"""PostgreSQL with PAF keeps its primary through short stalls, and its writes through long ones."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.lab.databases.recipes import RECIPES
+from tests.lab.databases.scenario import Scenario
+from tests.lab.harness.stalls import TOLERANCE, cut, freeze
+
+BELOW_LIMIT, ABOVE_LIMIT = TOLERANCE - 1, TOLERANCE + 1
+
+pytestmark = pytest.mark.usefixtures("lab")
+
+
+@pytest.mark.timeout(1800)
+def test_only_long_or_repeated_stalls_and_a_power_loss_are_fenced() -> None:
+    with Scenario.start(RECIPES["paf"]) as scenario:
+        for fault in (freeze, cut):
+            for host in scenario.hosts:  # the primary, the standbys and, among them, the DC
+                scenario.stall_briefly(fault, host, BELOW_LIMIT)
+        scenario.stall_primary(freeze, ABOVE_LIMIT)
+        scenario.recover_node()
+        scenario.return_during_fencing(cut)
+        scenario.recover_node()
+        scenario.stall_primary_repeatedly(freeze, cut)
+        scenario.recover_node()
+        scenario.cut_power()
+        scenario.recover_node()

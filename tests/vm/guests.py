@@ -59,8 +59,12 @@ class Guests:
 
     def inject(self, fault: str, node: str) -> None:
         """Apply a vmlab command such as `kill` or `cut` to a node."""
-        self._victims.add(node)
+        self.expect_reset(node)
         self.lab.call(fault, self.guests[node])
+
+    def expect_reset(self, node: str) -> None:
+        """Treat a node as the victim of a fault: run no commands on it, and boot it when the cluster is restored."""
+        self._victims.add(node)
 
     def has_been_reset(self, node: str) -> bool:
         """Return whether a node has lost power or been reset since it last joined the cluster."""

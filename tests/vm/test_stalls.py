@@ -61,9 +61,9 @@ class StallTrial:
         injected = time.monotonic()
         with self._stall(fault):
             time.sleep(ABOVE_LIMIT)
-        failover = self._wait_for_failover(injected)
+        wait_until(lambda: self._find_events(EventId.FENCING_REQUESTED), "a fencing request")
         assert self._list_hold_ends()[-1] == HoldEnd.EXPIRED
-        return failover
+        return self._wait_for_failover(injected)
 
     def stall_repeatedly(self) -> Failover:
         """Pause and cut the writer in turn until the DC requests its fencing, and return the failover."""
@@ -89,6 +89,12 @@ class StallTrial:
     def _wait_for_failover(self, injected: float) -> Failover:
         victim = self._writer
         self._cluster.expect_reset(victim)
+        if self._cluster.method is OWN_WATCHDOG:
+            # A node that rejoins before its watchdog fires may keep running. Isolate it for good in that case.
+            self._cluster.run(WAIT_UNTIL_IDLE)
+            if not self._cluster.has_been_reset(victim):
+                assert self._find_events(EventId.FENCING_FAILED), "the fencing of a running node did not fail"
+                self._cluster.inject("cut", victim)
         wait_for_writer(self._client, excluded=victim)
         wait_until(lambda: self._cluster.has_been_reset(victim), f"{victim} to be reset")
         return Failover(victim, injected, self._cluster.find_fencing_time(victim, since=injected))

@@ -133,7 +133,9 @@ def test_changed_tolerance_changes_the_settings_that_commit_compares(text):
     assert read_settings(CibQuery(before.root)) != read_settings(CibQuery(after.root))
 
 
-def test_drbd_recipe_covers_the_default_hold():
+def test_drbd_recipe_needs_longer_timeouts_only_with_a_hold():
     timeouts = parse_handler_timeouts((files("hashell") / "examples/drbd-r0.res").read_text())
     assert timeouts.keys() == {"r0"}
-    assert not check(DRBD.format(""), handler_timeouts=timeouts)
+    assert not check(DRBD.format(""), two_node=True, handler_timeouts=timeouts)
+    (hazard,) = check(DRBD.format(""), handler_timeouts=timeouts)
+    assert read_advised(hazard) <= 70  # the value that the recipe gives for a third vote

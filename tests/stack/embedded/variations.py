@@ -426,11 +426,12 @@ DIFFERENT: tuple[tuple[str, str, str, str, str], ...] = (
     ("crmd", "throttle(: .*)?", "ack 112", "ack 4", "only a controller says it, and no client for it"),
     (
         "crmd",
-        "(standing_orders|remote_state|maintenance_nodes): .*",
+        "(standing_orders|resume_request|resume_reply|remote_state|maintenance_nodes): .*",
         "not asked",
         "ack (4|112)",
         "only a controller says it, and the original was not asked for it",
     ),
+    ("stonith-ng", "st_power_state(: .*)?", "not asked", "fencer 0 0|fencer 9 76|", "a request that only hashell has"),
     ("stonith-ng", "st_level_add: fencing-level id missing", "fencer 9 2", "fencer 0 0", "nothing needs the id"),
 )
 

@@ -81,7 +81,13 @@ def only(found: list[LogLine]) -> Loss:
 
 def test_a_loss_is_drawn_as_the_page_about_it_shows() -> None:
     page = (Path(__file__).parents[3] / "docs/operate/fast-failover.md").read_text()
-    assert f"```text\n{render_timeline(only(lines(OURS)), 'text')}\n```\n" in page
+    held = OURS.replace(
+        "2026-12-23 17:45:15,851 node1 crmd[5] NOTICE: requesting",
+        "2026-12-23 17:45:15,850 node1 crmd[5] NOTICE: holding | event=fencing.held node=node2 remaining_ms=5281\n"
+        "2026-12-23 17:45:16,396 node1 crmd[5] NOTICE: off | event=fencing.hold-ended node=node2 reason=powered-off\n"
+        "2026-12-23 17:45:16,397 node1 crmd[5] NOTICE: requesting",
+    )
+    assert f"```text\n{render_timeline(only(lines(held)), 'text')}\n```\n" in page
 
 
 def test_programs_get_the_same_in_numbers() -> None:

@@ -12,6 +12,7 @@ from hashell.model.values.scalars import integer
 from hashell.status.dc_wait_reason_descriptions import describe_hold_end
 from hashell.status.history.failover_analysis import find_losses
 from hashell.status.history.log_parser import LogLine
+from hashell.status.history.membership_changes import is_node_start
 from hashell.status.history.node_and_resource_names import Names
 
 #: Seconds within which the reports of several nodes are about the same event.
@@ -87,8 +88,7 @@ def _describe(line: LogLine, names: Names) -> Iterator[Event]:
     node = event["node"]
     match event.id:
         case EventId.MEMBERSHIP_FORMED:
-            # A starting node first forms a membership of its own.
-            if names.of_ids(event["joined"]) == (line.node,):
+            if is_node_start(line, names):
                 yield EventId.NODE_STARTED.create(f"{line.node} started", node=line.node)
             yield from (EventId.NODE_LEFT.create(f"{name} left", node=name) for name in names.of_ids(event["left"]))
         case EventId.QUORUM_LOST:

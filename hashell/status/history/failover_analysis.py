@@ -14,6 +14,7 @@ from hashell.status.history.failover_model import NAME_SEPARATOR, RING, Loss, St
 from hashell.status.history.failover_steps import (
     NodeLoss,
     drop_unrelated_steps,
+    find_rejoin,
     mark_outdated_fencing,
     read_start_or_stop,
     read_steps,
@@ -189,12 +190,15 @@ def _loss(lines: list[LogLine], rings: list[Ring], names: Names) -> Loss:
         told = [(when, line) for when, line in heard if when <= rest or read_joined(line)]
         so_far.update(names.of_ids(ring.ids))
         steps += read_steps(told, begin, so_far, names)
+    restarts: list[tuple[str, float, bool | None]] = []
     for index, ring in enumerate(rings):
         for node in names.of_ids(ring.ids):
             again = (find_token_loss(moments, each)[0] for each in rings[index + 1 :] if node in names.of_ids(each.ids))
-            loss = NodeLoss(node, ring.when, rest, next(again, math.inf))
+            loss = NodeLoss(node, find_token_loss(moments, ring)[0], ring.when, rest, next(again, math.inf))
             steps += read_steps_after_rejoin(lines, moments, loss, begin, steps, names)
-    steps = mark_outdated_fencing(drop_unrelated_steps(sorted(steps, key=lambda step: step.after), names))
+            rejoin = find_rejoin(lines, moments, loss, names)
+            restarts.append((node, rejoin.when - begin, rejoin.has_restarted))
+    steps = mark_outdated_fencing(drop_unrelated_steps(sorted(steps, key=lambda step: step.after), names), restarts)
     back = {name for step in steps[:-1] if step.event is Stage.BACK for name in step.about.split(NAME_SEPARATOR)}
     heard_of = {line.node for line in lines} | set(gone).difference(back)  # rejoined nodes may have run resources
     unheard = tuple(name for name in names.nodes.values() if name not in heard_of)

@@ -55,7 +55,7 @@ class Step:
     who: str
     event: Stage
     about: str = ""
-    is_outdated: bool = False  #: a fencing whose target rejoined and was lost again after the request
+    is_outdated: bool = False  #: a fencing whose target booted and was lost again after the request
     reason: str = ""  #: why a fencing hold ended, normally a `HoldEnd`
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from hashell.lightclass import replace
@@ -14,6 +14,7 @@ from hashell.status.history.membership_changes import (
     CLOCK_TOLERANCE,
     LONGEST_FAILOVER,
     NOTIFY_SECONDS,
+    is_node_start,
     read_joined,
     read_ring,
 )
@@ -56,31 +57,68 @@ class NodeLoss(NamedTuple):
     """One loss of one node during an outage. Times are epoch seconds, or infinity for events that did not occur."""
 
     node: str
+    last_seen: float
     lost: float
     recovery_end: float
     lost_again: float
 
 
-def mark_outdated_fencing(steps: list[Step]) -> list[Step]:
-    """Return a timeline in which each fencing is marked if its target rejoined and was lost again after the request.
+class Rejoin(NamedTuple):
+    """The return of a lost node to the membership."""
 
-    Such a fencing does not prove that the node is down, because the device may have acted before the node rejoined.
+    when: float  #: epoch seconds, or infinity if the node did not return
+    ahead: float  #: seconds by which the node's clock is ahead
+    has_restarted: bool | None  #: None if the node's own log does not show the return
+
+
+def find_rejoin(lines: list[LogLine], moments: list[tuple[float, LogLine]], loss: NodeLoss, names: Names) -> Rejoin:
+    """Return when a lost node rejoined, and whether it had restarted since its loss."""
+    joins = ((when, line) for when, line in moments if when >= loss.lost)
+    back = ((when, read_ring(line)) for when, line in joins if loss.node in names.of_ids(read_joined(line)))
+    since, ring = next(back, (math.inf, ""))
+    own = [line for line in lines if line.node == loss.node]
+    formed = next((line.when for line in own if ring and read_ring(line) == ring), None)
+    if formed is None:
+        return Rejoin(since, 0.0, None)
+    ahead = formed - since if abs(formed - since) > CLOCK_TOLERANCE else 0.0
+    away = (line for line in own if loss.last_seen + ahead <= line.when <= formed)
+    return Rejoin(since, ahead, any(is_node_start(line, names) for line in away))
+
+
+def mark_outdated_fencing(steps: list[Step], restarts: Sequence[tuple[str, float, bool | None]]) -> list[Step]:
+    """Return a timeline in which each fencing is marked if its target booted and was lost again after the request.
+
+    Such a fencing does not prove that the node is down, because the device may have acted before the node rejoined. A
+    node that rejoined without a restart is still covered: the device cannot have acted yet.
+
+    `restarts` lists each return as (node, time of the step, `Rejoin.has_restarted`).
     """
-    pending: dict[str, Stage] = {}  # the last event of each node with an unanswered request
+    requested: dict[str, float] = {}  # by node, the time of its unanswered request
+    lost: dict[str, float] = {}
     marked = []
-    for step in steps:
-        is_outdated = step.event is Stage.FENCED and pending.get(step.about) is Stage.FORMED
+    for index, step in enumerate(steps):
+        is_outdated = False
+        if step.event is Stage.FORMED:
+            lost.update(dict.fromkeys(step.about.split(NAME_SEPARATOR), step.after))
+        elif step.event is Stage.CONDEMNED:
+            requested[step.about] = step.after
+        elif step.event in (Stage.FENCED, Stage.NOT_FENCED, Stage.SPARED, Stage.CONFIRMED):
+            since, until = requested.pop(step.about, math.inf), lost.get(step.about, -math.inf)
+            found = {restarted for node, after, restarted in restarts if node == step.about and since <= after <= until}
+            is_doubtful = None in found and not _is_followed_by_recovery(step, steps[index + 1 :])
+            is_outdated = step.event is Stage.FENCED and (True in found or is_doubtful)
         marked.append(replace(step, is_outdated=is_outdated))
-        for node in step.about.split(NAME_SEPARATOR):
-            if step.event in (Stage.FENCED, Stage.NOT_FENCED, Stage.SPARED, Stage.CONFIRMED):
-                pending.pop(node, None)
-            elif (
-                step.event is Stage.CONDEMNED
-                or (step.event is Stage.BACK and node in pending)
-                or (step.event is Stage.FORMED and pending.get(node) is Stage.BACK)
-            ):
-                pending[node] = step.event
     return marked
+
+
+def _is_followed_by_recovery(fencing: Step, later: list[Step]) -> bool:
+    """Return whether the DC evidently accepted a fencing: resources came up before the target's next event."""
+    for step in later:
+        if step.event in UP_STAGES:
+            return True
+        if fencing.about in step.about.split(NAME_SEPARATOR) and step.event in (*FENCING_STAGES, Stage.BACK):
+            break
+    return False
 
 
 def drop_unrelated_steps(steps: list[Step], names: Names) -> list[Step]:
@@ -116,15 +154,10 @@ def read_steps_after_rejoin(
 
     These starts, promotions and resumed addresses appear only in that node's own log.
     """
-    node, lost, rest, lost_again = loss
+    node, _, lost, rest, lost_again = loss
     until = min(lost_again, lost + LONGEST_FAILOVER)
-    back = (
-        (when, read_ring(line)) for when, line in moments if when >= lost and node in names.of_ids(read_joined(line))
-    )
-    since, ring = next(back, (math.inf, ""))
+    since, ahead, _ = find_rejoin(lines, moments, loss, names)
     own = [line for line in lines if line.node == node]
-    formed = next((line.when for line in own if ring and read_ring(line) == ring), since)
-    ahead = formed - since if abs(formed - since) > CLOCK_TOLERANCE else 0.0
     stages = {step.event for step in known if step.about == node and lost < begin + step.after < lost_again}
     # A node that returns in time keeps its resources, so their later restarts have another cause.
     has_stalled = not stages & FENCING_STAGES and (Stage.HELD in stages or since < lost + NOTIFY_SECONDS)

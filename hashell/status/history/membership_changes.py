@@ -29,6 +29,11 @@ def read_joined(line: LogLine) -> str:
     return line.field(EventId.MEMBERSHIP_FORMED, "joined")
 
 
+def is_node_start(line: LogLine, names: Names) -> bool:
+    """Return whether a line reports the membership that a starting node first forms on its own."""
+    return names.of_ids(read_joined(line)) == (line.node,)
+
+
 def read_fenced(line: LogLine) -> str:
     """Return the node that a line reports as fenced, by a device or by manual confirmation."""
     event = line.match(EventId.FENCING_SUCCEEDED, EventId.FENCING_CONFIRMED)

@@ -688,3 +688,37 @@ def test_events_of_a_stall_do_not_report_the_other_nodes_as_having_left() -> Non
     found = make_log(*EXCLUDED[1:], *RETURNED, (2.3, "node1", "lease.resumed node=node1 resources=db-ip"))
     ids = [event.id for event in merge_cluster_events(found, NAMES)]
     assert ids == ["node.lost", "fencing.held", "fencing.hold-ended", "lease.resumed"]
+
+
+def lose(when: float, ring: str, lost: str, *survivors: str) -> list[tuple[float, str, str]]:
+    events = (f'membership.formed ring={ring} left="{lost}"', f'membership.failed node_ids="{lost}"')
+    return [(when, node, event) for node in survivors for event in events]
+
+
+def flap(*entries: tuple[float, str, str], ahead: float = 0.0) -> list[str]:
+    """Return how a loss is confirmed if node1 rejoins and is lost again while it is being fenced."""
+    log = make_log(
+        *EXCLUDED[1:],
+        (0.9, "node3", "fencing.hold-ended node=node1 reason=expired"),
+        (0.9, "node3", "fencing.requested node=node1 action=reboot"),
+        *((2.6, node, "membership.formed ring=1.1d joined=1") for node in ("node2", "node3")),
+        *lose(3.2, "2.21", "1", "node2", "node3"),
+        (5.1, "node2", "fencing.succeeded node=node1 action=reboot executor=node2"),
+        *((when + ahead * (node == "node1"), node, event) for when, node, event in entries),
+    )
+    return json.loads(render_timeline(only(log), "json"))["confirmed"]
+
+
+@pytest.mark.parametrize("ahead", [0, 20])
+@pytest.mark.parametrize(("booted", "confirmed"), [(2, []), (6, ["fencing"])], ids=["before the rejoin", "afterwards"])
+def test_fencing_is_outdated_only_if_its_target_booted_before_it_rejoined(
+    booted: float, confirmed: list[str], ahead: float
+) -> None:
+    start = (booted, "node1", "membership.formed ring=1.1a joined=1")
+    assert flap(start, (2.6, "node1", 'membership.formed ring=1.1d joined="2 3"'), ahead=ahead) == confirmed
+
+
+def test_without_the_log_of_a_flapping_node_its_fencing_counts_if_recovery_follows() -> None:
+    promoted = make_result(8, "node2", "db", "promote")
+    assert flap(promoted) == ["fencing"]
+    assert flap() == flap((6, "node3", "fencing.requested node=node1 action=reboot"), promoted) == []

@@ -46,6 +46,8 @@ _OPERATION_STAGES = {
     ("start", "failed"): Stage.FAILED,
     ("promote", "failed"): Stage.FAILED,
 }
+#: The DC's decisions about a lost node.
+_DC_STAGES = (Stage.HELD, Stage.HOLD_ENDED, Stage.CONDEMNED)
 #: All nodes log these, and the first one counts.
 _ONCE = (
     Stage.SILENT, Stage.TOLD, Stage.BACK, Stage.NO_QUORUM, Stage.FENCED, Stage.NOT_FENCED, Stage.CONFIRMED,
@@ -150,9 +152,10 @@ def read_steps_after_rejoin(
     known: list[Step],
     names: Names,
 ) -> list[Step]:
-    """Return failover timeline entries for resources that recovered only on the lost node, after it rejoined.
+    """Return the failover timeline entries that appear only in a lost node's own log, after it rejoined.
 
-    These starts, promotions and resumed addresses appear only in that node's own log.
+    These are the starts, promotions and resumed addresses of resources that recovered only there, the stops that
+    precede a late recovery, and the node's decisions as DC about other lost nodes.
     """
     node, _, lost, rest, lost_again = loss
     until = min(lost_again, lost + LONGEST_FAILOVER)
@@ -173,6 +176,7 @@ def read_steps_after_rejoin(
         if since <= when < lost_again and line.node != node
         for name, _ in read_start_or_stop(line)
     }
+    later: list[Step] = []
     for line in own:
         when = line.when - ahead
         if when < lost and not has_stalled:
@@ -184,7 +188,20 @@ def read_steps_after_rejoin(
             is_its = step.event is Stage.PROMOTED or (step.event is Stage.STARTED and step.about not in names.copied)
             if is_its and step.about not in elsewhere and (when <= rest or had.get(step.about)):
                 steps.setdefault((step.event, step.about), step)
-    return list(steps.values())
+            elif when <= rest and (step.event in _DC_STAGES or (has_stalled and step.event is Stage.STOPPED)):
+                later.append(step)
+    return [*steps.values(), *(step for step in later if _extends_timeline(step, known))]
+
+
+def _extends_timeline(step: Step, known: list[Step]) -> bool:
+    """Return whether a rejoined node's stop or fencing decision belongs to an outage and is not yet in its timeline."""
+    same = (each for each in known if (each.who, each.event, each.about) == (step.who, step.event, step.about))
+    if any(abs(each.after - step.after) < NOTIFY_SECONDS for each in same):
+        return False
+    earlier = [each for each in known if each.after <= step.after and step.about in each.about.split(NAME_SEPARATOR)]
+    if step.event is Stage.STOPPED:
+        return not any(each.event in UP_STAGES for each in earlier)  # otherwise it has already failed over
+    return step.about != step.who and any(each.event is Stage.FORMED for each in earlier)
 
 
 def read_start_or_stop(line: LogLine) -> list[tuple[str, str]]:

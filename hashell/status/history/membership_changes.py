@@ -49,6 +49,7 @@ class Ring:
     before: str  # the ring id of the previous membership; "" if unknown
     formed: dict[str, float] = field(default_factory=dict)  # formation time by each member's clock
     quorate: bool = True  # as last logged by a member
+    has_lost_paused: bool = False  # the logs of all the failed nodes show that they were paused
 
     @property
     def when(self) -> float:
@@ -58,9 +59,11 @@ class Ring:
 
 def find_rings(lines: list[LogLine], names: Names) -> list[Ring]:
     """Return the memberships that the surviving nodes formed after each node loss, oldest first."""
-    seen = sorted(_rings(lines, {*names.voters.values()}), key=lambda ring: ring.when)
+    seen = sorted(_rings(lines, names), key=lambda ring: ring.when)
 
     def is_own_view(ring: Ring) -> bool:
+        if ring.has_lost_paused:
+            return False
         return any(_is_isolated_side(ring, other, lines, names) for other in seen) or _was_isolated(ring, lines)
 
     rings = [ring for ring in seen if _is_total_split(ring, seen, names) or not is_own_view(ring)]
@@ -125,7 +128,35 @@ def _was_isolated(ring: Ring, lines: list[LogLine]) -> bool:
     return False
 
 
-def _rings(lines: list[LogLine], voters: set[str]) -> list[Ring]:
+def _find_pauses(lines: list[LogLine], names: Names) -> dict[tuple[str, str], set[str]]:
+    """Map each (paused node, id of the ring in which it returned) to the ids of the rings that had excluded it.
+
+    A paused node misses the membership that excludes it. When it resumes, it logs that a peer failed and joined in a
+    single membership change. That peer's log shows that it had excluded the node earlier and kept running.
+    """
+    excluded: dict[tuple[str, str], tuple[str, set[str]]] = {}  # by (witness, lost node): the ring and all it lost
+    returns: dict[tuple[str, str, str], tuple[str, set[str]]] = {}  # the same, by (witness, lost node, ring of return)
+    changes = [(line.node, event) for line in lines if (event := line.match(EventId.MEMBERSHIP_FORMED))]
+    for witness, event in changes:
+        joined, left = set(names.of_ids(event["joined"])), set(names.of_ids(event["left"]))
+        for node in joined:
+            if exclusion := excluded.pop((witness, node), None):
+                returns[witness, node, event["ring"]] = exclusion
+        excluded.update({(witness, node): (event["ring"], left) for node in left - joined})
+    pauses: dict[tuple[str, str], set[str]] = {}
+    for node, event in changes:
+        left = set(names.of_ids(event["left"]))
+        for witness in left.intersection(names.of_ids(event["joined"])):
+            exclusion = returns.get((witness, node, event["ring"]))
+            # If the node stayed in contact with another that the witness lost, the witness was cut off instead.
+            if exclusion and exclusion[1] - {node} <= left:
+                pauses.setdefault((node, event["ring"]), set()).add(exclusion[0])
+    return pauses
+
+
+def _rings(lines: list[LogLine], names: Names) -> list[Ring]:
+    """Return the memberships in which any node logged a failure, except for the views of paused nodes."""
+    voters, pauses = {*names.voters.values()}, _find_pauses(lines, names)
     latest: dict[str, tuple[str, float, str]] = {}
     found: dict[str, Ring] = {}
     for line in lines:
@@ -133,7 +164,8 @@ def _rings(lines: list[LogLine], voters: set[str]) -> list[Ring]:
             latest[line.node] = formed, line.when, latest.get(line.node, ("",))[0]
         elif (gone := line.field(EventId.MEMBERS_FAILED, "node_ids")) and line.node in latest:
             name, when, before = latest[line.node]
-            found.setdefault(name, Ring(name, gone, before)).formed.setdefault(line.node, when)
+            if (line.node, name) not in pauses:
+                found.setdefault(name, Ring(name, gone, before)).formed.setdefault(line.node, when)
         elif line.node in latest and latest[line.node][0] in found and (said := line.match(*QUORUM_EVENTS)):
             found[latest[line.node][0]].quorate = said.id is EventId.QUORUM_GAINED
     for line in lines if voters else ():
@@ -141,6 +173,9 @@ def _rings(lines: list[LogLine], voters: set[str]) -> list[Ring]:
         ring = found.get(formed) if (formed := read_ring(line)) else None
         if ring is not None and ring.formed.keys() <= voters and abs(line.when - ring.when) < FORMING_SECONDS:
             ring.formed.setdefault(line.node, line.when)
+    paused = {(node, name) for (node, _), excluding in pauses.items() for name in excluding}
+    for ring in found.values():
+        ring.has_lost_paused = all((node, ring.name) in paused for node in names.of_ids(ring.ids))
     return list(found.values())
 
 

@@ -722,3 +722,67 @@ def test_without_the_log_of_a_flapping_node_its_fencing_counts_if_recovery_follo
     promoted = make_result(8, "node2", "db", "promote")
     assert flap(promoted) == ["fencing"]
     assert flap() == flap((6, "node3", "fencing.requested node=node1 action=reboot"), promoted) == []
+
+
+def resume(when: float, node: str, ring: str, joined: str, left: str) -> list[tuple[float, str, str]]:
+    """Return what a paused node logs when it resumes."""
+    formed = f'membership.formed ring={ring} joined="{joined}" left="{left}"'
+    return [(when, node, formed), (when, node, f'membership.failed node_ids="{left}"')]
+
+
+#: node2 is paused from 0 s to 2.6 s, and the DC node3 from 1.5 s to 4.1 s.
+OVERLAP = (
+    (0.3, "node1", "membership.token-lost elapsed_ms=300"),
+    *lose(0.35, "1.10", "2", "node1", "node3"),
+    (0.5, "node3", "fencing.held node=node2 remaining_ms=5500"),
+    (0.5, "node3", "transition.started transition=14 actions=47"),
+    (1.8, "node1", "membership.token-lost elapsed_ms=300"),
+    *lose(2.1, "1.14", "3", "node1"),
+    (2.2, "node1", "quorum.lost"),
+    (2.5, "node1", "transition.started transition=1 actions=3"),
+    (2.6, "node1", "membership.formed ring=1.18 joined=2"),
+    *resume(2.6, "node2", "1.18", "1", "1 3"),
+    (2.7, "node1", "quorum.gained"),
+    (3.7, "node2", "fencing.held node=node3 remaining_ms=4900"),
+    *resume(4.1, "node3", "1.1c", "1 2", "1"),
+    *((4.11, node, "membership.formed ring=1.1c joined=3") for node in ("node1", "node2")),
+    (4.2, "node2", "fencing.hold-ended node=node3 reason=returned"),
+    (4.3, "node3", "fencing.hold-ended node=node2 reason=returned"),
+    make_result(4.6, "node3", "vip", "stop"),
+    make_result(5.7, "node1", "vip", "start"),
+    (6, "node3", "dc.idle"),
+)
+
+
+def test_overlapping_stalls_lose_only_the_paused_nodes_and_show_both_holds() -> None:
+    data = json.loads(render_timeline(only(make_log(*OVERLAP)), "json"))
+    assert (data["lost"], data["seconds"]) == (["node2", "node3"], 4.2)
+    assert [(hold["node"], hold["ended"]) for hold in data["holds"]] == [("node2", 4.3), ("node3", 4.2)]
+    assert [step["about"] for step in data["steps"] if step["event"] == "back"] == ["node2", "node3"]
+
+
+def test_events_of_overlapping_stalls_do_not_concern_the_node_that_kept_running() -> None:
+    events = [event for event in merge_cluster_events(make_log(*OVERLAP), NAMES) if event.kind == "node"]
+    assert [(event.id, event["node"]) for event in events] == [("node.lost", "node2"), ("node.lost", "node3")]
+
+
+def test_two_nodes_that_are_paused_together_are_lost_although_the_third_has_no_quorum() -> None:
+    log = make_log(
+        *lose(1, "1.10", "2 3", "node1"),
+        (1.1, "node1", "quorum.lost"),
+        (3, "node1", 'membership.formed ring=1.14 joined="2 3"'),
+        *resume(3, "node2", "1.14", "1 3", "1 3"),
+        *resume(3, "node3", "1.14", "1 2", "1 2"),
+    )
+    assert only(log).nodes == ("node2", "node3")
+
+
+def test_nodes_that_see_an_isolated_node_leave_and_join_at_once_were_not_paused() -> None:
+    log = make_log(
+        *lose(1, "1.10", "2 3", "node1"),
+        (1.1, "node1", "quorum.lost"),
+        (1.2, "node1", 'membership.formed ring=1.14 joined="2 3"'),
+        *resume(1.2, "node2", "1.14", "1", "1"),
+        *resume(1.2, "node3", "1.14", "1", "1"),
+    )
+    assert only(log).nodes == ("node1",)

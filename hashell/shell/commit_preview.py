@@ -27,6 +27,7 @@ def show_disruption(session: Session, cib: _Element) -> None:
     plan = _compute_plan(session, cib)
     if plan is not None and (plan.disturbed or plan.fencing):
         session.out("\n".join(plan.lines()))
+        _note_held_fencing(session, plan)
 
 
 def preview_if_disruptive(session: Session, *, replace: bool = False) -> bool:
@@ -46,6 +47,7 @@ def print_plan(session: Session, plan: Plan, *, replace: bool = False) -> None:
     """Print the actions that a commit would cause, any warnings, and how it would change failover behaviour."""
     for line in plan.lines():
         session.out(line)
+    _note_held_fencing(session, plan)
     workspace = session.workspace
     warn_of_duplicate_starts(session, workspace.present(), workspace.outcome(replace=replace))
     if plan.stopped and not session.terminal:  # at a terminal, the user is asked instead
@@ -59,6 +61,21 @@ def print_plan(session: Session, plan: Plan, *, replace: bool = False) -> None:
 
         for line in changed_takeovers(workspace.present(), workspace.outcome(replace=replace), lease):
             session.out(f"  {line}")
+
+
+def _note_held_fencing(session: Session, plan: Plan) -> None:
+    """Point out each fencing in a plan that the DC is already holding, which the scheduler does not know."""
+    if not plan.fencing or session.is_file:
+        return
+    from hashell.client.events_awaited_by_dc import read_waits
+    from hashell.status.dc_wait_reason_descriptions import find_postponed_fencing
+
+    held = find_postponed_fencing(session.run(read_waits(session.cluster().source)))
+    for node in sorted(held.keys() & plan.fencing.keys()):
+        session.note(
+            f"{node} was lost before this change, and the DC is holding its fencing; that fencing and the recovery "
+            f"of its resources happen only if {node} does not return in time (`status` shows the deadline)"
+        )
 
 
 def warn_of_duplicate_starts(session: Session, before: _Element, after: _Element) -> bool:

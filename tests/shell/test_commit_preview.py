@@ -2,23 +2,29 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Iterator
 from copy import deepcopy
 from pathlib import Path
 from types import SimpleNamespace
+from unittest.mock import AsyncMock
 
 import pytest
 
 from hashell.client.diagnostics import Warned
 from hashell.grammar.tokenizer import logical_lines
+from hashell.model.dc_wait_reasons import Expiry, Wait, WaitReason
 from hashell.model.exit_codes import ExitCode
+from hashell.model.text.xml_format import parse
 from hashell.shell.command_dispatch import run_line
-from hashell.shell.commit_preview import warn_of_duplicate_starts
+from hashell.shell.commit_preview import show_disruption, warn_of_duplicate_starts
 from hashell.shell.session import Session
 from hashell.status.membership.fencing_lease_status import LeaseView
 from tests.hashellcommand import Hashell
 from tests.shell.runningcib import let_run
 from tests.stack.crmd.remote.remotecluster import cluster
+from tests.stack.pengine import cibs
+from tests.status.why.situations import FENCE
 
 Type = Callable[[str], ExitCode]
 
@@ -127,3 +133,25 @@ def test_who_is_connected_by_pacemaker_is_named_before_its_services_run_twice(ou
     session.cluster = lambda: SimpleNamespace(is_ours=lambda host: ours and host == "n1")
     assert warn_of_duplicate_starts(session, before, after) is not ours  # type: ignore[arg-type]
     assert ["n1" in each.message and "node standby r1" in each.hint for each in told] == ([] if ours else [True])
+
+
+@pytest.mark.parametrize(
+    ("reason", "node", "is_noted"),
+    [(WaitReason.FENCING_HOLD, "n1", True), (WaitReason.FENCING_HOLD, "n2", False), (WaitReason.FENCING, "n1", False)],
+)
+def test_preview_notes_a_fencing_that_the_dc_is_holding(
+    monkeypatch: pytest.MonkeyPatch, reason: WaitReason, node: str, is_noted: bool
+) -> None:
+    waits = (Wait(reason, Expiry.FENCE, 1, 5, (node,)),)
+    monkeypatch.setattr("hashell.client.events_awaited_by_dc.read_waits", AsyncMock(return_value=waits))
+    monkeypatch.setattr("hashell.shell.commit_preview.read_expired_node_ids", lambda *_: frozenset())
+    states = cibs.state(1, cibs.ran("web"), online=False) + cibs.state(2, cibs.ran("fence"))
+    lost = cibs.cib(cibs.primitive("web") + FENCE, states=states, config=cibs.options(stonith_enabled="true"))
+    printed: list[str] = []
+    notes: list[str] = []
+    connection = SimpleNamespace(source=None)
+    session = SimpleNamespace(
+        is_file=False, run=asyncio.run, cluster=lambda: connection, out=printed.append, note=notes.append
+    )
+    show_disruption(session, parse(lost))
+    assert printed and ["n1" in note for note in notes] == [True] * is_noted

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import asyncio
 import time
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from hashell.api.requested_states import Goal, State, derive_goals, find_unmet_goals
 from hashell.api.session_context import Context
@@ -21,9 +22,15 @@ from hashell.model.values.ids import base_name
 from hashell.status.dashboard.informational_notices import explain_pending_nodes
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.status_model import Board
+from hashell.status.dc_wait_reason_descriptions import describe_postponement, find_postponed_fencing
 from hashell.status.fencing_reasons import FencingReasons, diagnose_fencing, select_new_fencing
 
+if TYPE_CHECKING:
+    from hashell.client.cluster_backend_interface import Cluster
+
 _POLL_SECONDS = 0.2
+#: How often a busy DC is asked whether it is holding a fencing.
+_HOLD_POLL_SECONDS = 1.0
 #: How long an idle cluster may take to begin an expected action, such as a promotion that waits for an agent's score.
 _PENDING_SECONDS = 30.0
 # Progress messages by DC state.
@@ -94,7 +101,7 @@ def wait_for_transition(
 
     deadline, idle_since = time.monotonic() + seconds, None
     pending: dict[str, str] = {}
-    while context.run(follow_transition(context.cluster(), deadline - time.monotonic(), on_state=on_wait)):
+    while context.run(_follow_with_holds(context.cluster(), deadline - time.monotonic(), on_wait)):
         cib = context.cib()
         _refuse_stalled_transition(cib)
         board, idle_since = context.board(), idle_since or time.monotonic()
@@ -127,6 +134,36 @@ def wait_for_transition(
         message, hint = f"the cluster was still busy after {seconds:.0f} s", "`status` shows the pending actions"
     context.tell(Warned(message=message, hint=hint))
     return ExitCode.TIMEOUT
+
+
+async def _follow_with_holds(cluster: Cluster, seconds: float, on_wait: Callable[[str], None]) -> bool:
+    """Wait until the DC is idle, and report its states and each fencing that it holds. Return False on timeout."""
+    is_busy = asyncio.Event()
+    held: set[str] = set()
+
+    def on_state(state: str) -> None:
+        is_busy.set()
+        if not held or state != "S_TRANSITION_ENGINE":  # a transition that waits for a hold makes no progress
+            on_wait(state)
+
+    async def report_holds() -> None:
+        await is_busy.wait()
+        from hashell.client.events_awaited_by_dc import read_waits
+
+        while True:
+            postponed = find_postponed_fencing(await read_waits(cluster.source))
+            for node in sorted(postponed.keys() - held):
+                on_wait(f"the DC is holding the fencing of {node}: {describe_postponement(postponed[node])}")
+            held.clear()
+            held.update(postponed)
+            await asyncio.sleep(_HOLD_POLL_SECONDS)
+
+    reporter = asyncio.ensure_future(report_holds())
+    try:
+        return await follow_transition(cluster, seconds, on_state=on_state)
+    finally:
+        reporter.cancel()
+        await asyncio.gather(reporter, return_exceptions=True)
 
 
 def _describe_idle_cluster(board: Board) -> str:

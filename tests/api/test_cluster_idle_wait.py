@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
 from copy import deepcopy
 from types import SimpleNamespace
 from typing import Any
@@ -15,6 +16,7 @@ from hashell.api.requested_states import Goal, State
 from hashell.client.fencing.history import FencingEvent
 from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import replace
+from hashell.model.dc_wait_reasons import Expiry, Wait, WaitReason
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.status.dashboard.cluster_snapshot import snapshot_of
@@ -117,3 +119,26 @@ def test_fencing_that_was_due_before_the_command_is_not_its_error(attempt: str) 
     assert wait(before, after, failures=failures) == ExitCode.OK
     with pytest.raises(HashellError, match="unexpected fencing: stop of db failed"):
         wait(fine, after, failures=failures)
+
+
+def test_progress_names_a_fencing_hold_once_and_continues_after_it(monkeypatch: pytest.MonkeyPatch) -> None:
+    remaining = [9, 8, 7]
+
+    async def read_waits(_: object) -> list[Wait]:
+        return [Wait(WaitReason.FENCING_HOLD, Expiry.FENCE, 1, remaining.pop(0), ("node3",))] if remaining else []
+
+    async def wait_idle(_: float, on_wait: Callable[[str], None]) -> bool:
+        for _ in range(20):
+            on_wait("S_TRANSITION_ENGINE")
+            await asyncio.sleep(0)
+        return False
+
+    monkeypatch.setattr("hashell.client.events_awaited_by_dc.read_waits", read_waits)
+    monkeypatch.setattr("hashell.api.cluster_idle_wait._HOLD_POLL_SECONDS", 0)
+    notes: list[str] = []
+    connection = SimpleNamespace(source=None, wait_idle=wait_idle)
+    session: Any = SimpleNamespace(
+        is_file=False, cluster=lambda: connection, run=asyncio.run, note=notes.append, tell=print
+    )
+    assert wait_for_transition(session, None) == ExitCode.TIMEOUT
+    assert ["node3" in note for note in notes[1:]] == [False, True, False]

@@ -17,6 +17,7 @@ from hashell.status.history.failover_analysis import fencing_seconds, find_losse
 from hashell.status.history.failover_model import NAME_SEPARATOR, Loss, Stage
 from hashell.status.history.failover_timeline import describe_holds
 from hashell.status.history.history_files import read_input
+from hashell.status.history.membership_changes import read_joined
 from hashell.status.history.node_and_resource_names import Names
 from hashell.status.simulation.resource_impact_text import format_name_list
 from hashell.status.simulation.transition_preview import plan_of
@@ -26,6 +27,7 @@ if TYPE_CHECKING:
 
     from hashell.client.fencing.history import FencingEvent
     from hashell.status.history.history_files import Records
+    from hashell.status.history.log_parser import LogLine
 
 # The search window around a fencing event in seconds, and the maximum number of scheduler inputs read.
 _AROUND = 600.0
@@ -36,6 +38,12 @@ _LATER = 2.0
 _JOINING = 10.0
 # Seconds after a node's return for which its stall is mentioned.
 _RECENT = 3600.0
+_FENCING_ENDS = (
+    EventId.FENCING_SUCCEEDED,
+    EventId.FENCING_CONFIRMED,
+    EventId.FENCING_FAILED,
+    EventId.FENCING_CANCELLED,
+)
 
 
 def headline(event: FencingEvent) -> str:
@@ -65,8 +73,8 @@ def describe_fencing_and_loss(event: FencingEvent, records: Records | None) -> t
         return said, may_be_lost
     moment = event.when or float("inf")
     near = replace(records, start=event.when - _AROUND if event.when else 0.0, end=moment + _AROUND)
-    decided = _decision(near, event.target, moment)
     lines, is_done = near.lines(), event.state == "success"
+    decided = _decision(near, lines, event.target, moment)
     if decided is not None:
         cib, when, reason, gone, promoted = decided
         # After a user's request or a known failure, the scheduler may have seen only the effect of the fencing.
@@ -134,13 +142,13 @@ def _describe_requester(event: FencingEvent) -> str:
 
 
 def _decision(
-    records: Records, node: str, moment: float
+    records: Records, lines: list[LogLine], node: str, moment: float
 ) -> tuple[_Element, float, str, dict[str, str], dict[str, str]] | None:
     """Find the latest saved scheduler input, up to the time `moment`, that calls for fencing a node.
 
     Return (CIB, time, fencing reason, moves, promotions), or None. `moves` maps the node's resources to their new
     nodes, or to "" if they stop. `promotions` maps the resources that were promoted there to the nodes that take over
-    that role.
+    that role. Inputs from an earlier absence of the node are ignored.
     """
     inputs = [each for each in records.inputs() if each.when <= moment + 1]
     for each in reversed(inputs[-_DECISIONS:]):
@@ -150,8 +158,10 @@ def _decision(
         except HashellError:
             continue
         if reason := plan.nodes_needing_fencing.get(node):
-            devices = Names.of(cib).devices
-            gone = [change for change in plan.changes if change.origin == node and change.id not in devices]
+            names = Names.of(cib)
+            if each.when < _find_last_return(lines, names, node, moment - _LATER):
+                return None
+            gone = [change for change in plan.changes if change.origin == node and change.id not in names.devices]
             led = {base_name(change.id) for change in gone if change.details.startswith("Promoted")}
             promoted = {
                 base_name(change.id): change.target
@@ -162,6 +172,23 @@ def _decision(
             gone = [change for change in gone if change.target or ":" not in change.id]
             return cib, each.when, reason, {base_name(change.id): change.target for change in gone}, promoted
     return None
+
+
+def _find_last_return(lines: list[LogLine], names: Names, node: str, before: float) -> float:
+    """Return the last time before `before` at which a node rejoined with no fencing in progress, or 0.
+
+    Older scheduler inputs cannot explain a later fencing. They may still be the newest available, because each node
+    saves inputs only while it is the DC.
+    """
+    returned, is_pending = 0.0, False
+    for line in (line for line in lines if line.when < before):
+        if line.field(EventId.FENCING_REQUESTED, "node") == node:
+            is_pending = True
+        elif (end := line.match(*_FENCING_ENDS)) and end["node"] == node:
+            is_pending = False
+        elif not is_pending and node in names.of_ids(read_joined(line)):
+            returned = line.when
+    return returned
 
 
 def _describe_resource_recovery(gone: dict[str, str], away: dict[str, str], is_done: bool) -> Iterator[str]:

@@ -159,3 +159,19 @@ def test_why_node_mentions_a_recent_return_from_a_hold(
     root.find("status/node_state").set("in_ccm", str(when))
     answers = explain_node(root, "n1", records=stored_records(tmp_path)).answers
     assert any(answer.question == "fencing-hold" for answer in answers) == is_mentioned
+
+
+@pytest.mark.parametrize(
+    ("earlier", "is_used"),
+    [("fencing.held node=n1 remaining_ms=5000", False), ("fencing.requested node=n1 action=reboot", True)],
+    ids=["from a hold", "while it was being fenced"],
+)
+def test_an_input_from_before_the_node_returned_explains_only_a_fencing_in_progress(
+    records: Records, earlier: str, is_used: bool
+) -> None:
+    log = records.places[0][2][0].parent / "hashell.log"
+    events = (("17", earlier), ("19", "membership.formed ring=1.9 joined=1"))
+    log.write_text("".join(f"2026-12-23 17:45:{at},000 n2 crmd[5] NOTICE: text | event={id}\n" for at, id in events))
+    os.utime(log, (WHEN, WHEN))
+    told = describe_fencing(replace(FENCED, state="failed"), stored_records(log.parent.parent))
+    assert any("web" in line for line in told) == is_used

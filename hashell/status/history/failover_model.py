@@ -106,12 +106,31 @@ class Loss:
 
     def find_unfenced_return(self, node: str) -> float | None:
         """Return the seconds after `when` at which a node returned from a fencing hold, unless it was fenced."""
-        own = [step for step in self.steps if node in step.about.split(NAME_SEPARATOR)]
-        stages = {step.event for step in own}
-        if Stage.HELD not in stages or stages & FENCING_STAGES:
+        if self._find_last_step(node, {Stage.HELD}) is None or self._find_last_step(node, FENCING_STAGES):
             return None
-        last = next((step for step in reversed(own) if step.event in (Stage.FORMED, Stage.BACK)), None)
+        return self.find_return(node)
+
+    def find_return(self, node: str) -> float | None:
+        """Return the seconds after `when` at which a node returned from its last loss, or None if it did not."""
+        last = self._find_last_step(node, {Stage.FORMED, Stage.BACK})
         return last.after if last is not None and last.event is Stage.BACK else None
+
+    def find_fencing_state(self, node: str) -> Stage | None:
+        """Return the state in which the timeline leaves a node's fencing, or None if it was not held or requested.
+
+        The result is `HELD` during a hold, and otherwise one of `FENCING_STAGES`. A failed fencing remains
+        `NOT_FENCED` while it is retried.
+        """
+        last = self._find_last_step(node, {Stage.HELD, Stage.HOLD_ENDED, *FENCING_STAGES})
+        if last is not None and last.event is Stage.HELD and self.find_return(node) is None:
+            return Stage.HELD
+        last = self._find_last_step(node, FENCING_STAGES - {Stage.CONDEMNED})
+        last = last or self._find_last_step(node, {Stage.CONDEMNED})
+        return last.event if last else None
+
+    def _find_last_step(self, node: str, stages: Collection[Stage]) -> Step | None:
+        own = (step for step in reversed(self.steps) if node in step.about.split(NAME_SEPARATOR))
+        return next((step for step in own if step.event in stages), None)
 
     def taken_over(self, resources: Collection[str] = ()) -> list[Step]:
         """Return the failover steps that started, promoted or resumed a resource, optionally only for `resources`.

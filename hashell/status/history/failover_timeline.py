@@ -90,22 +90,38 @@ def _moment(loss: Loss) -> str:
 
 def _headline(loss: Loss, up: Sequence[Step]) -> str:
     """Return a one-line failover summary: the downtime, the lost nodes, and how their loss was confirmed."""
-    proofs = " and ".join(loss.list_confirmation_methods())
     lost = f"{_join_names(loss.nodes)} {'were' if len(loss.nodes) > 1 else 'was'} lost"
-    sure = f" (confirmed by {proofs})" if proofs else ""
     names = list(dict.fromkeys(step.about for step in up))
     if not names and loss.is_tolerated:
         nodes = _join_names(sorted(loss.nodes))
         return f"{nodes} lost contact on {_moment(loss)} and rejoined; nothing was stopped or fenced"
-    returns = [after for node in loss.nodes if (after := loss.find_unfenced_return(node)) is not None]
-    if len(returns) == len(loss.nodes):
-        sure = f" and returned unfenced after {max(returns):.2f} s"
+    sure = _describe_outcome(loss)
     if not names:
         unknown = f", as far as is known without the logs of {', '.join(loss.unheard)}" if loss.unheard else ""
         return f"{lost} on {_moment(loss)}{sure}; nothing was started elsewhere{unknown}"
     what = f"{names[0]} was down for" if len(names) == 1 else f"{len(names)} resources were down for up to"
     less = f"; less if it ran on {' or '.join(loss.unheard)} meanwhile, whose log is missing" if loss.unheard else ""
     return f"{what} {max(map(loss.downtime, names)):.2f} s on {_moment(loss)}: {lost}{sure}{less}"
+
+
+def _describe_outcome(loss: Loss) -> str:
+    """Describe what became of the lost nodes, as a continuation of "node1 was lost"."""
+    unfenced = [after for node in loss.nodes if (after := loss.find_unfenced_return(node)) is not None]
+    if len(unfenced) == len(loss.nodes):
+        return f" and returned unfenced after {max(unfenced):.2f} s"
+    proofs = " and ".join(loss.list_confirmation_methods())
+    text = f" (confirmed by {proofs})" if proofs else ""
+    for node in loss.nodes:
+        state, back = loss.find_fencing_state(node), loss.find_return(node)
+        if state is Stage.HELD:
+            text += f"; the DC is holding the fencing of {node}"
+            continue
+        facts = ["could not be fenced"] if state is Stage.NOT_FENCED else []
+        if back is not None and state in (None, Stage.NOT_FENCED):
+            facts.append(f"returned after {back:.2f} s")
+        if facts:
+            text += f"; {node} {' and '.join(facts)}"
+    return text
 
 
 def _describe_quorum_loss(loss: Loss) -> str:

@@ -786,3 +786,37 @@ def test_nodes_that_see_an_isolated_node_leave_and_join_at_once_were_not_paused(
         *resume(1.2, "node3", "1.14", "1", "1"),
     )
     assert only(log).nodes == ("node1",)
+
+
+FENCING_FAILED = (
+    (6, "node3", "fencing.hold-ended node=node1 reason=expired"),
+    (6, "node3", "fencing.requested node=node1 action=reboot"),
+    (15, "node3", "fencing.failed node=node1 action=reboot executor=node3"),
+    (16, "node3", "fencing.requested node=node1 action=reboot"),
+)
+
+
+@pytest.mark.parametrize(
+    ("entries", "state"),
+    [
+        ((), Stage.HELD),
+        (RETURNED, None),
+        (RETURNED[:-1], None),
+        (FENCING_FAILED[:2], Stage.CONDEMNED),
+        (FENCING_FAILED, Stage.NOT_FENCED),
+        ((*FENCING_FAILED, (17, "node3", "fencing.succeeded node=node1 action=reboot")), Stage.FENCED),
+    ],
+)
+def test_headline_mentions_a_hold_in_progress_and_a_failed_fencing(
+    entries: tuple[tuple[float, str, str], ...], state: Stage | None
+) -> None:
+    loss = only(make_log(*EXCLUDED, *entries))
+    headline = render_timeline(loss, "text").splitlines()[0]
+    assert loss.find_fencing_state("node1") is state
+    assert ("hold" in headline, "not be fenced" in headline) == (state is Stage.HELD, state is Stage.NOT_FENCED)
+
+
+@pytest.mark.parametrize("entries", [(*EXCLUDED, *FENCING_FAILED), EXCLUDED[:-2]], ids=["failed fencing", "no hold"])
+def test_headline_gives_the_return_of_a_node_that_was_not_fenced(entries: tuple[tuple[float, str, str], ...]) -> None:
+    loss = only(make_log(*entries, (19.5, "node3", "membership.formed ring=1.1d joined=1")))
+    assert "19.50 s" in render_timeline(loss, "text").splitlines()[0]

@@ -46,7 +46,7 @@ _CONSEQUENCES: Final[Mapping[str, str]] = {
     Expiry.ALERT: "this is reported as a problem",
 }
 _HOLD_ENDS: Final[Mapping[str, str]] = {
-    HoldEnd.RETURNED: "the node returned in time",
+    HoldEnd.RETURNED: "the node returned",
     HoldEnd.EXPIRED: "the node had used up dropout-tolerance",
     HoldEnd.POWERED_OFF: "a fence device reported that the node was off",
     HoldEnd.FAILURE: "a failure on the node required fencing",

@@ -12,6 +12,8 @@ from hashell.status.dc_wait_reason_descriptions import describe_hold_end
 from hashell.status.history.failover_model import NAME_SEPARATOR, RING, Loss, Stage, Step
 
 _WIDTH = 24  # width in columns of the time axis, which ends when the last resource is up
+# The steps that only a DC takes.
+_DC_STAGES = (Stage.DC, Stage.DECIDED, Stage.HELD)
 
 # {about} is the step's subject, and {be} is "is" or "are" to match.
 _TEXTS = {
@@ -21,7 +23,7 @@ _TEXTS = {
     Stage.SILENT: "{about} {be} blocked (lease expired)",
     Stage.TOLD: "nodes are notified",
     Stage.NO_QUORUM: "no quorum: nothing is started",
-    Stage.DC: "is the new DC",
+    Stage.DC: "is elected DC",
     Stage.ORDERED: "starts {about} (precomputed plan)",
     Stage.DECIDED: "starts a transition as DC",
     Stage.STARTED: "{about} {be} up",
@@ -163,7 +165,7 @@ def _lines(loss: Loss, resources: Collection[str]) -> list[str]:
     if loss.cause:
         lines.insert(1, f"{loss.cause['node']} was fenced because {describe_failure(loss.cause)}")
     width = max(len(step.who) for step in loss.steps)
-    texts = [_text(step) for step in loss.steps]
+    texts = [_text(step, loss.steps[:index]) for index, step in enumerate(loss.steps)]
     room = max(len(text) for text in texts)
     for index, (step, text) in enumerate(zip(loss.steps, texts)):
         bar = _bar(_find_step_start(loss.steps[:index], step), step.after, end) if 0 < step.after <= end else ""
@@ -171,7 +173,9 @@ def _lines(loss: Loss, resources: Collection[str]) -> list[str]:
     return lines
 
 
-def _text(step: Step) -> str:
+def _text(step: Step, before: Sequence[Step]) -> str:
+    if step.event is Stage.DC and step.who == next((s.who for s in reversed(before) if s.event in _DC_STAGES), ""):
+        return "remains the DC"  # every join starts an election
     names = step.about.split(NAME_SEPARATOR)
     template = "outdated fencing of {about} ends" if step.is_outdated else _TEXTS[step.event]
     return template.format(about=_join_names(names), be="are" if len(names) > 1 else "is", reason=step.reason)

@@ -820,3 +820,10 @@ def test_headline_mentions_a_hold_in_progress_and_a_failed_fencing(
 def test_headline_gives_the_return_of_a_node_that_was_not_fenced(entries: tuple[tuple[float, str, str], ...]) -> None:
     loss = only(make_log(*entries, (19.5, "node3", "membership.formed ring=1.1d joined=1")))
     assert "19.50 s" in render_timeline(loss, "text").splitlines()[0]
+
+
+@pytest.mark.parametrize(("winner", "remains"), [("node3", True), ("node2", False)])
+def test_election_after_a_return_shows_whether_the_dc_changed(winner: str, remains: bool) -> None:
+    loss = only(make_log(*EXCLUDED, *RETURNED, (2.3, winner, f"dc.elected node={winner}")))
+    assert loss.steps[-1].event is Stage.DC
+    assert ("remains" in render_timeline(loss, "text").splitlines()[-1]) == remains

@@ -55,7 +55,7 @@ from hashell.model.secrets import HIDDEN, is_redacted_value
 from hashell.model.text.node_names import suggest_node
 from hashell.model.text.spelling_suggestions import closest_match
 from hashell.model.values import regular_expressions
-from hashell.model.values.durations import milliseconds, parse_interval
+from hashell.model.values.durations import interval_ms, milliseconds, parse_interval
 from hashell.model.values.scalars import boolean
 
 Element = etree._Element
@@ -73,6 +73,8 @@ _GROUP_META = META_ATTRIBUTES - {
 _EXEMPT = ("action", "port", "plug", "method")
 #: Set by the cluster itself.
 _INTERNAL_PROPERTIES = frozenset({"cluster-infrastructure", "dc-version", "last-lrm-refresh"})
+#: Seconds of `dropout-tolerance` above which a commit warns.
+_LONGEST_USUAL_TOLERANCE = 300
 
 
 def check(config: Configuration, elements: list[Element]) -> list[Diagnostic]:
@@ -484,6 +486,21 @@ def _check_options(element: Element, keyword: str) -> Iterator[Diagnostic]:
                 )
                 used = option.instead or option.default
                 yield _error(element, f"invalid value '{value}' for {name}: {used} would be used instead", hint)
+            elif name == "dropout-tolerance":
+                yield from _check_dropout_tolerance(element, value)
+
+
+def _check_dropout_tolerance(element: Element, value: str) -> Iterator[Diagnostic]:
+    """Warn about a tolerance so long that it is probably a mistake, such as milliseconds without a unit."""
+    seconds = interval_ms(value) // 1000
+    if seconds > _LONGEST_USUAL_TOLERANCE:
+        unit = f"a number without a unit means seconds; for milliseconds, write {value}ms"
+        yield _warning(
+            element,
+            f"dropout-tolerance={value} can delay the fencing of a lost node and the recovery of its resources "
+            f"by {seconds // 60} minutes",
+            unit if value.isdigit() else "use a value just above the longest stall that you expect",
+        )
 
 
 def _check_unique_parameters(config: Configuration) -> Iterator[Diagnostic]:

@@ -311,3 +311,9 @@ def test_a_rule_about_an_attribute_that_the_cluster_sets_is_checked(rule: str, s
 def test_what_is_unique_together_may_differ_in_one() -> None:
     text = "primitive p Thing params ip=1 host=a\nprimitive q Thing params ip=2 host=a door=81"
     assert not any("requires to be unique" in one for one in findings(text))
+
+
+@pytest.mark.parametrize(("value", "warnings"), [("6000", 1), ("10min", 1), ("6000ms", 0), ("5min", 0), ("0", 0)])
+def test_very_long_dropout_tolerance_gives_a_warning(value: str, warnings: int) -> None:
+    found = findings(f"property dropout-tolerance={value}")
+    assert [text.partition(":")[0] for text in found] == ["warning"] * warnings

@@ -67,7 +67,22 @@ def find_rings(lines: list[LogLine], names: Names) -> list[Ring]:
         return any(_is_isolated_side(ring, other, lines, names) for other in seen) or _was_isolated(ring, lines)
 
     rings = [ring for ring in seen if _is_total_split(ring, seen, names) or not is_own_view(ring)]
+    rings = [ring for ring in rings if not any(_was_excluded(ring, other, lines, names) for other in seen)]
     return [ring for ring in rings if _is_logged_by_full_node(ring, lines, names)]
+
+
+def _was_excluded(ring: Ring, other: Ring, lines: list[LogLine], names: Names) -> bool:
+    """Return whether the partition `ring` has no quorum, and `other` had already excluded it and had quorum.
+
+    A paused node that resumes may form such a membership of its own before it rejoins.
+    """
+    if ring.quorate or not ring.before or other.before != ring.before or other.when >= ring.when:
+        return False
+    witnesses = other.formed.keys() - names.voters.values()  # voters do not log quorum
+    if not witnesses or not set(ring.formed) <= set(names.of_ids(other.ids)):
+        return False
+    meanwhile = (line for line in lines if line.node in witnesses and other.when < line.when < ring.when)
+    return other.quorate or any(line.match(EventId.QUORUM_GAINED) for line in meanwhile)
 
 
 def _is_isolated_side(ring: Ring, other: Ring, lines: list[LogLine], names: Names) -> bool:

@@ -827,3 +827,14 @@ def test_election_after_a_return_shows_whether_the_dc_changed(winner: str, remai
     loss = only(make_log(*EXCLUDED, *RETURNED, (2.3, winner, f"dc.elected node={winner}")))
     assert loss.steps[-1].event is Stage.DC
     assert ("remains" in render_timeline(loss, "text").splitlines()[-1]) == remains
+
+
+def test_paused_node_that_first_forms_its_own_membership_has_not_lost_the_others() -> None:
+    log = make_log(
+        *OVERLAP[: OVERLAP.index((3.7, "node2", "fencing.held node=node3 remaining_ms=4900"))],
+        *lose(4.1, "3.14", "1", "node3"),
+        (4.2, "node3", "quorum.lost"),
+        (5, "node3", 'membership.formed ring=1.1c joined="1 2"'),
+        *((5, node, "membership.formed ring=1.1c joined=3") for node in ("node1", "node2")),
+    )
+    assert only(log).nodes == ("node2", "node3")

@@ -82,10 +82,10 @@ def only(found: list[LogLine]) -> Loss:
 def test_a_loss_is_drawn_as_the_page_about_it_shows() -> None:
     page = (Path(__file__).parents[3] / "docs/operate/fast-failover.md").read_text()
     held = OURS.replace(
-        "2026-12-23 17:45:15,851 node1 crmd[5] NOTICE: requesting",
+        "2026-12-23 17:45:15,851 node1 crmd[5] NOTICE: requesting fencing (reboot) of node2",
         "2026-12-23 17:45:15,850 node1 crmd[5] NOTICE: holding | event=fencing.held node=node2 remaining_ms=5281\n"
         "2026-12-23 17:45:16,396 node1 crmd[5] NOTICE: off | event=fencing.hold-ended node=node2 reason=powered-off\n"
-        "2026-12-23 17:45:16,397 node1 crmd[5] NOTICE: requesting",
+        "2026-12-23 17:45:16,397 node1 crmd[5] NOTICE: fence | event=fencing.requested node=node2 action=reboot",
     )
     assert f"```text\n{render_timeline(only(lines(held)), 'text')}\n```\n" in page
 

@@ -9,6 +9,8 @@ from tests.lab.databases.scenario import Scenario
 from tests.lab.harness.stalls import TOLERANCE, cut, freeze
 
 BELOW_LIMIT, ABOVE_LIMIT = TOLERANCE - 1, TOLERANCE + 1
+#: A host whose link was down may need one more ARP retry to reach its peers.
+ARP_RETRY = 1.0
 
 pytestmark = pytest.mark.usefixtures("lab")
 
@@ -16,9 +18,9 @@ pytestmark = pytest.mark.usefixtures("lab")
 @pytest.mark.timeout(1800)
 def test_only_long_or_repeated_stalls_and_a_power_loss_are_fenced() -> None:
     with Scenario.start(RECIPES["paf"]) as scenario:
-        for fault in (freeze, cut):
+        for fault, seconds in ((freeze, BELOW_LIMIT), (cut, BELOW_LIMIT - ARP_RETRY / 2)):
             for host in scenario.hosts:  # the primary, the standbys and, among them, the DC
-                scenario.stall_briefly(fault, host, BELOW_LIMIT)
+                scenario.stall_briefly(fault, host, seconds)
         scenario.stall_primary(freeze, ABOVE_LIMIT)
         scenario.recover_node()
         scenario.return_during_fencing(cut)

@@ -62,6 +62,26 @@ def test_a_short_stall_of_any_node_fences_and_restarts_nothing(site, layout, tok
     assert set(stalls.list_hold_ends()) == {"returned"}
 
 
+@pytest.mark.parametrize(
+    "base",
+    [DEPENDENT, replace(APART, constraints=DEPENDENT.constraints[len(NOTIFIED.constraints) :])],
+    ids=["primary", "plain"],
+)
+def test_a_slow_stop_of_the_moved_address_restarts_no_dependent(base):
+    stalls = start(base)
+    cluster, home = stalls.cluster, stalls.find_holder("b")
+    cluster.judge.touch(*cluster.nodes)
+    location = '<constraints><rsc_location id="l" rsc="vip" node="{}" score="{}"/></constraints>'
+    for score in ("INFINITY", "0"):
+        cluster.configure(home.id, "constraints", location.format(home.name, score))
+        stalls.net.run(3.0)
+    home.machine.takes["vip", "stop"] = 4.0
+    stalls.stall(home, "cut", 2.0)
+    stalls.settle()
+    assert "stop vip" in stalls.actions
+    assert (list_stateful_actions(stalls), stalls.list_reset_nodes()) == ([], [])
+
+
 @pytest.mark.parametrize("scope", ["node", "resources"])
 def test_a_stall_during_maintenance_restarts_no_dependent(scope):
     stalls = start(DEPENDENT)

@@ -127,8 +127,7 @@ class Clearance:
 
 def _has_reported(peer: Peer) -> bool:
     """Return whether a member has sent its operation history, in a completed or a deferred join."""
-    has_deferred = peer.phase is JoinPhase.NONE and peer.expected == "pending"
-    return peer.active and (peer.phase is JoinPhase.CONFIRMED or has_deferred)
+    return peer.active and (peer.phase is JoinPhase.CONFIRMED or peer.has_deferred_join)
 
 
 def find_resumable(cib: etree._Element, node_id: int, addresses: Collection[str]) -> list[str]:

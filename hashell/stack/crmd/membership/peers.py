@@ -76,6 +76,11 @@ class Peer:
         return self.member and self.online
 
     @property
+    def has_deferred_join(self) -> bool:
+        """Whether it has sent this DC its history, but joins only after stopping what its lease covers."""
+        return self.phase is JoinPhase.NONE and self.expected == "pending"
+
+    @property
     def appeared(self) -> float:
         """When its controller last came online, whether as a new process or after a partition."""
         return max(self.came, self.left + self.absence)

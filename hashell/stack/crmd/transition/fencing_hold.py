@@ -74,6 +74,8 @@ class FencingHold:
         self._held: dict[str, _HeldNode] = {}
         self._candidates: dict[str, frozenset[str]] = {}  # by node, its independent resources in the last input
         self._tied: dict[str, set[str]] = {}  # by node, the resources that are tied to one of its own
+        self._deferred: dict[str, set[str]] = {}  # the same for nodes that are back, but have deferred their join
+        self._joins: list[Hold] = []
         self._failed: set[tuple[str, str]] = set()
         self._held_otherwise: frozenset[int] = frozenset()
 
@@ -87,6 +89,7 @@ class FencingHold:
         for name, held in self._held.items():
             period = Period(held.peer.away.since or 0.0, self._compute_deadline(held.peer))
             yield Hold(WaitReason.FENCING_HOLD, Expiry.FENCE, period, name, held.actions)
+        yield from self._joins
 
     def read(self, cib: etree._Element) -> None:
         """Find the lost nodes whose fencing may be held according to a scheduler input, and end the other holds."""
@@ -97,7 +100,10 @@ class FencingHold:
             else:
                 self._candidates[peer.name] = _find_independent_resources(cib, peer.node_id)
                 self._tied[peer.name] = _find_tied_resources(cib, peer.node_id)
-        self._failed = find_failed_resources(cib) if self._candidates else set()
+        returned = (peer for peer in self._ctx.peers.active() if peer.has_deferred_join and peer.away.was_harmless)
+        covered = self._ctx.questions.covered
+        self._deferred = {peer.name: _find_tied_resources(cib, peer.node_id) - covered for peer in returned}
+        self._failed = find_failed_resources(cib) if self._candidates or self._deferred else set()
 
     def _compute_deadline(self, peer: Peer) -> float:
         return peer.away.compute_deadline(self._ctx.options.dropout_tolerance)
@@ -122,6 +128,7 @@ class FencingHold:
 
     def apply(self, graph: Transition) -> None:
         """Hold back a new transition's fencing of lost members, and the actions that only prepare their recovery."""
+        self._joins = [self._hold_for_join(graph, name, tied) for name, tied in self._deferred.items()]
         self._held_otherwise = frozenset(graph.held)
         fencings = {a.node: a for a in graph.actions.values() if a.removes_node and a.id not in graph.held}
         for name, held in list(self._held.items()):
@@ -138,9 +145,21 @@ class FencingHold:
             held.independent &= self._candidates[name]
             graph.unlink(fencings[name], _select_starts(graph, held.independent))
         for name, held in self._held.items():
-            held.actions = [fencings[name], *_find_preparations(graph, fencings[name], self._tied[name], self._failed)]
+            fencing = fencings[name]
+            held.actions = [fencing, *_find_preparations(graph, [fencing.id], self._tied[name], self._failed)]
             graph.held.update(action.id for action in held.actions)
         self._query_devices()
+
+    def _hold_for_join(self, graph: Transition, name: str, tied: Collection[str]) -> Hold:
+        """Hold back what would disturb the dependents of a returned node that is still stopping its virtual IPs.
+
+        The scheduler considers the node unavailable until it has joined, although its other resources keep running.
+        """
+        actions = _find_preparations(graph, graph.held, tied, self._failed)
+        graph.held.update(action.id for action in actions)
+        since = next((hold.period.since for hold in self._joins if hold.node == name), self._ctx.now)
+        period = Period(since, since + self._ctx.options.dc_deadtime)
+        return Hold(WaitReason.PENDING_NODE, Expiry.ALERT, period, name, actions)
 
     def _log_exhausted(self, targets: Collection[str]) -> None:
         """Log the fencing targets that get no hold because they have no tolerance left."""
@@ -226,7 +245,7 @@ class FencingHold:
 
     def stop(self) -> None:
         """End all holds without fencing, because this node has lost quorum or is no longer the DC."""
-        self._candidates = {}
+        self._candidates, self._deferred, self._joins = {}, {}, []
         for held in list(self._held.values()):
             self._end(held.peer, HoldEnd.CANCELLED)
 
@@ -261,9 +280,9 @@ def _select_starts(graph: Transition, resources: Collection[str]) -> list[Action
 
 
 def _find_preparations(
-    graph: Transition, fencing: Action, tied: Collection[str], failed: Collection[tuple[str, str]]
+    graph: Transition, held: Collection[int], tied: Collection[str], failed: Collection[tuple[str, str]]
 ) -> list[Action]:
-    """Return the actions on surviving nodes that are needless if the target of a fencing returns.
+    """Return the actions on surviving nodes that are needless if an absent node returns, given the `held` ids.
 
     These are the stops, demotions and notifications that precede the recovery of its resources, and the move of its
     fence devices. The stops of `tied` resources count too, because a resource that is unmanaged or has nowhere to go
@@ -271,7 +290,7 @@ def _find_preparations(
     waits for it.
     """
     inputs = {action.id: synapse.inputs for synapse in graph.synapses for action in synapse.actions}
-    late = find_reachable([fencing.id], graph.followers())
+    late = find_reachable(held, graph.followers())
     earlier = find_reachable(late, inputs)
     candidates, urgent = [], []
     for action in graph.actions.values():

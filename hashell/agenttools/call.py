@@ -50,7 +50,10 @@ def _needs_own_process() -> bool:
 
 
 def _exec_tool() -> None:
-    home = __file__.rsplit("/", 3)[0].encode(sys.getfilesystemencoding(), "surrogateescape")
+    import os  # Beside the start of a second interpreter, this import costs little.
+
+    # The wrappers call this file as bin/../call.py.
+    home = os.fsencode(os.path.realpath(__file__).rsplit("/", 3)[0])
     further = posix.environ.get(b"PYTHONPATH")
     path = home + b":" + further if further else home
     words = [sys.executable, "-P", "-m", "hashell.agenttools", *sys.argv[1:]]

@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import os
+import shutil
+import subprocess
 import sys
 from collections.abc import AsyncIterator
 from pathlib import Path
@@ -89,3 +91,15 @@ async def test_tool_runs_directly_if_the_server_cannot_start(
     assert await Tools(settings).run("crm_node", "-n") == (0, "n1\n", "")
     with pytest.raises(OSError):
         await asyncio.open_unix_connection(tools_socket(settings))
+
+
+def test_tool_without_a_server_runs_the_package_that_contains_it(tmp_path: Path) -> None:
+    """The interpreter may have no hashell installed, or another release."""
+    package = tmp_path / "hashell" / "agenttools"
+    shutil.copytree(TOOLS, package / "bin")
+    shutil.copy(TOOLS.parent / "call.py", package)
+    (package.parent / "__init__.py").touch()
+    (package / "__main__.py").write_text("print(__file__)")
+    command, environment = [package / "bin" / "crm_node", "-n"], {"HASHELL_PYTHON": sys.executable}
+    printed = subprocess.check_output(command, env=environment, text=True)
+    assert Path(printed.strip()) == package / "__main__.py"

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from hashell.stack.membership.transport.knet.compress import Compressor, decompress
-from hashell.stack.membership.transport.knet.frames import Data, KnetError, Ping
-from hashell.stack.membership.transport.knet.receive_window import Window
-from hashell.stack.membership.transport.knet.state_machine import TICK, crypto_of
+from hashell.stack.membership.transport.knet.frames import Data, KnetError, Ping, decode
+from hashell.stack.membership.transport.knet.receive_window import STALE_SECONDS, WINDOW, Window
+from hashell.stack.membership.transport.knet.state_machine import RESYNC, TICK, crypto_of
 from tests.simulation.knet import KEY, SEALED, Wire, config
 
 
@@ -187,12 +187,48 @@ def test_bad_packet_raises_an_error_with_its_kind(packet: bytes, source: str, ki
 def test_duplicate_window_handles_wraparound_and_jumps() -> None:
     window = Window()
     for seq in [*range(65000, 65536), *range(1, 200)]:
-        assert window.is_new(seq)
+        assert window.is_new(seq, 0)
         window.mark(seq)
-    assert not window.is_new(150) and not window.is_new(65500)
-    assert window.is_new(30_000)
+    assert not window.is_new(150, 0) and not window.is_new(65500, 0)
+    assert window.is_new(30_000, 0)
     window.mark(30_000)
-    assert not window.is_new(30_000)
+    assert not window.is_new(30_000, 0)
+
+
+@pytest.mark.parametrize("missed", [65535 - WINDOW + 1, 65535 - 500, 65534, 2 * 65535 - 500])
+def test_frozen_node_accepts_a_sender_whose_sequence_numbers_have_wrapped_around(missed):
+    wire = Wire()
+    wire.run(3)
+    for _ in range(WINDOW):
+        wire.message(1, 2, 20)
+    wire.cores[1].seq = (wire.cores[1].seq + missed - 1) % 65535 + 1
+    wire.now += 30
+    wire.cores[2].pause(30)
+    wire.got[2].clear()
+    assert [wire.message(1, 2, 20 + size) for size in range(3)] == wire.got[2]
+
+
+def test_packets_queued_during_a_freeze_block_the_sender_only_briefly():
+    window = Window()
+    for seq in range(1, WINDOW):
+        assert window.is_new(seq, 30)
+        window.mark(seq)
+    assert not window.is_new(100, 30.1)
+    assert window.is_new(101, 30 + STALE_SECONDS)
+    window.mark(101)
+    assert not window.is_new(101, 30 + STALE_SECONDS) and window.is_new(102, 30 + STALE_SECONDS)
+
+
+def test_sequence_number_is_announced_to_a_node_that_gets_no_data():
+    """Corosync's duplicate detection relies on these pings to follow a sender through a wraparound."""
+    wire = Wire(3)
+    wire.run(3)
+    sent_to_third = []
+    wire.drop = lambda link, source, target, packet: (source, target) == (1, 3) and sent_to_third.append(packet)
+    for _ in range(RESYNC):
+        wire.message(1, 2, 20)
+    (ping,) = map(decode, sent_to_third)
+    assert not ping.timed and ping.seq == RESYNC
 
 
 @pytest.mark.parametrize("model", ["zlib", "bzip2", "lzma"])
@@ -209,7 +245,7 @@ def test_compression_round_trips_and_corrupt_data_is_refused(model: str) -> None
 def test_incomplete_fragments_use_bounded_memory() -> None:
     window = Window()
     for seq in range(1000, 3000):
-        assert window.is_new(seq % 500 + 1000) is True
+        assert window.is_new(seq % 500 + 1000, 0) is True
         for number in range(1, 20):
             window.add_fragment(seq % 500 + 1000, number, 255, bytes(60_000))
     assert sum(len(data) for pieces in window._pieces.values() for data in pieces.values()) <= 34 * 65536

@@ -5,6 +5,8 @@ from __future__ import annotations
 WINDOW = 4096
 _HALF = 0x8000
 _BUFFERS = 33
+#: The copies of a packet arrive within this time of each other, even over links of different speeds.
+STALE_SECONDS = 1.0
 MAX_MESSAGE_BYTES = 65536  #: bytes of a whole message
 
 
@@ -14,11 +16,12 @@ class Window:
     It keeps a sliding window over the sender's 16-bit sequence numbers.
     """
 
-    __slots__ = ("_seen", "_head", "_started", "_pieces", "_untimed", "_data_since_untimed")
+    __slots__ = ("_seen", "_head", "_advanced", "_started", "_pieces", "_untimed", "_data_since_untimed")
 
     def __init__(self) -> None:
         self._seen = bytearray(WINDOW)
         self._head = 0
+        self._advanced = 0.0  # when the head last moved
         self._started = False
         self._pieces: dict[int, dict[int, bytes]] = {}
         self._untimed: int | None = None
@@ -31,16 +34,22 @@ class Window:
         self._started = False
         self._pieces.clear()
 
-    def is_new(self, seq: int) -> bool:
-        """Return whether a message's sequence number is not a duplicate, and advance the receive window to it."""
+    def is_new(self, seq: int, now: float) -> bool:
+        """Return whether a message's sequence number is not a duplicate, and advance the receive window to it.
+
+        A window that has not advanced lately is forgotten. While this node was frozen, a busy sender's numbers may have
+        wrapped around into it, and the next thousands of packets would count as duplicates.
+        """
         self._data_since_untimed = True
+        if self._started and (self._head - seq) & 0xFFFF < WINDOW:
+            if now - self._advanced < STALE_SECONDS:
+                return not self._seen[seq % WINDOW]
+            self.reset()
+        self._advanced = now
         if not self._started:
             self._started = True
             self._head = seq
             return True
-        behind = (self._head - seq) & 0xFFFF
-        if behind < WINDOW:
-            return not self._seen[seq % WINDOW]
         ahead = (seq - self._head) & 0xFFFF
         if ahead >= WINDOW:
             self._seen = bytearray(WINDOW)

@@ -47,7 +47,7 @@ from hashell.stack.membership.transport.knet.mtu import HEADERS
 from hashell.stack.membership.transport.knet.receive_window import Window
 
 TICK = 0.2  # maximum seconds between link checks
-RESYNC = 8191
+RESYNC = 8191  # data packets between two pings that announce the sequence number
 _TARGET = slice(9, 13)
 _BROADCAST_TARGET = bytes(4)
 
@@ -174,7 +174,7 @@ class KnetCore:
         self._since_resync += 1
         if self._since_resync >= RESYNC:
             self._since_resync = 0
-            for peer in peers:
+            for peer in self.peers.values():  # Peers that get none of these packets need it most.
                 for link in peer.active:
                     stamp = time_bytes(link.last_pong)
                     self._send(link, Ping(PING, self.me, link.number, stamp, self.seq, 0).encode())
@@ -270,7 +270,7 @@ class KnetCore:
             if not link.pong_seen:
                 return
             self._up(peer, link, now)
-        if not peer.window.is_new(seq):
+        if not peer.window.is_new(seq, now):
             return
         body = clear[DATA_FIELDS.size :]
         if frag_num > 1:

@@ -14,6 +14,7 @@ _RENAMED = {
     "fence-agents": {"dnf": "fence-agents-all"},
     "kdump-tools": {"dnf": "kexec-tools", "zypper": "kdump"},
     "libgnutls30": {"dnf": "gnutls"},
+    "openssh-client": {"dnf": "openssh-clients", "zypper": "openssh-clients"},
     "pacemaker-common": {"dnf": "pacemaker-schemas", "zypper": "pacemaker-schemas"},
     "pacemaker-resource-agents": {"dnf": "pacemaker", "zypper": "pacemaker"},
 }

@@ -7,14 +7,16 @@ import shlex
 import socket
 import subprocess
 import textwrap
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from pathlib import Path
 from typing import TypeVar
 
 from hashell.client.diagnostics import NO_CLUSTER_HINT, failed
 from hashell.client.node_names import resolve_node_names
 from hashell.client.sources import embedded_nodes, is_running
+from hashell.distribution import format_install
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.settings import TOKEN_FILE, NodeSettings, embedded_dir
@@ -28,6 +30,16 @@ _SECONDS = 60.0
 _ALIVE = ("-o", "ServerAliveInterval=10", "-o", "ServerAliveCountMax=3")
 _SSH = ("ssh", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", *_ALIVE, "--")
 _PUBLIC_DIRECTORIES = (Path("/etc/corosync"), Path("/etc/booth"), TOKEN_FILE.parent)
+
+
+@contextmanager
+def needing_ssh(name: str) -> Iterator[None]:
+    """Convert the failure to start an OpenSSH program for the host `name` into a HashellError."""
+    try:
+        yield
+    except FileNotFoundError as error:
+        text = f"{name}: there is no {error.filename} on this host"
+        raise failed(text, format_install("openssh-client"), reason="not-installed") from None
 
 
 @dataclass(frozen=True)
@@ -73,13 +85,8 @@ class Host:
         words = self._build_argv(command)
         env = {**os.environ, "HASHELL_TALK_TO": self.name} if self.settings.embedded else None
         try:
-            result = subprocess.run(
-                words, input=data if data is not None else b"", capture_output=True, env=env, timeout=self.seconds
-            )
-        except FileNotFoundError:
-            raise failed(
-                f"{self.name}: there is no ssh on this host", "install an ssh client", reason="not-installed"
-            ) from None
+            with needing_ssh(self.name):
+                result = subprocess.run(words, input=data or b"", capture_output=True, env=env, timeout=self.seconds)
         except subprocess.TimeoutExpired:
             hint = "check with `uptime` whether the host is overloaded" if self.local else "run it on the node itself"
             raise failed(
@@ -108,17 +115,17 @@ class Host:
         """Start a long-running shell command on the host, and return a process with pipes for stdin and stdout.
 
         The command ends when the caller closes the connection. Ctrl-C does not kill it, so the caller can still use it
-        to clean up after an interrupt.
+        to clean up after an interrupt. Raises HashellError if there is no SSH client.
         """
-        words = self._build_argv(command)
-        return subprocess.Popen(
-            words,
-            bufsize=0,
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.DEVNULL,
-            start_new_session=True,
-        )
+        with needing_ssh(self.name):
+            return subprocess.Popen(
+                self._build_argv(command),
+                bufsize=0,
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.DEVNULL,
+                start_new_session=True,
+            )
 
     def read_optional(self, path: Path) -> bytes | None:
         """Return the contents of a file, or None if it cannot be read. Raises HashellError for an unreachable host."""

@@ -11,6 +11,7 @@ from contextlib import contextmanager
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host
 from hashell.deploy.progress_events import ProgressCallback, note
+from hashell.model.diagnostics import HashellError
 
 _LOCK = "/run/hashell-nodes.lock"  # in a directory where only root can create files
 _REACHED, _HELD = b"reached", b"held"
@@ -35,7 +36,10 @@ def lock_node_list(
     )
     holder = None
     for host in hosts:
-        holder = host.open(command)
+        try:
+            holder = host.open(command)
+        except HashellError:  # Without an SSH client, the host is unreachable like any other.
+            continue
         try:
             held = _is_held(progress, holder, subject)
         except BaseException:

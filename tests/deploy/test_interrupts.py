@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shutil
 import signal
 import subprocess
 from collections.abc import Callable, Iterator
@@ -423,3 +424,14 @@ def test_a_transport_is_not_promised_to_a_reload(tmp_path: Path, monkeypatch: py
         conf_updates.plan_change(told, hosts, hosts[0], lambda text: text.set("totem.transport", "knet")), told
     )
     assert "Stop all nodes together" in told[-1] and "reload" not in told[-1]
+
+
+def test_lock_is_taken_locally_if_there_is_no_ssh_client(monkeypatch, tmp_path):
+    programs, lock = tmp_path / "bin", tmp_path / "lock"
+    programs.mkdir()
+    for name in ("sh", "flock", "cat"):
+        (programs / name).symlink_to(shutil.which(name))
+    monkeypatch.setenv("PATH", str(programs))
+    hosts = [Host("node1", NodeSettings()), Host("node2", NodeSettings(), local=True)]
+    with lock_node_list(print, hosts, str(lock)):
+        assert subprocess.run(["flock", "-n", lock, "cat"], stdin=subprocess.DEVNULL).returncode == 1

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
-from hashell.client.host import Host, last_line, local_hostname, this_host
+from hashell.client.host import Host, last_line, local_hostname, needing_ssh, this_host
 from hashell.deploy.progress_events import ProgressCallback, mark_changed, note, warn
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
@@ -60,7 +60,8 @@ def ensure_local_key(progress: ProgressCallback, *, agent: bool = True) -> None:
     """
     held = []
     if agent and os.environ.get("SSH_AUTH_SOCK"):
-        listed = subprocess.run(["ssh-add", "-L"], capture_output=True, text=True)
+        with needing_ssh(local_hostname()):
+            listed = subprocess.run(["ssh-add", "-L"], capture_output=True, text=True)
         held = listed.stdout.splitlines() if listed.returncode == 0 else []
     here = this_host()
     keys, known = _sync_keys(progress, here, held, [])
@@ -80,7 +81,9 @@ def ensure_login(progress: ProgressCallback, host: Host, *, terminal: bool) -> N
     is_denied = b"ermission denied" in reached.stderr
     if is_denied and terminal:
         ensure_local_key(progress)
-        if subprocess.run(["ssh-copy-id", *_ACCEPT_NEW, "--", host.login]).returncode == 0:
+        with needing_ssh(host.name):
+            copied = subprocess.run(["ssh-copy-id", *_ACCEPT_NEW, "--", host.login])
+        if copied.returncode == 0:
             mark_changed(progress)
             return
     raise failed(
@@ -109,9 +112,9 @@ def need_exchange(contact: Host, others: Sequence[Host]) -> bool:
 
 
 def _try_login(host: Host) -> subprocess.CompletedProcess[bytes]:
-    return subprocess.run(
-        ["ssh", *_CONNECT, *_ACCEPT_NEW, "--", host.login, "true"], capture_output=True, stdin=subprocess.DEVNULL
-    )
+    words = ["ssh", *_CONNECT, *_ACCEPT_NEW, "--", host.login, "true"]
+    with needing_ssh(host.name):
+        return subprocess.run(words, capture_output=True, stdin=subprocess.DEVNULL)
 
 
 def exchange(

@@ -105,3 +105,22 @@ def test_the_local_host_needs_no_login_if_it_is_listed_by_address(monkeypatch: p
     peer = Host("node2", NodeSettings(), address="192.0.2.2")
     ssh_keys.exchange(lambda _: None, ["192.0.2.1", "192.0.2.2"], peer, own="192.0.2.1")
     assert logins == {"192.0.2.2"}
+
+
+@pytest.mark.parametrize(
+    "connect",
+    [
+        lambda host: host.run("true"),
+        lambda host: host.open("true"),
+        lambda host: ssh_keys.ensure_login(print, host, terminal=False),
+        lambda host: ssh_keys.ensure_local_key(print),
+    ],
+    ids=["run", "open", "login", "agent"],
+)
+def test_missing_ssh_client_gives_a_diagnostic(connect, monkeypatch, tmp_path):
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setenv("SSH_AUTH_SOCK", str(tmp_path / "agent"))
+    with pytest.raises(HashellError) as caught:
+        connect(Host("node2", NodeSettings()))
+    (diagnostic,) = caught.value.diagnostics
+    assert diagnostic.reason == "not-installed" and "openssh" in diagnostic.hint

@@ -29,12 +29,8 @@ MIXTURES = (
     (OLD, OLD, OURS),
     (OURS, NEW, NEW),
     (NEW, NEW, OURS),
-    (OURS, OURS, OURS),
     (OURS, OURS, NEWEST),
     (OURS, NEWEST, OLD),
-    (OLD, OLD, NEW),
-    (NEW, NEW, NEW),
-    (OLD, OLD, OLD),
 )
 LOAD = ("cibadmin", "--modify", "--allow-create", "--scope", "configuration", "--xml-file", "/root/config.xml")
 

@@ -243,7 +243,7 @@ def main(arguments: Sequence[str], pytest: Sequence[str] = (sys.executable, "-m"
         parser.error(f"unknown part {', '.join(unknown)}; choose from: {' '.join(parts)}")
     selected = [parts[name] for name in dict.fromkeys(options.parts or parts)]
 
-    runner = Runner([*pytest, "-v", "--timeout=900", "--durations=10"])
+    runner = Runner([*pytest, "-vv", "--timeout=900", "--durations=10"])  # -vv keeps the whole diff of a failure
     if not options.summary:
         results.mkdir(parents=True, exist_ok=True)
         if options.restart:

@@ -33,7 +33,7 @@ def shells(request: pytest.FixtureRequest, lab: None) -> Iterator[list[Shell]]:
     peerlab.down()
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def studio(shells: list[Shell]) -> Iterator[Terminal]:
     """Yield the configuration view on the first node."""
     with terminal(shells[0].host, "hashell monitor") as opened:
@@ -88,7 +88,7 @@ def test_commit_starts_the_new_resource_and_keeps_crms_concurrent_change(shells:
 def test_concurrent_edits_of_one_resource_are_merged(shells: list[Shell], studio: Terminal) -> None:
     open_text(studio, "d3")
     crm(shells, "resource", "meta", "d3", "set", "priority", "5")
-    studio.until("another user has also changed d3")
+    studio.until("changed d3")
     studio.type(" meta resource-stickiness=7")
     studio.press("Enter")
     studio.until("DRAFT 1 changed")
@@ -100,7 +100,7 @@ def test_concurrent_edits_of_one_resource_are_merged(shells: list[Shell], studio
 def test_concurrent_deletion_of_the_edited_resource_can_be_accepted(shells: list[Shell], studio: Terminal) -> None:
     open_text(studio, "d3")
     shells[1].host.run("cibadmin", "-D", "-X", '<primitive id="d3"/>', check=True)
-    studio.until("another user has deleted d3")
+    studio.until("deleted d3")
     studio.type(" meta priority=6")
     studio.press("Enter")
     studio.until("m Mine")

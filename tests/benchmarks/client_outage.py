@@ -1,27 +1,31 @@
-"""The outage that a polling client sees after a network dropout or a power loss, beside Pacemaker and keepalived.
+"""The outage that a polling client sees after a stall, a dropout or a power loss, beside Pacemaker and keepalived.
 
 hashell runs with token 300, and with the opt-in 150. Pacemaker runs with Corosync's default of 3000, and keepalived
-with 0.1 s advertisements.
+with 0.1 s advertisements. tools/pages/outagechart.py draws the table.
 """
 
 from __future__ import annotations
 
 import statistics
+import sys
 import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 
-from tests.lab.harness import extras, peerlab, web_service
+from tests.lab.harness import extras, peerlab, stalls, web_service
+from tests.lab.harness.fencing import is_on
 from tests.lab.harness.peerlab import Host, wait_for
 from tests.lab.harness.web_service import ADDRESS, NGINX, WARM, Ring, WebServiceLab
 
 _VISITS = peerlab.HOME / "visits"
-_NODES = (1, 2, 3)
+_STALL_SECONDS = 2.0
 _DROPOUT_SECONDS = (0.5, 1.0, 2.0, 4.0)
 _DEFAULT_TOKEN_MS, _COROSYNC_TOKEN_MS = 300, 3000
 #: The opt-in profile in docs/operate/fast-failover.md.
 _SHORT_TOKEN = Ring("knet", 150, ("join: 30", "token_retransmits_before_loss_const: 2"))
 _CALM_SECONDS = 5.0  # before a fault, so that failover plans are ready
-_OBSERVED_SECONDS = 20.0  # after a dropout, to include late restarts and fencing
+_OBSERVED_SECONDS = 20.0  # after a stall or a dropout, to include late restarts and fencing
 _ADVERT_SECONDS = 0.1
 _KEEPALIVED_CONF = """vrrp_instance web {{
     version 3
@@ -37,9 +41,65 @@ _KEEPALIVED_CONF = """vrrp_instance web {{
 
 
 @dataclass(frozen=True)
-class _Outage:
+class Outage:
+    """What one fault cost."""
+
     seconds: float
-    side_effects: str = ""
+    power_cycles: int  #: requests that reached the fence device
+    restarts: int | None  #: of the web servers; None after a power loss, which always restarts one
+
+
+class _Cluster:
+    """hashell or Pacemaker in the web service lab."""
+
+    def __init__(self, lab: WebServiceLab) -> None:
+        self.hosts, self.active, self.restore = lab.hosts, lab.active, lab.restore
+        self._lab = lab
+
+    def count_power_cycles(self) -> int:
+        return len(self._lab.power.asked)
+
+    def lose_active(self) -> float:
+        """Power off the node with the address, and return the client's outage."""
+        return self._lab.lose(self.active()).gap
+
+
+class _Keepalived:
+    """Three hosts with keepalived. The first has the highest priority, so it always takes the address back."""
+
+    def __init__(self) -> None:
+        self.hosts = [Host(number) for number in (1, 2, 3)]
+
+    def active(self) -> Host:
+        return self.hosts[0]
+
+    def boot(self) -> None:
+        """Switch on the hosts that are off."""
+        for host in self.hosts:
+            if not is_on(host.number):
+                self._boot(host)
+
+    def restore(self) -> None:
+        self.boot()
+        _wait_for_answer(self.active())
+
+    def count_power_cycles(self) -> int:
+        return 0  # keepalived has no fencing.
+
+    def lose_active(self) -> float:
+        """Power off the host with the address, and return the client's outage."""
+        began = time.monotonic()
+        self.active().kill()
+        _wait_for_answer(self.hosts[1])
+        return _find_longest_gap(began)
+
+    @staticmethod
+    def _boot(host: Host) -> None:
+        peerlab.peerlab("host", str(host.number), f"{extras.keepalived_layer()}:{peerlab.HOME / 'image-trixie'}")
+        host.write("/etc/nginx/nginx.conf", NGINX % host.name)
+        conf = _KEEPALIVED_CONF.format(interval=_ADVERT_SECONDS, priority=160 - 10 * host.number, address=ADDRESS)
+        host.write("/etc/keepalived/keepalived.conf", conf)
+        host.run("sh", "-c", "(nginx && keepalived --vrrp) >/dev/null 2>&1", check=True)
 
 
 def main(runs: int) -> int:
@@ -47,88 +107,96 @@ def main(runs: int) -> int:
     if why := peerlab.missing():
         print(f"skipped the client outage benchmark: {why}")
         return 0
-    hashell = _measure_cluster(_DEFAULT_TOKEN_MS, runs, real=False)
+    with WebServiceLab.up(Ring("knet", _DEFAULT_TOKEN_MS), WARM) as lab:
+        hashell = _measure_faults("hashell", _Cluster(lab), runs)
     with WebServiceLab.up(_SHORT_TOKEN, WARM) as lab:
-        short_token = _measure_power_loss(lab, runs)
-    keepalived = _measure_keepalived(runs)
-    pacemaker = _measure_cluster(_COROSYNC_TOKEN_MS, runs, real=True)
-    print(f"\nlongest gap between answers, in seconds; dropouts once, losses as the median of {runs}")
-    print(f"{'':<38} {'hashell':>8} {'peer':>8} {'ratio':>7}  restarted/fenced (hashell, peer)")
-    for fault, outage in hashell.items():
-        print(_format_row(f"{fault}, Pacemaker", outage, pacemaker[fault]))
-    print(_format_row("power loss, keepalived", hashell["power loss"], keepalived))
-    print(_format_row(f"power loss at token {_SHORT_TOKEN.token}, keepalived", short_token, keepalived))
+        hashell[f"power loss, token {_SHORT_TOKEN.token}"] = _measure_power_loss(_Cluster(lab), runs)
+    with _start_keepalived() as hosts:
+        keepalived = _measure_faults("keepalived", hosts, runs)
+    with WebServiceLab.up(Ring("knet", _COROSYNC_TOKEN_MS), WARM, real=True) as lab:
+        pacemaker = _measure_faults("Pacemaker", _Cluster(lab), runs)
+    print(f"\nlongest gap between answers, in seconds; stalls and dropouts once, losses as the median of {runs}")
+    print(format_table({"hashell": hashell, "Pacemaker": pacemaker, "keepalived": keepalived}))
     print(f"load average {web_service.load():.1f}")
     return 0
 
 
-def _format_row(name: str, hashell: _Outage, peer: _Outage) -> str:
-    times = f"{hashell.seconds:8.2f} {peer.seconds:8.2f} {hashell.seconds / peer.seconds:7.2f}"
-    return f"{name:<38} {times}  {hashell.side_effects} {peer.side_effects}".rstrip()
+def format_table(results: dict[str, dict[str, Outage]]) -> str:
+    """Return a row for each fault of the first stack, with three columns for each stack."""
+
+    def format_cells(outage: Outage | None) -> str:
+        if outage is None:
+            return f"{'-':>8}{'-':>7}{'-':>9}"
+        return f"{outage.seconds:8.2f}{outage.power_cycles:7}{'-' if outage.restarts is None else outage.restarts:>9}"
+
+    lines = [f"{'':<26}" + "".join(f"{stack:<24}" for stack in results).rstrip()]
+    lines.append(f"{'':<21}" + f"{'gap':>8}{'fenced':>7}{'restarts':>9}" * len(results))
+    for fault in next(iter(results.values())):
+        lines.append(f"{fault:<21}" + "".join(format_cells(outages.get(fault)) for outages in results.values()))
+    return "\n".join(lines)
 
 
-def _measure_cluster(token_ms: int, runs: int, *, real: bool) -> dict[str, _Outage]:
-    with WebServiceLab.up(Ring("knet", token_ms), WARM, real=real) as lab:
-        outages = {f"{seconds} s dropout": _measure_dropout(lab, seconds) for seconds in _DROPOUT_SECONDS}
-        return outages | {"power loss": _measure_power_loss(lab, runs)}
+def _measure_faults(name: str, stack: _Cluster | _Keepalived, runs: int) -> dict[str, Outage]:
+    def stall(seconds: float) -> None:
+        with stalls.freeze(stack.active()):
+            time.sleep(seconds)
+
+    def drop_out(seconds: float) -> None:
+        web_service.drop_out(stack.hosts, seconds)
+
+    outages = {f"{_STALL_SECONDS} s stall": _measure_interruption(stack, stall, _STALL_SECONDS)}
+    for seconds in _DROPOUT_SECONDS:
+        outages[f"{seconds} s dropout"] = _measure_interruption(stack, drop_out, seconds)
+    outages["power loss"] = _measure_power_loss(stack, runs)
+    print(f"  measured {name}", flush=True)
+    return outages
 
 
-def _measure_power_loss(lab: WebServiceLab, runs: int) -> _Outage:
-    gaps = []
-    for _ in range(runs):
-        lab.restore()
-        time.sleep(_CALM_SECONDS)
-        gaps.append(lab.lose(lab.active()).gap)
-        print(f"  token {lab.ring.token}, power loss: {gaps[-1]:.2f} s", flush=True)
-    return _Outage(statistics.median(gaps))
-
-
-def _measure_dropout(lab: WebServiceLab, seconds: float) -> _Outage:
-    lab.restore()
+def _measure_interruption(stack: _Cluster | _Keepalived, fault: Callable[[float], None], seconds: float) -> Outage:
+    stack.restore()
     time.sleep(_CALM_SECONDS)
-    servers = [host.read("/run/nginx.pid") for host in lab.nodes]
-    began, fenced_before = time.monotonic(), len(lab.power.asked)
-    lab.drop_out(seconds)
+    servers = [host.read("/run/nginx.pid") for host in stack.hosts]
+    began, cycles = time.monotonic(), stack.count_power_cycles()
+    fault(seconds)
     time.sleep(_OBSERVED_SECONDS)
-    lab.restore()
-    gap, fenced = web_service.find_longest_gap(_read_visits(), began), len(lab.power.asked) - fenced_before
-    restarted = sum(host.read("/run/nginx.pid") != pid for host, pid in zip(lab.nodes, servers, strict=True))
-    print(f"  token {lab.ring.token}, {seconds} s dropout: {gap:.2f} s", flush=True)
-    return _Outage(gap, f"{restarted}/{fenced}")
+    stack.restore()
+    gap = _find_longest_gap(began)
+    restarts = sum(host.read("/run/nginx.pid") != pid for host, pid in zip(stack.hosts, servers, strict=True))
+    print(f"  {fault.__name__} for {seconds} s: {gap:.2f} s", flush=True)
+    return Outage(gap, stack.count_power_cycles() - cycles, restarts)
 
 
-def _measure_keepalived(runs: int) -> _Outage:
+def _measure_power_loss(stack: _Cluster | _Keepalived, runs: int) -> Outage:
+    gaps, cycles = [], []
+    stack.restore()
+    for run in range(runs):
+        time.sleep(_CALM_SECONDS + run / runs * _ADVERT_SECONDS)  # keepalived's gap depends on its last advertisement
+        before = stack.count_power_cycles()
+        gaps.append(stack.lose_active())
+        stack.restore()
+        cycles.append(stack.count_power_cycles() - before)
+        print(f"  power loss: {gaps[-1]:.2f} s, {cycles[-1]} power cycles", flush=True)
+    return Outage(statistics.median(gaps), statistics.median_high(cycles), None)
+
+
+@contextmanager
+def _start_keepalived() -> Iterator[_Keepalived]:
     peerlab.down()
     try:
-        for number in _NODES:
-            _start_keepalived(Host(number))
-        gaps = []
-        with web_service._run_client_host(_VISITS, *web_service.CLOSE):
-            for run in range(runs):
-                _wait_for_answer("node1")
-                time.sleep(_CALM_SECONDS + run / runs * _ADVERT_SECONDS)  # the gap depends on the last advertisement
-                began = time.monotonic()
-                Host(1).kill()
-                _wait_for_answer("node2")
-                gaps.append(web_service.find_longest_gap(_read_visits(), began))
-                print(f"  keepalived, power loss: {gaps[-1]:.2f} s", flush=True)
-                _start_keepalived(Host(1))
-        return _Outage(statistics.median(gaps))
+        stack = _Keepalived()
+        stack.boot()
+        with web_service.run_client_host(_VISITS, *web_service.CLOSE):
+            yield stack
     finally:
         peerlab.down()
 
 
-def _start_keepalived(host: Host) -> None:
-    peerlab.peerlab("host", str(host.number), f"{extras.keepalived_layer()}:{peerlab.HOME / 'image-trixie'}")
-    host.write("/etc/nginx/nginx.conf", NGINX % host.name)
-    conf = _KEEPALIVED_CONF.format(interval=_ADVERT_SECONDS, priority=160 - 10 * host.number, address=ADDRESS)
-    host.write("/etc/keepalived/keepalived.conf", conf)
-    host.run("sh", "-c", "(nginx && keepalived --vrrp) >/dev/null 2>&1", check=True)
+def _wait_for_answer(host: Host) -> None:
+    def has_answered() -> bool:
+        return [visit.host for visit in web_service.read_responses(_VISITS)[-1:]] == [host.name]
+
+    wait_for(f"an answer from {host.name}", has_answered, 30)
 
 
-def _wait_for_answer(name: str) -> None:
-    wait_for(f"an answer from {name}", lambda: [visit.host for visit in _read_visits()[-1:]] == [name], 30)
-
-
-def _read_visits() -> list[web_service.Response]:
-    return web_service._parse_responses(_VISITS.read_text().rpartition("\n")[0].splitlines())
+def _find_longest_gap(since: float) -> float:
+    return web_service.find_longest_gap(web_service.read_responses(_VISITS, sys.maxsize), since)

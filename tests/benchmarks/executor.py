@@ -18,7 +18,7 @@ _RUNS = 3000
 def main(_runs: int = 5) -> int:
     """Print the table and return 0."""
     cost = {count: measure(count) for count in (FEW, MANY)}
-    print("monitors   processor time of a run")
+    print("monitors   CPU time per run")
     for count, seconds in cost.items():
         print(f"{count:>8}   {seconds * 1e6:>6.0f} µs   ratio {seconds / cost[FEW]:.1f}")
     return 0

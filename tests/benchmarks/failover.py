@@ -56,7 +56,7 @@ def main(runs: int) -> int:
     results = [_embedded(runs)]
     reference: Result | None = None
     if why := peerlab.missing():
-        print(f"the original is left out: {why}")
+        print(f"skipped Corosync and Pacemaker: {why}")
     else:
         try:
             results.append(_lab("hashell, 3 hosts", runs, peerlab.up_ours, _start_hashell))

@@ -118,7 +118,7 @@ async def _until(what: str, reached: Callable[[], bool], limit: float = _LIMIT) 
     async with asyncio.timeout(limit):
         while not reached():
             await asyncio.sleep(0.1)
-    print(f"    {what}", flush=True)
+    print(f"  {what}", flush=True)
 
 
 async def measure(whose: str, members: Members, remotes: int) -> Figures:
@@ -148,7 +148,7 @@ async def _start(members: Members, fleet: Fleet, process: asyncio.subprocess.Pro
     loading, used, used_there = time.monotonic(), processor_seconds(everything), processor_seconds(theirs)
     await members.load(configuration(fleet.names, members.address, members.port))
     began = time.monotonic()
-    print(f"    configured in {began - loading:.1f} s", flush=True)
+    print(f"  configured in {began - loading:.1f} s", flush=True)
     await _until("all run", lambda: len(fleet.monitored()) == len(fleet.names))
     await members.settled()
     figures.start = fleet.actions()[-1][0] - began
@@ -193,8 +193,8 @@ def main(counts: list[int] | None = None, *, ours: bool = True, theirs: bool = T
     """Print the table. If a cluster fails to converge, report that and skip larger ones of its stack."""
     why = peerlab.missing() if theirs else ""
     if why:
-        print(f"Pacemaker's members are left out: {why}")
-    print(f"three members and remote nodes, monitors every {_INTERVAL:g} s; memory and processor of one member")
+        print(f"skipped Pacemaker: {why}")
+    print(f"three members and remote nodes, monitors every {_INTERVAL:g} s; memory and CPU time of one member")
     kinds = [_measure_hashell] * ours + [_measure_pacemaker] * (theirs and not why)
     found = []
     for remotes in counts or [20, 50, 100, 200]:
@@ -202,10 +202,10 @@ def main(counts: list[int] | None = None, *, ours: bool = True, theirs: bool = T
             try:
                 found.append(kind(remotes))
             except (TimeoutError, peerlab.LabError):
-                print(f"{kind.__name__[1:]}: not reached with {remotes} remote nodes", flush=True)
+                print(f"{kind.__name__.removeprefix('_measure_')}: timed out with {remotes} remote nodes", flush=True)
                 kinds.remove(kind)
             else:
-                print(f"{_HEAD}\n{found[-1].line()}", flush=True)
+                print(f"  {found[-1].line()}", flush=True)
     print("\n".join([_HEAD, *(figures.line() for figures in found)]))
     return 0
 
@@ -213,7 +213,7 @@ def main(counts: list[int] | None = None, *, ours: bool = True, theirs: bool = T
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("remotes", nargs="*", type=int, metavar="REMOTES", help="how many; default 20 50 100 200")
-    parser.add_argument("--ours", action="store_true", help="ours alone")
-    parser.add_argument("--theirs", action="store_true", help="Pacemaker's alone")
+    parser.add_argument("--ours", action="store_true", help="hashell only")
+    parser.add_argument("--theirs", action="store_true", help="Pacemaker only")
     chosen = parser.parse_args()
     sys.exit(main(chosen.remotes, ours=not chosen.theirs, theirs=not chosen.ours))

@@ -40,7 +40,7 @@ class Row:
 def main(runs: int = 3) -> int:
     """Print the tables, or why the lab cannot run, and return 0."""
     if why := peerlab.missing():
-        print(f"the ring's benchmark is left out: {why}")
+        print(f"skipped the ring benchmark: {why}")
         return 0
     try:
         rows = [measure(cast, name) for name in TRANSPORTS for cast in CASTS]

@@ -71,9 +71,11 @@ def _run(command: list[str], folder: Path, limit: float) -> Measured:
     ) as process:
         deadline = began + limit
         while True:
-            pid, _status, usage = os.wait4(process.pid, os.WNOHANG)
+            pid, status, usage = os.wait4(process.pid, os.WNOHANG)
             if pid:
-                process.returncode = 0
+                process.returncode = os.waitstatus_to_exitcode(status)
+                if process.returncode:  # A run that failed early would look fast.
+                    raise subprocess.CalledProcessError(process.returncode, command)
                 return Measured(time.monotonic() - began, usage.ru_maxrss / 1024)
             if time.monotonic() > deadline:
                 os.killpg(process.pid, 9)
@@ -116,7 +118,7 @@ def _growth(seconds: dict[str, float], limit: float) -> None:
                 _generate(Path(name), case)
                 large = _run_hashell(Path(name), case, limit).seconds
             print(
-                f"5000x16 {state}, ours: {large:.2f} s, {large / small:.1f} times that of 1000x16 "
+                f"5000x16 {state}, hashell: {large:.2f} s, {large / small:.1f} times that of 1000x16 "
                 "(resources x log resources: 6.2 times)"
             )
 
@@ -133,20 +135,21 @@ def main(quick: bool = False, limit: float = 120.0) -> int:
     if reason:
         print(f"scheduler: skipped, {reason}")
         return 0
-    print(f"{'scheduler':<36}{'ours s':>9}{'theirs s':>10}{'ratio':>8}{'ours MiB':>10}{'theirs':>8}", flush=True)
+    print(f"{'':<36}{'seconds':^27}{'peak MiB':^20}".rstrip())
+    print(f"{'resources x nodes':<36}{'hashell':>9}{'Pacemaker':>10}{'ratio':>8}{'hashell':>10}{'Pacemaker':>10}")
     seconds: dict[str, float] = {}
     for case in cases(quick):
         ours, theirs = measure(case, limit)
         seconds[case.name] = ours.seconds
         ratio = f"{'<' if not theirs.ended else ''}{ours.seconds / theirs.seconds:.2f}"
         print(
-            f"{case.name:<36}{ours.text():>9}{theirs.text():>10}{ratio:>8}{ours.memory:>10.0f}{theirs.memory:>8.0f}",
+            f"{case.name:<36}{ours.text():>9}{theirs.text():>10}{ratio:>8}{ours.memory:>10.0f}{theirs.memory:>10.0f}",
             flush=True,
         )
     _growth(seconds, limit)
     print(
-        f"limit of one run {limit:.0f} s; theirs includes the start of the lab's shell, "
-        f"{_lab_start(Path.cwd()):.2f} s here"
+        f"limit of one run {limit:.0f} s; Pacemaker's times include the lab's overhead of "
+        f"{_lab_start(Path.cwd()):.2f} s"
     )
     return 0
 

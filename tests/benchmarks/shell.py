@@ -154,12 +154,12 @@ def main(runs: int = 10) -> int:
         folder = Path(name)
         prepare(folder)
         start = statistics.median(time_crmsh(folder, ("true",), "empty.xml") for _ in range(runs))
-        print(f"{'shell':<36}{'ours s':>9}{'theirs s':>10}{'ratio':>8}{'goal':>7}", flush=True)
+        print(f"{'seconds':<36}{'hashell':>9}{'crmsh':>10}{'ratio':>8}{'goal':>7}", flush=True)
         for case in _CASES:
             own, other = measure(folder, case, runs)
             other -= start
             print(f"{case.name:<36}{own:>9.3f}{other:>10.3f}{own / other:>8.2f}{case.goal:>7.2f}", flush=True)
-        print(f"theirs without the lab's own start of {start:.3f} s; medians of {runs} cold processes each")
+        print(f"crmsh without the lab's overhead of {start:.3f} s; medians of {runs} cold processes each")
         completion(folder, runs)
     return 0
 

@@ -59,13 +59,13 @@ class Row:
 
 def main(runs: int) -> int:
     """Print the table, or why the lab cannot run, and return 0."""
-    print(f"a loss is noticed with 32 nodes (virtual time, token {TOKEN} ms) after {noticed(32, TOKEN):.2f} s")
+    print(f"a node loss is detected with 32 nodes (virtual time, token {TOKEN} ms) after {noticed(32, TOKEN):.2f} s")
     if why := peerlab.missing():
-        print(f"the visitor is left out: {why}")
+        print(f"skipped the takeover benchmark: {why}")
         return 0
     rows = [measure(stack, case, runs) for case in CASES for stack in STACKS]
-    print(f"\nseconds without an answer after a power loss, token {TOKEN} ms, knet encrypted; ratio to the original")
-    print(f"{'':<52} {'losses':>6} {'median':>7} {'worst':>6} {'ratio':>5} {'load':>5}")
+    print(f"\nseconds without an answer after a power loss, token {TOKEN} ms, knet encrypted; ratio to Pacemaker")
+    print(f"{'':<60} {'losses':>6} {'median':>7} {'worst':>6} {'ratio':>5} {'load':>5}")
     for row in rows:
         for dc in (False, True):
             reference = next(r for r in rows if r.case == row.case and STACKS[r.stack]).gaps(dc)
@@ -77,11 +77,11 @@ def line(row: Row, dc: bool, reference: list[float]) -> str:
     name = f"{row.stack}, {row.case}{', the DC' if dc else ''}"
     gaps = row.gaps(dc)
     if not gaps:
-        return f"{name:<52} {0:>6}"
+        return f"{name:<60} {0:>6}"
     median = statistics.median(gaps)
     ratio = f"{median / statistics.median(reference):5.2f}" if reference else "    -"
     load = statistics.fmean(one.load for one in row.losses[dc])
-    return f"{name:<52} {len(gaps):>6} {median:7.2f} {gaps[-1]:6.2f} {ratio} {load:5.1f}"
+    return f"{name:<60} {len(gaps):>6} {median:7.2f} {gaps[-1]:6.2f} {ratio} {load:5.1f}"
 
 
 def measure(stack: str, case: Case, runs: int) -> Row:

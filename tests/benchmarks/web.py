@@ -95,7 +95,7 @@ class Figures:
 
     def add(self, name: str, value: float) -> None:
         self.values.setdefault(name, []).append(value)
-        print(f"    {name}: {value:.2f}", flush=True)
+        print(f"  {name}: {value:.2f}", flush=True)
 
 
 class Cluster:
@@ -319,17 +319,17 @@ def measure(stack: Stack, runs: int) -> Figures:
 def main(runs: int) -> int:
     """Print the table, and return 0 unless the lab cannot run here."""
     if why := peerlab.missing():
-        print(f"the web cluster is left out: {why}")
+        print(f"skipped the web cluster benchmark: {why}")
         return 0
     try:
         ours, real = measure(OURS, runs), measure(REAL, runs)
     finally:
         peerlab.down()
-    print(f"\nthe web cluster, median and worst of {runs} runs; seconds where nothing else is said")
-    print(f"{'':<44} {'hashell':>8} {'worst':>7} {'original':>8} {'worst':>7} {'ratio':>6}")
+    print(f"\nthe web cluster, median and worst of {runs} runs; in seconds unless noted")
+    print(f"{'':<44} {'hashell':>8} {'worst':>7} {'Pacemaker':>9} {'worst':>7} {'ratio':>6}")
     for name, values in ours.values.items():
         beside = real.values[name]
         mine, theirs = statistics.median(values), statistics.median(beside)
         ratio = f"{mine / theirs:6.2f}" if theirs else "     -"
-        print(f"{name:<44} {mine:8.2f} {max(values):7.2f} {theirs:8.2f} {max(beside):7.2f} {ratio}")
+        print(f"{name:<44} {mine:8.2f} {max(values):7.2f} {theirs:9.2f} {max(beside):7.2f} {ratio}")
     return 0

@@ -69,10 +69,10 @@ def main(_runs: int = _RUNS) -> int:
         finally:
             peerlab.down()
     ours, theirs = sides
-    print(f"\n{'the tools of Pacemaker, seconds':<40}{'ours':>9}{'theirs':>9}{'ratio':>8}")
+    print(f"\n{'seconds for Pacemaker tools against':<40}{'hashell':>9}{'Pacemaker':>10}{'ratio':>8}")
     for measure in MEASURES:
         one, two = ours[measure.name], theirs[measure.name]
-        print(f"{measure.name:<40}{one:>9.2f}{two:>9.2f}{one / two:>8.2f}")
+        print(f"{measure.name:<40}{one:>9.2f}{two:>10.2f}{one / two:>8.2f}")
     return 0
 
 

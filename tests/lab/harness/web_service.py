@@ -12,7 +12,7 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 from pathlib import Path
@@ -104,6 +104,20 @@ def find_longest_gap(visits: Iterable[Response], since: float) -> float:
     """Return the longest time without an answer from `since` until the last of the visits."""
     times = sorted([since, *(visit.answered for visit in visits if visit.answered > since)])
     return max(later - earlier for earlier, later in pairwise(times))
+
+
+def drop_out(hosts: Sequence[Host], seconds: float) -> float:
+    """Isolate the hosts from each other, but not from the client. Return how long the dropout really lasted."""
+    _set_isolation(hosts, "on")
+    began = time.monotonic()
+    time.sleep(seconds)
+    _set_isolation(hosts, "off")
+    return time.monotonic() - began
+
+
+def _set_isolation(hosts: Iterable[Host], state: str) -> None:
+    batch = "".join(f"link set dev {PREFIX}v{host.number} isolated {state}\n" for host in hosts)
+    subprocess.run(["bridge", "-batch", "-"], input=batch, text=True, check=True)
 
 
 class Power:
@@ -213,7 +227,7 @@ class WebServiceLab:
                 lab.boot(host)
             lab.wait_online()
             lab._configure()
-            with _run_client_host(lab._notes, *visits):
+            with run_client_host(lab._notes, *visits):
                 lab.wait_served()
                 yield lab
         finally:
@@ -264,18 +278,6 @@ class WebServiceLab:
         )
         last = [one for one in self.visits() if one.host == host.name][-1]
         return Takeover(host.name, first.host, first.answered - last.answered, first.answered - lost, busy)
-
-    def drop_out(self, seconds: float) -> float:
-        """Isolate all hosts from each other, but not from the client. Return how long the dropout really lasted."""
-        self._set_isolation("on")
-        began = time.monotonic()
-        time.sleep(seconds)
-        self._set_isolation("off")
-        return time.monotonic() - began
-
-    def _set_isolation(self, state: str) -> None:
-        batch = "".join(f"link set dev {PREFIX}v{host.number} isolated {state}\n" for host in self.hosts)
-        subprocess.run(["bridge", "-batch", "-"], input=batch, text=True, check=True)
 
     def move(self, host: Host) -> None:
         """Move the service to this host, and leave no constraint behind."""
@@ -364,7 +366,7 @@ def _parse_responses(lines: Iterable[str]) -> list[Response]:
 
 
 @contextlib.contextmanager
-def _run_client_host(notes: Path, every: float, patience: float) -> Iterator[None]:
+def run_client_host(notes: Path, every: float, patience: float) -> Iterator[None]:
     """Run the client in its own network namespace on the hosts' network."""
     space, card = f"{PREFIX}{_VISITOR}", f"{PREFIX}v{_VISITOR}"
     # A run that was killed leaves them, and the card outlives its machine for a moment.

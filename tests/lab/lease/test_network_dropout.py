@@ -7,7 +7,7 @@ import time
 import pytest
 
 from tests.lab.harness.peerlab import wait_for
-from tests.lab.harness.web_service import COLD, Ring, WebServiceLab, find_longest_gap
+from tests.lab.harness.web_service import COLD, Ring, WebServiceLab, drop_out, find_longest_gap
 
 
 def have_leases(cluster: WebServiceLab) -> bool:
@@ -24,7 +24,7 @@ def test_the_address_resumes_without_a_restart(lab: None, transport: str, voters
         delays = []
         for seconds in (1, 2, 4):
             began = time.monotonic()
-            lasted = cluster.drop_out(seconds)
+            lasted = drop_out(cluster.hosts, seconds)
             cluster.wait_served()
             delays.append(find_longest_gap(cluster.visits(), began) - lasted)
             cluster.wait_online()

@@ -70,7 +70,8 @@ def test_frame_within_another_hosts_transmission_is_an_overlap() -> None:
 
 def test_overlap_is_detected_when_leases_are_disabled(cluster: WebServiceLab) -> None:
     """Otherwise the rounds below would prove nothing."""
-    cluster.alive().run("crm_attribute", "--name", "fencing-lease", "--update", "no", check=True)
+    for name, value in (("fencing-lease", "no"), ("dropout-tolerance", "0")):  # The hold would outlast the stall.
+        cluster.alive().run("crm_attribute", "--name", name, "--update", value, check=True)
     cluster.wait_idle()
     victim = cluster.active()
     ring_stopped(victim, 4.0)

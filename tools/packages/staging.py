@@ -21,6 +21,7 @@ from tools.packages.libraries import Libraries, install
 
 HOME = Path("usr/lib/hashell")
 _DOCUMENTS = Path("usr/share/doc")
+_TOOLS_PAGE = "hashell-tools"
 _SYSTEM_LIBRARIES = "/usr/lib/python3/dist-packages"
 _PROGRAM = """#!/{home}/bin/python3 -P
 import sys
@@ -98,7 +99,10 @@ def _lay_code(source: Path, release: Release, libraries: Libraries, root: Path) 
 
 def _write_launchers(release: Release, root: Path) -> None:
     code = Path(f"/{HOME}/lib/python{release.python}/site-packages/hashell")
+    pages = root / "usr/share/man/man8"
+    pages.mkdir(parents=True)
     for name in tool_wrappers.NAMES:
+        (pages / f"{name}.8.gz").symlink_to(f"{_TOOLS_PAGE}.8.gz")
         script = tool_wrappers.build_launcher(name, f"/{HOME}/bin/python3", code, packaged=True)
         write(root / tool_wrappers.SBIN.relative_to("/") / name, script, 0o755)
 
@@ -117,6 +121,7 @@ def _lay(origin: Path, target: Path, packages: Sequence[Package]) -> None:
 def _pages(source: Path, package: Package, packages: Sequence[Package]) -> list[Path]:
     """Return the man pages of the package's programs. The first package also gets all remaining pages."""
     owners = {program: owner for owner in packages for program in owner.programs}
+    owners |= {_TOOLS_PAGE: owner for owner in packages if owner.launchers}
     pages = sorted((source / "hashell/man").glob("man?/*"))
     return [page for page in pages if owners.get(page.stem, packages[0]) is package]
 

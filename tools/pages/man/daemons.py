@@ -1,4 +1,4 @@
-"""The administration man pages: hashelld(8), hashell-remoted(8) and fence_lease(8)."""
+"""The administration man pages: hashelld(8), hashell-remoted(8), hashell-tools(8) and fence_lease(8)."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from lxml import etree
 
 from hashell.agenttools.fence_lease import METADATA
 from hashell.model.exit_codes import ExitCode
+from hashell.ra import tool_wrappers
 from hashell.stack import hashelld
 from hashell.stack.remoted import main as remoted
 from tools.pages.man.programs import codes_of, options_of
@@ -59,6 +60,12 @@ REMOTE_FILES = """\
     /etc/pacemaker/authkey  the key shared with the cluster
     /var/log/hashell/hashell.log  the log
 """
+_TOOLS = """\
+These are hashell's replacements for the Pacemaker and Corosync tools that agents, hooks and scripts call. They support
+the options that such programs use, and have the same exit codes. Run a tool with `--help` to list its options.
+
+The package hashell-tools installs them in `/usr/sbin`. With a pip installation, run `hashell cluster install-tools`.
+"""
 _CODES = {
     ExitCode.OK: "The daemon started in the background, or shut down cleanly.",
     ExitCode.INSUFFICIENT_PRIV: "The daemon must run as root.",
@@ -92,6 +99,11 @@ def pages() -> Iterator[Page]:
     remote.part("Environment", body(REMOTE_ENVIRONMENT))
     remote.part("Files", body(REMOTE_FILES))
     yield remote
+
+    tools = Page("hashell-tools", 8, "replacements for Pacemaker's and Corosync's tools", ["hashell(1)", "hashelld(8)"])
+    tools.part("Description", body(_TOOLS))
+    tools.part("Tools", prose(", ".join(f"`{name}`" for name in tool_wrappers.NAMES)))
+    yield tools
     yield _fence_lease()
 
 

@@ -51,24 +51,26 @@ def _remove_hosts(_require_prerequisites: None) -> Iterator[None]:
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     report = yield
-    if report.failed and HERE in item.path.parents and (kept := _keep_logs(item.name)):
+    if report.failed and HERE in item.path.parents:
+        kept = _keep_logs(item.name)
         # pytest prints failures only at the end of the run, which can be an hour away.
         (kept / "failure.txt").write_text(f"{report.longreprtext}\n{report.capstdout}")
         report.sections.append(("logs of the hosts", str(kept)))
     return report
 
 
-def _keep_logs(name: str) -> Path | None:
-    """Copy the hosts' logs to a directory named after the test. Return None if there is no host."""
+def _keep_logs(name: str) -> Path:
+    """Copy the hosts' logs to a directory named after the test, and return it."""
     target = peerlab.HOME / "failed" / re.sub(r"[^\w.-]+", "_", name)
     shutil.rmtree(target, ignore_errors=True)
+    target.mkdir(parents=True)
     for host in (peerlab.HOME / "nodes").glob("*/upper"):
         (target / host.parent.name).mkdir(parents=True, exist_ok=True)
         for noted in ("var/log", "var/lib/lab"):
             # A file may go away meanwhile: the hosts go on.
             words = ["cp", "-r", "--", str(host / noted), str(target / host.parent.name)]
             subprocess.run(words, capture_output=True, check=False)
-    return target if target.exists() else None
+    return target
 
 
 @pytest.fixture(scope="module")

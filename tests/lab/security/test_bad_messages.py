@@ -47,8 +47,9 @@ def test_pacemakers_answers_match_the_recording(lab: None, service: str) -> None
     peerlab.down()
     recorded = json.loads(RECORDED.read_text())[service]
     found = ask(up("theirs"), service, "--alone")
-    assert found.keys() == recorded.keys()
-    assert {label for label in found if found[label] != recorded[label] and "cib_ismaster" not in label} == set()
+    # The requests that `variations.DIFFERENT` lists as "not asked" have no recording.
+    compared = {label: answer for label, answer in recorded.items() if "cib_ismaster" not in label}
+    assert compared and {label: found.get(label) for label in compared} == compared
 
 
 @pytest.fixture(scope="module")

@@ -82,7 +82,7 @@ def test_node_is_still_recognised_after_its_run_directory_is_deleted(host: Host)
     try:
         assert "this host: running" in host.run("hashell", "cluster", "status").stdout
         again = host.run("hashell", "cluster", "start")
-        assert again.returncode == 0 and "already running" in again.stdout
+        assert again.returncode == 0 and host.run("pgrep", "-x", "hashelld").stdout.split() == [str(pid)]
     finally:
         host.run("kill", "-CONT", pid, check=True)
     wait_for("the folder again", lambda: host.read("/run/hashell/hashelld.pid") == f"{pid}\n")

@@ -77,13 +77,14 @@ def notifications(ring: Ring) -> str:
     host.run("sh", "-c", f"setsid corosync-notifyd -f -n -o >{told} 2>&1 </dev/null &", check=True)
     wait_for("notifyd", lambda: "is now quorate" in host.read(told), 60)
     links = ring.conf.links if ring.conf.transport == "knet" else 0
+    link = f"to node {other.number} is now"
     other.stop()
     ring.whole(ring.others(other))
     # A node that restarts within the ping timeout would lose its links in only some runs.
-    wait_for("the links down", lambda: host.read(told).count("is now disconnected") >= links, 60)
+    wait_for("the links down", lambda: host.read(told).count(f"{link} disconnected") >= links, 60)
     other.start()
     ring.whole()
-    wait_for("the links up", lambda: host.read(told).count("is now operational") >= links, 60)
+    wait_for("the links up", lambda: host.read(told).count(f"{link} operational") >= links, 60)
     wait_for("the join event", lambda: re.search(rf"\[{other.number}\].* joined", host.read(told)), 60)
     host.run("sh", "-c", "kill $(pidof corosync-notifyd)", check=True)
     wait_for("notifyd gone", lambda: host.run("pidof", "corosync-notifyd").returncode != 0, 60)

@@ -84,9 +84,9 @@ attribute() {
 	return $ERR
 }
 
-# mark FILE: note that the resource runs
+# mark FILE [TEXT]: note that the resource runs
 mark() {
-	: 2>/dev/null > "$1" && return $OK
+	printf %s "${2-}" 2>/dev/null > "$1" && return $OK
 	reason "state file '$1' cannot be written"
 	return $PERM
 }

@@ -31,7 +31,7 @@ NOT_OURS = re.compile(
     r"^stats\.knet\.handle\.|_(data|ping|pong|pmtu|total)_(bytes|packets|errors|retries)"
 )
 #: keys that only our ring has
-ONLY_OURS = re.compile(r"^runtime\.lease\.|^stats\.hashell\.")
+ONLY_OURS = re.compile(r"^runtime\.(lease|survivor)\.|^stats\.hashell\.")
 CONFS = {
     "udpu": RingConf(3, "udpu"),
     "knet": RingConf(3, "knet", crypto=True, links=2),

@@ -69,18 +69,16 @@ class _Keepalived:
 
     def __init__(self) -> None:
         self.hosts = [Host(number) for number in (1, 2, 3)]
+        for host in self.hosts:
+            self._boot(host)
 
     def active(self) -> Host:
         return self.hosts[0]
 
-    def boot(self) -> None:
-        """Switch on the hosts that are off."""
+    def restore(self) -> None:
         for host in self.hosts:
             if not is_on(host.number):
                 self._boot(host)
-
-    def restore(self) -> None:
-        self.boot()
         _wait_for_answer(self.active())
 
     def count_power_cycles(self) -> int:
@@ -184,7 +182,6 @@ def _start_keepalived() -> Iterator[_Keepalived]:
     peerlab.down()
     try:
         stack = _Keepalived()
-        stack.boot()
         with web_service.run_client_host(_VISITS, *web_service.CLOSE):
             yield stack
     finally:

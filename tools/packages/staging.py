@@ -121,7 +121,7 @@ def _lay(origin: Path, target: Path, packages: Sequence[Package]) -> None:
 def _pages(source: Path, package: Package, packages: Sequence[Package]) -> list[Path]:
     """Return the man pages of the package's programs. The first package also gets all remaining pages."""
     owners = {program: owner for owner in packages for program in owner.programs}
-    owners |= {_TOOLS_PAGE: owner for owner in packages if owner.launchers}
+    owners[_TOOLS_PAGE] = next((owner for owner in packages if owner.launchers), packages[0])
     pages = sorted((source / "hashell/man").glob("man?/*"))
     return [page for page in pages if owners.get(page.stem, packages[0]) is package]
 

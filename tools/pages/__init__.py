@@ -19,6 +19,7 @@ from tools.pages import (
     fromcrmsh,
     manual,
     metrics,
+    outagechart,
     promises,
     ring,
     shownfiles,
@@ -37,6 +38,7 @@ PAGES: Mapping[str, Callable[[], str]] = {
     "docs/reference/error-codes.md": errorcodes.page,
     "docs/reference/events.md": events.page,
     "docs/reference/metrics.md": metrics.page,
+    "docs/client-outage.svg": outagechart.page,
     "docs/reference/openapi.json": lambda: json.dumps(build_document(), indent=1) + "\n",
     "docs/internals/membership.md": lambda: ring.page(
         (REPO / "docs/internals/membership.md").read_text(encoding="utf-8")

@@ -273,6 +273,10 @@ class Fencing:
             self._record(target, since)
         self._unrecorded.clear()
 
+    def is_recording(self, peer: Peer) -> bool:
+        """Return whether the CIB update that records a node as fenced is in flight or waits for a retry."""
+        return peer.fencing_record in self.ctx.pending_cib or peer.name in self.unwritten
+
     def write_again(self) -> None:
         """Retry the CIB updates that record fenced nodes as down.
 

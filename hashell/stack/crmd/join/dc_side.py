@@ -51,10 +51,11 @@ _MAX_SYNCS = 5
 class DcJoin:
     """The DC's side of the join protocol, which collects the newest CIB and each node's resource history.
 
-    The callback `busy()` returns whether a transition is still running.
+    The callback `busy()` returns whether a transition is still running, and `is_recording(peer)` whether a node's
+    fencing has yet to reach the CIB.
     """
 
-    def __init__(self, context: Context, busy: Callable[[], bool]) -> None:
+    def __init__(self, context: Context, busy: Callable[[], bool], is_recording: Callable[[Peer], bool]) -> None:
         self.ctx = context
         self.join_id = 0
         self.best: tuple[int, int, int] | None = None
@@ -73,6 +74,7 @@ class DcJoin:
         self._early: list[etree._Element] = []  #: their confirmations, until those states are read
         self._former: list[etree._Element] = []  # node states in the local CIB before it was replaced
         self._busy = busy
+        self._is_recording = is_recording
 
     def offer_all(self) -> None:
         """Start a new join round with an offer to every active node, including this one."""
@@ -292,10 +294,10 @@ class DcJoin:
     def _may_learn_about(self, peer: Peer) -> bool:
         """Return whether the answer to the status query can correct what this controller knows about a node.
 
-        A query overtakes updates that are still on the ring. If one of them records the node's fencing, the answer is
-        outdated, and believing it would fence the node again.
+        A query overtakes updates that are still on the ring or wait for a retry. If one of them records the node's
+        fencing, the answer is outdated, and believing it would fence the node again.
         """
-        return not peer.active and peer.fencing_record not in self.ctx.pending_cib
+        return not peer.active and not self._is_recording(peer)
 
     def _preserve_unclean_nodes(self, states: list[etree._Element]) -> None:
         """Keep absent nodes with active resources marked for fencing after a peer's CIB replaces the local one.

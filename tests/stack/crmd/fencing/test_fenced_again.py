@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 from collections import Counter
 from collections.abc import Callable
 
@@ -128,8 +129,11 @@ def test_late_fencing_result_does_not_cover_a_later_loss() -> None:
     assert state is not None and state.get("expected") == "member"
 
 
+@pytest.mark.parametrize(("rejections", "ring_seconds"), [(0, 0.02), (1, 0.02), (1, 1.2)])
 @pytest.mark.parametrize("last_request", ["ping", "cib_query"], ids=["before the query", "after the query"])
-def test_fencing_that_ends_while_the_dc_reads_the_status_is_not_repeated(last_request: str) -> None:
+def test_fencing_that_ends_while_the_dc_reads_the_status_is_not_repeated(
+    last_request: str, rejections: int, ring_seconds: float
+) -> None:
     """The node's return begins a join round, whose status query overtakes the record of the fencing."""
     world = world_of(3)
     answers: list[Callable[[bool], None]] = []
@@ -137,10 +141,18 @@ def test_fencing_that_ends_while_the_dc_reads_the_status_is_not_repeated(last_re
     (victim,) = world.holders("a")
     host, send, moments = world.freeze(victim), world.cib_request, [last_request]
     world.run_until(lambda: bool(answers), 20)
+    rejected: list[AskCib] = []
 
     def request_cib(node_id: int, request: AskCib) -> None:
+        # A record consists of an update and a deletion.
+        is_record = request.op == "cib_modify" and request.element.get("crm-debug-origin") == "send_stonith_update"
+        if len(rejected) % 2 or (is_record and len(rejected) < 2 * rejections):
+            rejected.append(request)
+            dc = world.hosts[node_id]
+            world.at(0, lambda: dc.do(lambda core: core.cib_reply(request.call_id, -errno.ETIMEDOUT, None, world.now)))
+            return
         # Writes go around the ring, whereas the local CIB manager answers a query at once.
-        world.at(0 if request.op in ("ping", "cib_query") else 0.02, lambda: send(node_id, request))
+        world.at(0 if request.op in ("ping", "cib_query") else ring_seconds, lambda: send(node_id, request))
         if request.op == "ping" and victim in world.hosts:
             world.at(0, lambda: world.crash(victim))
         elif victim in world.hosts:
@@ -152,7 +164,8 @@ def test_fencing_that_ends_while_the_dc_reads_the_status_is_not_repeated(last_re
     world.cib_request = request_cib  # type: ignore[method-assign]
     world.thaw(host)
     world.run(30)
-    assert len(answers) == 1
+    assert len(answers) == 1 and len(rejected) == 2 * rejections
+    assert world.cib.xpath(f"//node_state[@id='{victim}']/@expected") == ["down"], "the scheduler would fence it again"
     assert world.settled() and world.holders("a")
 
 

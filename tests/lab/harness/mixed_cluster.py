@@ -143,9 +143,16 @@ class MixedCluster:
                     if is_on(sender.number):
                         target = Host(int(order.name[-1]))
                         self._switch_off(target)
-                        # Pacemaker shuts down for good if it has booted before its fencing is reported.
                         (sender.root / LOG_DIRECTORY.lstrip("/") / order.name).unlink(missing_ok=True)
+                        self._wait_for_result(sender, target)
                         self.boot(target)
+
+    @staticmethod
+    def _wait_for_result(executor: Host, target: Host) -> None:
+        """Wait until a fencing has been reported, because Pacemaker shuts down for good if it hears of its own."""
+        query = ("stonith_admin", "--history", target.name, "--output-as=xml")
+        with contextlib.suppress(peerlab.LabError):  # A second request stays pending until this thread executes it.
+            wait_for("the fencing result", lambda: 'status="pending"' not in ask(executor, *query), 10)
 
     def _switch_off(self, host: Host) -> None:
         self.fenced.append(host.name)

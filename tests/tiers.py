@@ -15,6 +15,7 @@ SLOW = (
     "adversary/*",
     "agenttools/test_crm_ticket.py",
     "agenttools/test_tools.py",
+    "authoring/test_export.py",
     "compat/*",
     "conformance/*",
     "contrib/*",

@@ -40,7 +40,8 @@ def test_pip_installation_can_be_replaced_by_packages(lab: None) -> None:
         admin.copy_layer(layer, host)
     host.run("hashell", "cluster", "init", "-y", "-n", "pip", timeout=300, check=True)
     offer(host)
-    command = re.search(r"node1# (hashell cluster upgrade -y --run .*?)\n```", PAGE.read_text(), re.DOTALL)
+    section = PAGE.read_text().partition("## Switching from pip to packages")[2]
+    command = re.search(r"node1# (hashell cluster upgrade .*?)\n```", section, re.DOTALL)
     assert command is not None
     host.run("sh", "-c", command[1].replace("-y", "-y --maintenance", 1), timeout=600, check=True)
     unit = host.run("systemctl", "show", "-p", "FragmentPath,ActiveState,UnitFileState", "hashelld", check=True).stdout

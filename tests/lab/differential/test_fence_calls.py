@@ -37,17 +37,22 @@ class Result:
     calls: list[tuple[int, dict[str, str]]]
 
 
-def _configure(executor: Host) -> None:
-    """Load the cases, and wait until only `executor` has their devices."""
-    other = HASHELL if executor == PACEMAKER else PACEMAKER
+def _load_cases() -> None:
+    """Load the cases. This is done once, because Pacemaker's fencer loses an `<nvpair id-ref>` when it is replaced."""
     options = (E.nvpair(id=name, name=name, value=value) for name, value in OPTIONS.items())
     configuration = E.configuration(
         E.crm_config(E.cluster_property_set(*options, id="cib-bootstrap-options")),
         E.nodes(*(E.node(id=ident, uname=name) for ident, name in NODES.items())),
-        *build_sections(CASES, other.name),
+        *build_sections(CASES, HASHELL.name),
     )
     PACEMAKER.write("/tmp/cases.xml", etree.tostring(configuration, encoding="unicode"))
     PACEMAKER.run("cibadmin", "--replace", "-o", "configuration", "-x", "/tmp/cases.xml", check=True)
+
+
+def _choose_executor(executor: Host) -> None:
+    """Ban the devices from the other node, and wait until only `executor` has them."""
+    other = HASHELL if executor == PACEMAKER else PACEMAKER
+    PACEMAKER.run("cibadmin", "--modify", "-X", f'<rsc_location id="ban" node="{other.name}"/>', check=True)
     wait_for("devices registered", lambda: "x-" in executor.run("stonith_admin", "-L").stdout)
     wait_for("devices removed", lambda: "x-" not in other.run("stonith_admin", "-L").stdout)
     executor.run("stonith_admin", "--list", "a", check=True)  # fills the caches of metadata and target lists
@@ -87,7 +92,7 @@ def _ran_out_of_devices(case: Case, last_call: dict[str, str]) -> bool:
 
 def _run_cases(cases: list[Case], coordinator: Host, executor: Host) -> dict[str, Result]:
     """Run the cases, the timed ones separately: Pacemaker's fencer blocks for a second before each retry."""
-    _configure(executor)
+    _choose_executor(executor)
     results = {}
     for timed in (True, False):
         with ThreadPoolExecutor(16) as pool:
@@ -117,6 +122,7 @@ def cluster(lab: None) -> None:
             host.write(f"/usr/sbin/{agent}.xml", agent_metadata(agent))
             host.place(f"/usr/sbin/{agent}").chmod(0o755)
     wait_for("both online", lambda: "Online: [ node1 node2 ]" in PACEMAKER.run("crm_mon", "-1").stdout, 240)
+    _load_cases()
 
 
 @pytest.fixture(scope="module")
@@ -150,7 +156,7 @@ def test_libstonithd_finds_and_fences_a_lost_node_by_id(cluster: None, host: Hos
         code = f"import ctypes, ctypes.util; print(ctypes.CDLL(ctypes.util.find_library('stonithd')).{function})"
         return int(host.run("python3", "-c", code, check=True).stdout)
 
-    _configure(HASHELL)
+    _choose_executor(HASHELL)
     name, last_fenced = NODES[nodeid], f"stonith_api_time({nodeid}, None, False)"
     assert call(last_fenced) == 0
     host.run("stonith_admin", "--confirm", name, check=True)

@@ -168,11 +168,19 @@ class Twin:
                     continue
                 else:
                     again.add(call)
-                sight.parts.setdefault(f"node{number + 1} {resource}", []).append(call)
+                calls = sight.parts.setdefault(f"node{number + 1} {resource}", [])
+                if not (calls and _is_probe_after_agent_change(calls[-1], call)):
+                    calls.append(call)
             self._read[number] = len(lines)
         status = self.run("cibadmin --query --scope status").stdout
         sight.parts.update(seen_status(etree.fromstring(status)))
         return sight
+
+
+def _is_probe_after_agent_change(previous: str, call: str) -> bool:
+    """Return whether a new agent probes what the old one stopped. Pacemaker does so only if its start loses a race."""
+    (old_agent, old_action), (agent, *action) = previous.split()[:2], call.split()[:3]
+    return old_action == "stop" and agent != old_agent and action == ["monitor", "interval=0"]
 
 
 def _written(host: Host) -> list[str]:

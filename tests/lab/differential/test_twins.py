@@ -145,7 +145,7 @@ def test_random_steps_match_pacemaker(both: list[Twin], seed: int) -> None:
 
 def test_only_hashell_passes_parameters_when_demoting_a_removed_resource(both: list[Twin]) -> None:
     """Pacemaker passes no parameters to the demote action of an orphan."""
-    together(both, f"={PROMOTABLE}")
+    assert not play(both, [f"={PROMOTABLE}"])
     theirs, ours = together(both, "=")
     assert "score=5" not in _demotes(theirs.parts["node1 p"])
     assert "score=5" in _demotes(ours.parts["node1 p"]) and "score=5" in ours.parts["node1 p"][-1]

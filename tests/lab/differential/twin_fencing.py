@@ -9,6 +9,7 @@ from __future__ import annotations
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
+from itertools import groupby
 from pathlib import Path
 
 from lxml import etree
@@ -80,7 +81,7 @@ class FencedTwin(Twin):
     def look(self, told: str = "") -> Sight:
         sight = super().look(told)
         orders = self.outlet.orders
-        sight.parts["orders"] = orders[self._read_orders :]
+        sight.parts["orders"] = list(_sort_monitors(orders[self._read_orders :]))
         self._read_orders = len(orders)
         for node in ("node1", "node2"):
             history = etree.fromstring(self.run(f"stonith_admin --history {node} --verbose --output-as xml").stdout)
@@ -95,6 +96,12 @@ class FencedTwin(Twin):
         self.wait_online()
         self.run("stonith_admin --cleanup --history '*'")
         super().forget()
+
+
+def _sort_monitors(orders: list[str]) -> Iterator[str]:
+    """Yield the orders with adjacent monitors sorted, because devices start concurrently."""
+    for is_monitor, run in groupby(orders, lambda order: order.split()[1] == "monitor"):
+        yield from sorted(run) if is_monitor else run
 
 
 def _told(event: etree._Element) -> str:

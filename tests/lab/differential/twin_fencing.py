@@ -22,6 +22,8 @@ from tests.lab.harness.peerlab import NET, Host, wait_for
 AGENT = Path(__file__).with_name("fence_twin.sh")
 #: Only ours says in its history why a device failed.
 _TOLD = ("action", "target", "origin", "status", "delegate")
+#: Longer than the survivor needs to notice the loss. A faster reboot would race with the failover.
+_BOOT_SECONDS = 4
 
 
 class FencedTwin(Twin):
@@ -39,7 +41,9 @@ class FencedTwin(Twin):
         """Boot the host in the background, after the switch has already answered."""
         if node not in self.on:
             self.on.add(node)
-            threading.Thread(target=self.boot, args=(node == "node2",), daemon=True).start()
+            booting = threading.Timer(_BOOT_SECONDS, self.boot, (node == "node2",))
+            booting.daemon = True
+            booting.start()
 
     def with_power(self) -> list[Host]:
         return [host for name, host in zip(("node1", "node2"), self.hosts, strict=True) if name in self.on]

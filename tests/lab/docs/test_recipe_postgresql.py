@@ -42,6 +42,10 @@ def server(site: PlainSite) -> Host:
 def lose_the_server(site: PlainSite) -> None:
     """Cut the server's power under writes, and check that the other node has every committed row."""
     lost = server(site)
+    # A lab host can be back before its reboot is confirmed. This score is below the stickiness, so it moves nothing.
+    other = next(host for host in site.hosts if host != lost)
+    run(lost, "-w", "configure", "location", "db-elsewhere", "db", "10:", other.name)
+    assert server(site) == lost
     for statement in ("CREATE ROLE shop LOGIN PASSWORD 'secret'", "CREATE DATABASE shop OWNER shop"):
         lost.run("runuser", "-u", "postgres", "--", "psql", "-c", statement, check=True)
     _ask("CREATE TABLE numbers (number int)")
@@ -53,7 +57,8 @@ def lose_the_server(site: PlainSite) -> None:
     print(f"written again after {time.monotonic() - began:.1f} s")
     VISITOR.run("rm", "/root/writing", check=True)
     told = _committed()
-    assert told <= set(_ask("SELECT number FROM numbers").split()) and server(site) != lost
+    assert told <= set(_ask("SELECT number FROM numbers").split())
+    assert server(site) == other
     site.settle()
 
 

@@ -54,8 +54,8 @@ class SystemdTwin(Twin):
             shown = host.run("systemctl", "is-active", *SERVICES).stdout.split()
             sight.parts[f"node{number} units"] = [" ".join(pair) for pair in zip(SERVICES, shown, strict=True)]
             left = host.run("sh", "-c", "cd /run/systemd/system; cat *.d/50-pacemaker.conf").stdout
-            # Each names its own service, which is to end after the others.
-            sight.parts[f"node{number} orders to systemd"] = left.replace(" hashelld.service", "").splitlines()
+            # hashell also orders the service against its own units.
+            sight.parts[f"node{number} orders to systemd"] = re.sub(r" hashell\S*\.service", "", left).splitlines()
         return sight
 
     def forget(self) -> None:

@@ -105,7 +105,8 @@ class FencedTwin(Twin):
 def _sort_monitors(orders: list[str]) -> Iterator[str]:
     """Yield the orders with adjacent monitors sorted, because devices start concurrently."""
     for is_monitor, run in groupby(orders, lambda order: order.split()[1] == "monitor"):
-        yield from sorted(run) if is_monitor else run
+        adjacent = list(run)
+        yield from sorted(adjacent) if is_monitor else adjacent
 
 
 def _told(event: etree._Element) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 
 import pytest
 
@@ -11,7 +12,7 @@ from tests.lab.frontends import theirs
 from tests.lab.frontends.terminal import Terminal, terminal
 from tests.lab.frontends.theirs import Shell
 from tests.lab.harness import peerlab
-from tests.lab.harness.peerlab import wait_for
+from tests.lab.harness.peerlab import LabError, wait_for
 
 pytestmark = [pytest.mark.timeout(900), pytest.mark.programs({"tmux": "tmux"})]
 OURS = "hashell"
@@ -62,11 +63,12 @@ def open_text(studio: Terminal, name: str) -> None:
 def commit(studio: Terminal) -> None:
     studio.press("C-s")
     studio.until("Configuration changes", "y Commit")
-    studio.press("y")
-    # What the other one did may arrive only after the review was read: then it is asked once more.
-    again = "Another user has"
-    if wait_for("an answer", lambda: next((words for words in (again, "done") if words in studio.screen), "")) == again:
+    # The review discards a key that arrives while it opens, and asks again if the other user's change arrives late.
+    for _ in range(3):
         studio.press("y")
+        with suppress(LabError):
+            wait_for("the commit", lambda: re.search("committing|Committed|done", studio.screen), 10)
+            break
     studio.until("configuration", "done")
 
 

@@ -108,12 +108,13 @@ def _kill(mixture: MixedCluster) -> None:
             host.run("pkill", "-9", "-x", "hashelld-crmd" if ours else "pacemaker-contr", check=True)
 
 
-def _last(mixture: MixedCluster) -> Host:
-    return mixture.hosts[-1]
-
-
 def _cut(mixture: MixedCluster) -> None:
-    host_faults.cut(_last(mixture), 4)
+    """Isolate the last node, unless it is a Pacemaker that is newer than the DC.
+
+    That one would raise the feature set of its CIB, which a DC of 2.1.5 then tries to fetch forever.
+    """
+    spared = mixture.of(NEW) if mixture.kinds[1] == OLD else []
+    host_faults.cut([host for host in mixture.hosts if host not in spared][-1], 4)
 
 
 def _freeze(mixture: MixedCluster) -> None:

@@ -15,7 +15,7 @@ import pytest
 from tests.lab.harness import host_faults
 from tests.lab.harness.mixed_cluster import FORMER, NEW, NEWEST, OLD, OURS, MixedCluster, configuration
 from tests.lab.harness.oracle import uptime
-from tests.lab.harness.peerlab import Host, wait_for
+from tests.lab.harness.peerlab import wait_for
 
 #: The first one leads. One node of 2.1.5 with two of 3.0.0 is missing: once it is lost, these lead and shut it out.
 MIXTURES = (

@@ -15,7 +15,8 @@ class FencingMethod:
 
 _SBD_PACKAGES = ("sbd", "fence-agents-sbd", "pacemaker-common")
 _LOAD_SOFTDOG = "modprobe softdog; echo softdog >/etc/modules-load.d/watchdog.conf"
-_ENABLE_WATCHDOG = "hashell configure property stonith-enabled=true stonith-watchdog-timeout=20s"
+WATCHDOG_TIMEOUT = "20s"
+_ENABLE_WATCHDOG = f"hashell configure property stonith-enabled=true stonith-watchdog-timeout={WATCHDOG_TIMEOUT}"
 
 POWER_SWITCH = FencingMethod(
     "power_switch",

@@ -11,7 +11,7 @@ import pytest
 from tests.patience import DEADLINE
 from tests.vm.cluster import GUESTS, Cluster
 from tests.vm.guests import wait_until
-from tests.vm.methods import DISKLESS_SBD, OWN_WATCHDOG
+from tests.vm.methods import DISKLESS_SBD, OWN_WATCHDOG, WATCHDOG_TIMEOUT
 from tests.vm.test_fencing import WRITES_PER_OWNER, fail_over, wait_for_writer
 from tests.writecheck.client import Client
 from tests.writecheck.ext4 import Ext4Store
@@ -68,8 +68,9 @@ def test_a_dropout_and_a_long_cut_keep_all_writes(clusters, record_property, met
     with closing(store), Client(store, list(GUESTS)) as client:
         try:
             check_short_dropout(cluster, client)
-            # The worst case: the isolated node never unmounts, so only its watchdog ends its writes.
-            cluster.run("hashell configure property dropout-tolerance=1h")
+            # The worst case: the isolated node never unmounts, so only its watchdog ends its writes. A longer
+            # tolerance would hold the fencing beyond the watchdog's wait, and so hide a wait that is too short.
+            cluster.run(f"hashell configure property dropout-tolerance={WATCHDOG_TIMEOUT}")
             failover = fail_over(cluster, client, "cut_link")
         finally:
             (cluster.logs / "writes.log").write_text("".join(f"{attempt}\n" for attempt in client.history))

@@ -14,8 +14,6 @@ from copy import deepcopy
 from statistics import median
 
 from lxml import etree
-from rich.console import Console
-from rich.table import Table
 
 from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.live.snapshot_reader import Reader
@@ -173,17 +171,14 @@ async def _measure() -> tuple[float, list[float], list[float], list[float]]:
 
 def main() -> int:
     share, redraws, costs, reads = asyncio.run(_measure())
-    table = Table(title=f"monitor: {INSTANCES} instances, {NODES} nodes, {UPDATES} changes a second")
-    table.add_column("figure")
-    table.add_column("measured", justify="right")
-    table.add_column("wanted", justify="right")
-    table.add_row("share of one core", f"{share:.0%}", "below 50%")
-    table.add_row("look read to screen drawn, median", f"{median(redraws) * 1000:.0f} ms", "below 250 ms")
-    table.add_row("look read to screen drawn, slowest", f"{max(redraws) * 1000:.0f} ms", "")
-    table.add_row("of that computing, median", f"{median(costs) * 1000:.0f} ms", "")
-    table.add_row("reading a look, median", f"{median(reads) * 1000:.0f} ms", "")
-    table.add_row("looks in a second", f"{len(redraws) / SECONDS:.1f}", "")
-    Console().print(table)
+    print(f"monitor with {INSTANCES} instances on {NODES} nodes, {UPDATES} changes per second")
+    print(f"{'':<44}{'measured':>9}{'goal':>7}")
+    print(f"{'CPU time, % of one core':<44}{100 * share:9.0f}{50:7}")
+    print(f"{'from snapshot to screen, median ms':<44}{1000 * median(redraws):9.0f}{250:7}")
+    print(f"{'from snapshot to screen, worst ms':<44}{1000 * max(redraws):9.0f}")
+    print(f"{'CPU time for drawing, median ms':<44}{1000 * median(costs):9.0f}")
+    print(f"{'reading a snapshot, median ms':<44}{1000 * median(reads):9.0f}")
+    print(f"{'snapshots per second':<44}{len(redraws) / SECONDS:9.1f}")
     return 0 if share < 0.5 and median(redraws) < 0.25 else 1
 
 

@@ -5,8 +5,8 @@
 The remote nodes are real connections to one process (`remotefleet.py`) whose agents do nothing, so only the members are
 measured: the time until all instances run, the time from the loss of a node to the last action of its recovery
 (including a fencing that does nothing), late connection monitors, the size of the CIB, and each member's memory and
-idle CPU time. `work`, the members' total CPU time until all instances run, depends least on other load. The remote
-nodes' CPU time is shown separately, because a real cluster would spend it on other hosts.
+idle CPU time. `work`, the members' total CPU time until all instances run, depends least on other load. `fleet` is
+the remote nodes' CPU time, shown separately because a real cluster would spend it on other hosts.
 """
 
 from __future__ import annotations
@@ -94,7 +94,7 @@ class Figures:
 
 
 _HEAD = (
-    f"{'members':<9} {'remotes':>7} {'all run s':>9} {'work s':>7} {'theirs':>7} {'recover s':>9} {'fenced s':>8} "
+    f"{'members':<9} {'remotes':>7} {'all run s':>9} {'work s':>7} {'fleet s':>7} {'recover s':>9} {'fenced s':>8} "
     f"{'late':>5} {'of':>5} {'latest s':>8} {'CIB kB':>7} {'PSS MiB':>7} {'idle %':>6} {'load':>5}"
 )
 

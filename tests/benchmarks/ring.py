@@ -148,7 +148,7 @@ def _last(host: RingHost) -> tuple[float, list[int]]:
 
 
 def _print_rows(rows: list[Row]) -> None:
-    print("\nCPG messages a second, all three nodes sending (ratio to Corosync), latency, idle cost of one node")
+    print("\nCPG messages per second, all three nodes sending (ratio to Corosync), latency, idle cost of one node")
     sizes = "".join(f"{f'{size} B':>16}" for size in SIZES)
     print(f"{'':<30}{sizes} {'p50 ms':>8} {'p99 ms':>8} {'rotation ms':>12} {'CPU %':>6}")
     for row in rows:
@@ -163,11 +163,11 @@ def _print_rows(rows: list[Row]) -> None:
 
 
 def _print_losses(losses: dict[tuple[str, int], list[float]]) -> None:
-    print("\nfrom power loss of a node to the new membership at a client of the others, udpu, seconds (median, max)")
+    print("\nseconds from a power loss to the new membership at the other nodes' clients, udpu; median and worst")
     print(f"{'token':<10}" + "".join(f"{cast:>20}" for cast in CASTS))
     for token in TOKENS:
         cells = ""
         for cast in CASTS:
             taken = losses[cast, token]
             cells += f"{statistics.median(taken):>13.2f} {max(taken):6.2f}"
-        print(f"{token:>5} ms  {cells}")
+        print(f"{f'{token} ms':<10}{cells}")

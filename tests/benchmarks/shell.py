@@ -140,7 +140,7 @@ def completion(folder: Path, runs: int) -> None:
     median, high, own = (float(number) * 1000 for number in out)
     print(
         f"completion with 1000 resources: median {median:.1f} ms, p99 {high:.1f} ms, of which {own:.1f} ms of "
-        f"processor (goal 50 ms)\n`_complete` as a cold process: {cold * 1000:.0f} ms (goal 100 ms)"
+        f"CPU time (goal 50 ms)\n`_complete` as a cold process: {cold * 1000:.0f} ms (goal 100 ms)"
     )
 
 

@@ -273,7 +273,7 @@ def measure_idle(cluster: Cluster, figures: Figures) -> None:
     figures.add("memory of a node, RSS in MiB", used.rss)
     before = processor_seconds(pids)
     time.sleep(IDLE_SECONDS)
-    figures.add("idle processor time of a node, % of a core", 100 * (processor_seconds(pids) - before) / IDLE_SECONDS)
+    figures.add("idle CPU time of a node, % of a core", 100 * (processor_seconds(pids) - before) / IDLE_SECONDS)
 
 
 def refresh(cluster: Cluster, figures: Figures, runs: int) -> None:

@@ -50,10 +50,10 @@ def _attribute_everywhere(host: Host, count: int) -> None:
 MEASURES = (
     Measure("crm_mon -1", "crm_mon -1", 20),
     Measure("cibadmin -Q", "cibadmin -Q", 20),
-    Measure("500 changes of the CIB, one by one", _CHANGE, 500),
+    Measure("500 CIB changes, one by one", _CHANGE, 500),
     Measure("1000 attribute updates", "attrd_updater -n lab-load -U $i", 1000, after=_attribute_everywhere),
-    Measure("100 changes with 20 watchers", _CHANGE, 100, before=_WATCH),
-    Measure("the same, one watcher stopped", _CHANGE, 100, before="kill -STOP $(cat /run/watch7.pid)"),
+    Measure("100 changes with 20 subscribers", _CHANGE, 100, before=_WATCH),
+    Measure("the same, one subscriber stopped", _CHANGE, 100, before="kill -STOP $(cat /run/watch7.pid)"),
 )
 
 

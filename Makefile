@@ -75,7 +75,7 @@ film: setup
 	@$(BIN)/python -m tests.tui.film
 
 # Four workers also suit two cores, because many tests wait for daemons.
-test: TIER := --tier=fast
+test: TIER := --tier=fast -m 'not scheduler_cases'
 test-slow: TIER := --tier=slow
 test test-slow test-all: setup
 	$(PYTEST) -q -n 4 --dist loadfile --no-loadscope-reorder --ignore=tests/benchmarks $(TIER) $(PYTEST_FLAGS)

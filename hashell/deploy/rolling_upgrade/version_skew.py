@@ -71,5 +71,6 @@ def version_skew_warnings(machines: Sequence[Release]) -> Iterator[Warned]:
     if behind := [one.name for one in machines if one.behind]:
         yield Warned(
             message=f"{' '.join(behind)}: the running hashell release differs from the installed one",
-            hint="`cluster upgrade --restart` restarts these nodes one at a time",
+            hint="`cluster upgrade --restart` restarts these nodes one at a time; on a voter, run "
+            "`systemctl restart hashelld`",
         )

@@ -7,6 +7,7 @@ from hashell.shell.command_options import YES, Option
 ALL = Option("--all", "apply the command to all cluster nodes")
 CHECKSUM = Option("--checksum", "print the file's checksum on each node instead of the differences")
 EMBEDDED = Option("--embedded", "start a test cluster of N nodes on this host, without root", "N", implied="")
+RUNNING_EMBEDDED = EMBEDDED._replace(about="act on the embedded test cluster")
 REMOTES = Option("--remotes", "add N remote nodes to the embedded test cluster", "N")
 _QUIET = Option("-q --quiet", "do not list the planned steps before running them")
 _FORCE = Option("-F --force", "force the removal of the node, even if it is unreachable")

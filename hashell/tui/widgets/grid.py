@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from itertools import zip_longest
+
 from rich.cells import cell_len, set_cell_size
 from rich.segment import Segment
 from rich.style import Style
@@ -67,7 +69,6 @@ class Grid(ScrollView, can_focus=True):
         self._known_styles: dict[str, Style] = {}
         self._empty = empty
         self._hides = ""
-        self._measured: tuple[str, ...] = ()
 
     # -- data ---------------------------------------------------------------------------------------------------
 
@@ -82,32 +83,14 @@ class Grid(ScrollView, can_focus=True):
         elif rows == self.rows:
             return
         key = self.row.key if self.row else ""
-        known = set(map(id, self.rows)) if columns is None or len(columns) == len(self._widths) else set()
-        same_columns = (columns is None or columns == self._measured) and not self._loses_widest(rows)
-        widths = list(self._widths) if same_columns and known else [cell_len(name) for name in self.columns]
-        self._measured = self.columns
-        old, self.rows = self.rows, rows  # kept until the end, so that ids stay unique
-        for row in rows:
-            if same_columns and id(row) in known:
-                continue
-            for index, (text, _) in enumerate(row.cells):
-                if len(text) > widths[index] or not text.isascii():
-                    wide = cell_len(text)
-                    widths[index] = max(widths[index], wide if index == len(widths) - 1 else min(wide, _WIDEST))
-        self._widths = widths
+        self.rows = rows
+        self._widths = widths = _measure_columns(self.columns, rows)
         self.virtual_size = Size(sum(widths) + 2 * len(widths) + 1, len(rows) + 1)
         if key and not (self.cursor < len(rows) and rows[self.cursor].key == key):
             found = next((i for i, row in enumerate(rows) if row.key == key), None)
             self.cursor = found if found is not None else min(self.cursor, max(len(rows) - 1, 0))
         self.cursor = min(self.cursor, max(len(rows) - 1, 0))
-        del old
         self.refresh()
-
-    def _loses_widest(self, rows: list[Row]) -> bool:
-        """Return whether replacing the rows removes a column's widest cell, so that widths must be measured again."""
-        stays = set(map(id, rows))
-        gone = [row for row in self.rows if id(row) not in stays]
-        return any(cell_len(text) >= width for row in gone for (text, _), width in zip(row.cells, self._widths))
 
     @property
     def row(self) -> Row | None:
@@ -302,6 +285,15 @@ class Grid(ScrollView, can_focus=True):
 
     def on_blur(self) -> None:
         self.refresh()
+
+
+def _measure_columns(headings: tuple[str, ...], rows: list[Row]) -> list[int]:
+    """Return the width that each column needs for its heading and cells."""
+    widths = [cell_len(heading) for heading in headings]
+    for index, cells in enumerate(zip_longest(*(row.cells for row in rows), fillvalue=("", ""))):
+        widest = max(cell_len(text) for text, _ in set(cells))  # a node's column has few distinct cells
+        widths[index] = max(widths[index], widest if index == len(widths) - 1 else min(widest, _WIDEST))
+    return widths
 
 
 def _elide_middle(text: str, size: int) -> str:

@@ -39,6 +39,8 @@ def test_pip_installation_can_be_replaced_by_packages(lab: None) -> None:
     for layer in (extras.bare_packages_layer(), peerlab.library_layer()):
         admin.copy_layer(layer, host)
     host.run("hashell", "cluster", "init", "-y", "-n", "pip", timeout=300, check=True)
+    generator = "/etc/systemd/system-generators/hashell-units"
+    assert host.run("test", "-e", generator).returncode == 0
     offer(host)
     section = PAGE.read_text().partition("## Switching from pip to packages")[2]
     command = re.search(r"node1# (hashell cluster upgrade .*?)\n```", section, re.DOTALL)
@@ -48,6 +50,7 @@ def test_pip_installation_can_be_replaced_by_packages(lab: None) -> None:
     assert {"FragmentPath=/usr/lib/systemd/system/hashelld.service", "ActiveState=active", "UnitFileState=enabled"} == {
         *unit.split()
     }
+    assert host.run("test", "-e", generator).returncode == 1, "it would override the package's generator"
     assert "Online: [ node4 ]" in host.run("/usr/bin/hashell", "status", check=True).stdout
 
 

@@ -22,7 +22,7 @@ from tests.lab.harness.peerlab import PEERLAB, missing
 
 _TOOL, _WORDS = "attrd_updater", ("--help",)
 _RUNS = 20
-_SERVED, _UNSERVED, _PEER, _OVERHEAD = "hashell", "hashell without the tool server", "Pacemaker", "overhead"
+_SERVED, _UNSERVED, _PEER, _OVERHEAD = "hashell", "hashell, no tool server", "Pacemaker", "overhead"
 
 
 def main(_runs: int = 5) -> int:

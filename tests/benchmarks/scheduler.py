@@ -2,8 +2,9 @@
 
     python -m tests.benchmarks.scheduler [--quick] [--limit SECONDS]
 
-`ratio` is hashell's time divided by Pacemaker's. Memory is the peak of the process. A run that exceeds the limit is
-shown as the limit with a `>`. Python's byte code is kept between runs, as in an installation.
+`ratio` is hashell's time divided by Pacemaker's. Memory is the peak of the process, which inherits this program's own
+size as its minimum. A run that exceeds the limit is shown as the limit with a `>`. Python's byte code is kept between
+runs, as in an installation.
 """
 
 from __future__ import annotations

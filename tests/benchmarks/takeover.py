@@ -3,12 +3,6 @@
 Both stacks run on three hosts with the same ring, configuration and fence agent. The service is warm (the web server
 runs everywhere and its address moves) or cold (both start in sequence). In every second run, the lost node is the DC.
 The load average is shown too, because all hosts share one machine.
-
-Two things lengthen a takeover. If the DC is lost, the election and the survivors' joins compete with the start for CPU
-time. From the new ring to the address took 48 ms for a member, 96 ms for the DC, and 56 ms for the DC when the votes
-were delayed as an experiment (medians of 22 losses each, on two cores). The product does not delay them, because
-fencing and everything else that needs a DC would wait. If the last node of the ring is lost, the new ring is ready 20
-ms later. That matches one additional token hold on the second node, but this cause has not been verified.
 """
 
 from __future__ import annotations
@@ -19,7 +13,6 @@ import time
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-from tests.benchmarks.noticed import noticed
 from tests.lab.harness import peerlab
 from tests.lab.harness.hogs import hogs
 from tests.lab.harness.web_service import COLD, WARM, Ring, Takeover, WebServiceLab, load
@@ -59,7 +52,6 @@ class Row:
 
 def main(runs: int) -> int:
     """Print the table, or why the lab cannot run, and return 0."""
-    print(f"a node loss is detected with 32 nodes (virtual time, token {TOKEN} ms) after {noticed(32, TOKEN):.2f} s")
     if why := peerlab.missing():
         print(f"skipped the takeover benchmark: {why}")
         return 0

@@ -1,4 +1,4 @@
-"""How long a large hashell ring takes to detect a power loss, in virtual time."""
+"""How long a hashell ring takes to detect a power loss, in virtual time."""
 
 from __future__ import annotations
 
@@ -9,9 +9,19 @@ from tests.simulation.network import RingNetwork, converged
 
 _LAN = (0.00005, 0.0003)  #: seconds for a packet, at least and at most
 _LIMIT = 120.0
+_SIZES, _TOKENS = (3, 8, 16, 32), (150, 300)
 
 
-def noticed(nodes: int, token: int) -> float:
+def main() -> int:
+    """Print the table and return 0."""
+    print("seconds from a power loss to the new membership, in virtual time")
+    print(f"{'nodes':<14}" + "".join(f"{nodes:>7}" for nodes in _SIZES))
+    for token in _TOKENS:
+        print(f"{f'token {token} ms':<14}" + "".join(f"{measure(nodes, token):7.2f}" for nodes in _SIZES))
+    return 0
+
+
+def measure(nodes: int, token: int) -> float:
     """Return the seconds from the loss of one node until the others have formed a new ring."""
     members = tuple(range(1, nodes + 1))
 

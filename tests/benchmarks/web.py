@@ -105,7 +105,7 @@ class Cluster:
         self.stack = stack
         self.hosts = [Host(number) for number in range(1, NODES + 1)]
         for host in self.hosts:
-            peerlab.peerlab("boot", str(host.number))
+            peerlab.boot(host.number)
             stack.equip(host)
             host.write("/etc/corosync/corosync.conf", peerlab.peerlab("conf", str(NODES), "udpu", "1000"))
             host.write("/var/www/html/index.html", f"this is {host.name}\n")
@@ -196,7 +196,7 @@ def power_loss(cluster: Cluster, figures: Figures) -> None:
     cluster.answered_after(began + 0.2, victim.name)
     cluster.settle(NODES - 1)
     figures.add("power loss", cluster.outage(began))
-    peerlab.peerlab("boot", str(victim.number))
+    peerlab.boot(victim.number)
     cluster.start(victim)
     cluster.settle()
 

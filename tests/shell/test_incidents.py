@@ -59,7 +59,7 @@ def ask(command: str, until: str = "") -> str:
     """Return the output of a command on node1, once it contains `until`."""
     deadline = time.monotonic() + DEADLINE
     while until not in (result := run("-N", "node1", *command.split())).out:
-        assert time.monotonic() < deadline, result
+        assert time.monotonic() < deadline, f"{result}\n{run('-N', 'node1', 'history', 'log').out}"
         time.sleep(0.5)
     assert result.code == 0 and "hunter22" not in result.out, result
     return result.out
@@ -73,7 +73,7 @@ def test_the_cause_is_named_on_another_node(base: Path) -> None:
     ask("resource locate stuck", "node2")
 
     assert run("-F", "configure", "property", "enable-acl=true").code == 0
-    run("-N", "node1", "-F", "resource", "ban", "stuck", "node2")
+    print(run("-N", "node1", "-F", "resource", "ban", "stuck", "node2"))  # shown if the test fails
     ask("why stuck", "now runs on node1")
     (log,) = base.glob("**/node2/log/hashell.log")
     log.unlink()

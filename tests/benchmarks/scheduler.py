@@ -97,7 +97,8 @@ def measure(case: Case, limit: float) -> tuple[Measured, Measured]:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         _generate(folder, case)
-        peer = [str(PEERLAB), "tool", "crm_simulate", "-x", "c.xml", *case.args]
+        # A crm_simulate that is killed leaves its shadow CIB, which must not fill the lab's image. /w is `folder`.
+        peer = [str(PEERLAB), "tool", "env", "CIB_shadow_dir=/w", "crm_simulate", "-x", "c.xml", *case.args]
         runs = _SMALL_RUNS if case.resources <= 100 else 1
         pairs = [(_run_hashell(folder, case, limit), _run(peer, folder, limit)) for _ in range(runs)]
     ours, theirs = (sorted(side, key=lambda measured: measured.seconds) for side in zip(*pairs))

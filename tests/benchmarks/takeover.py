@@ -3,6 +3,9 @@
 Both stacks run on three hosts with the same ring, configuration and fence agent. The service is warm (the web server
 runs everywhere and its address moves) or cold (both start in sequence). In every second run, the lost node is the DC.
 The load average is shown too, because all hosts share one machine.
+
+Losing the DC takes a little longer, because the election and the survivors' joins compete with the start for CPU time.
+hashell does not delay the election, because fencing and everything else that needs a DC would wait.
 """
 
 from __future__ import annotations

@@ -347,10 +347,13 @@ def test_the_hold_is_published_with_its_deadline():
     assert 2.0 < wait.elapsed <= 3.0 and wait.elapsed + wait.remaining == pytest.approx(60.0)
 
 
-def test_an_unrelated_failure_is_recovered_during_the_hold():
+def test_the_restart_of_an_unrelated_resource_waits_for_the_end_of_the_hold():
     stalls, _ = hold()
     stalls.find_holder("a").machine.ends("a")
     stalls.net.run(12.0)
+    assert list_stateful_actions(stalls) == ["stop a"]
+    stalls.net.heal()
+    stalls.settle()
     assert (list_stateful_actions(stalls), stalls.list_reset_nodes()) == (["stop a", "start a"], [])
 
 

@@ -13,14 +13,12 @@ from lxml import etree
 
 from hashell.model.events import EventId
 from hashell.model.fencing_lease_policy.chains import Chains, find_reachable
-from hashell.model.fencing_lease_policy.early_failover import running_histories
-from hashell.model.fencing_lease_policy.unclean_nodes import is_due_for_fencing, is_member
+from hashell.model.fencing_lease_policy.unclean_nodes import is_due_for_fencing
 from hashell.model.operation.history import was_active
 from hashell.model.query import CibQuery
 from hashell.model.query.dlm import uses_dlm
 from hashell.model.ring_timing import compute_fencing_hold
 from hashell.model.values.ids import base_name
-from hashell.model.values.scalars import is_true
 from hashell.model.wait_reasons import Expiry, HoldEnd, WaitReason
 from hashell.stack.crmd.context import Context, Period
 from hashell.stack.crmd.effects import QueryPowerState
@@ -54,7 +52,6 @@ class _HeldNode:
     """A lost node whose fencing is being held."""
 
     peer: Peer
-    independent: frozenset[str]  # resources that were running on other nodes, and not on this one, when the hold began
     actions: list[Action] = field(default_factory=list)  # those held in the latest transition
     query: int = 0  # token of the unanswered power query
     next_query: float = 0.0
@@ -72,8 +69,7 @@ class FencingHold:
         self._requests = in_flight[FencingRequest]
         self._release = release
         self._held: dict[str, _HeldNode] = {}
-        self._candidates: dict[str, frozenset[str]] = {}  # by node, its independent resources in the last input
-        self._tied: dict[str, set[str]] = {}  # by node, the resources that are tied to one of its own
+        self._candidates: dict[str, set[str]] = {}  # by node that may get a hold, the resources tied to its own
         self._deferred: dict[str, set[str]] = {}  # the same for nodes that are back, but have deferred their join
         self._joins: list[Hold] = []
         self._failed: set[tuple[str, str]] = set()
@@ -93,13 +89,12 @@ class FencingHold:
 
     def read(self, cib: etree._Element) -> None:
         """Find the lost nodes whose fencing may be held according to a scheduler input, and end the other holds."""
-        self._candidates, self._tied = {}, {}
+        self._candidates = {}
         for peer in filter(self._has_time_left, self._ctx.peers.all()):
             if reason := self._find_obstacle(peer, cib):
                 self._end(peer, reason)
             else:
-                self._candidates[peer.name] = _find_independent_resources(cib, peer.node_id)
-                self._tied[peer.name] = _find_tied_resources(cib, peer.node_id)
+                self._candidates[peer.name] = _find_tied_resources(cib, peer.node_id)
         returned = (peer for peer in self._ctx.peers.active() if peer.has_deferred_join and peer.away.was_harmless)
         covered = self._ctx.questions.covered
         self._deferred = {peer.name: _find_tied_resources(cib, peer.node_id) - covered for peer in returned}
@@ -137,16 +132,13 @@ class FencingHold:
             elif name not in fencings or name not in self._candidates:
                 self._end(held.peer, HoldEnd.CANCELLED)
         self._log_exhausted(fencings)
-        for name, independent in self._candidates.items():
+        for name in self._candidates:
             peer = self._ctx.peers.get(name)
             if name in fencings and name not in self._held and peer is not None and self._has_time_left(peer):
-                self._begin(peer, independent)
-        for name, held in self._held.items():
-            held.independent &= self._candidates[name]
-            graph.unlink(fencings[name], _select_starts(graph, held.independent))
+                self._begin(peer)
         for name, held in self._held.items():
             fencing = fencings[name]
-            held.actions = [fencing, *_find_preparations(graph, [fencing.id], self._tied[name], self._failed)]
+            held.actions = [fencing, *_find_preparations(graph, [fencing.id], self._candidates[name], self._failed)]
             graph.held.update(action.id for action in held.actions)
         self._query_devices()
 
@@ -170,8 +162,8 @@ class FencingHold:
             if is_new and not self._has_time_left(peer):
                 ctx.log("notice", f"not holding the fencing of {peer.name}: {_END_TEXTS[HoldEnd.EXPIRED]}")
 
-    def _begin(self, peer: Peer, independent: frozenset[str]) -> None:
-        self._held[peer.name] = _HeldNode(peer, independent)
+    def _begin(self, peer: Peer) -> None:
+        self._held[peer.name] = _HeldNode(peer)
         seconds = self._compute_deadline(peer) - self._ctx.now
         self._ctx.log(
             "notice",
@@ -250,33 +242,12 @@ class FencingHold:
             self._end(held.peer, HoldEnd.CANCELLED)
 
 
-def _find_independent_resources(cib: etree._Element, lost: int) -> frozenset[str]:
-    """Return the uncloned resources that run on another member, and that the lost node is known not to run.
-
-    The lost node cannot have been told to start one of them, so restarting it is as safe as letting it run.
-    """
-    paths = ("configuration/resources/primitive", "configuration/resources/group/primitive")
-    uncloned = {primitive.get("id", "") for path in paths for primitive in cib.iterfind(path)}
-    running, stopped = set[str](), set[str]()
-    for state in cib.iterfind("status/node_state"):
-        if state.get("id") == str(lost):
-            histories = state.iterfind("lrm/lrm_resources/lrm_resource")
-            stopped = {history.get("id", "") for history in histories if not was_active(history)}
-        elif is_member(state) and not is_true(state.get("remote_node")):
-            running.update(history.get("id", "") for history in running_histories(state))
-    return frozenset(uncloned & running & stopped)
-
-
 def _find_tied_resources(cib: etree._Element, lost: int) -> set[str]:
     """Return the resources that groups and mandatory constraints tie to one that is active on the lost node."""
     configuration = cib.find("configuration")
     histories = cib.iterfind(f"status/node_state[@id='{lost}']/lrm/lrm_resources/lrm_resource")
     active = [base_name(history.get("id", "")) for history in histories if was_active(history)]
     return set() if configuration is None else Chains(configuration).find_connected(active)
-
-
-def _select_starts(graph: Transition, resources: Collection[str]) -> list[Action]:
-    return [a for a in graph.actions.values() if a.is_change and a.task == "start" and a.resource_id in resources]
 
 
 def _find_preparations(

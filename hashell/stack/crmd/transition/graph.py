@@ -320,18 +320,6 @@ class Transition:
         else:
             self._marks.append(synapse)
 
-    def unlink(self, first: Action, followers: Iterable[Action]) -> None:
-        """Let the given actions fire without waiting for the action `first`, which has not been confirmed."""
-        synapses = {self._synapses[action.id].id for action in followers}
-        for place in list(self._waiting.get(first.id, ())):
-            synapse = self.synapses[place]
-            if synapse.id in synapses and first.id in synapse.inputs:
-                synapse.missing -= synapse.inputs.count(first.id)
-                synapse.inputs = tuple(number for number in synapse.inputs if number != first.id)
-                self._waiting[first.id] = [other for other in self._waiting[first.id] if other != place]
-                if not synapse.missing:
-                    self._now_ready(place, synapse)
-
     def release(self, actions: Iterable[Action]) -> None:
         """Let held actions fire. A fencing that is ready does so even if the transition has been aborted."""
         released = self.held.intersection(action.id for action in actions)

@@ -28,6 +28,7 @@ _HALF_LINE = 8 << 10  # characters kept at each end of an overlong line
 _BURST_BYTES = 32 << 20
 _BYTES_A_SECOND = 16 << 10
 _FLUSH_SECONDS = 3.0
+_STALL_SECONDS = 10.0
 _STACK_BYTES = 256 << 10
 _OPEN_ATTEMPTS = 5
 _RETRY_SECONDS = 0.02
@@ -120,6 +121,7 @@ class LogFile(logging.Handler):
         self._lost = self._left_out = 0
         self._used, self._since = 0.0, time.monotonic()
         self._writing = False
+        self._write_began = 0.0
         self._writer: threading.Thread | None = None
 
     def emit(self, record: logging.LogRecord) -> None:
@@ -141,6 +143,8 @@ class LogFile(logging.Handler):
         if self._process != os.getpid():
             self._begin()
         with self._change:
+            if self._is_stalled():
+                report_fault(_UNWRITABLE, f"{self.path}: the disk does not respond")
             if self._waiting + len(line) > _WAITING_BYTES:
                 self._lost += 1
                 return
@@ -152,6 +156,9 @@ class LogFile(logging.Handler):
             self._change.notify_all()
             if self._writer is None:
                 self._start_writer()
+
+    def _is_stalled(self) -> bool:
+        return self._writing and time.monotonic() - self._write_began >= _STALL_SECONDS
 
     def _take_quota(self, size: int) -> bool:
         now = time.monotonic()
@@ -189,6 +196,7 @@ class LogFile(logging.Handler):
                 self._writing = False
                 self._change.notify_all()
                 self._change.wait_for(lambda: self._lines)
+                self._write_began = time.monotonic()
                 lines = list(self._lines)
                 self._lines.clear()
                 dropped, self._lost, self._waiting, self._writing = self._lost, 0, 0, True
@@ -202,7 +210,7 @@ class LogFile(logging.Handler):
                 missing += len(lines) + dropped + left_out
                 report_fault(_UNWRITABLE, f"{self.path}: {reason}")
             else:
-                if reason:
+                if reason or self._is_stalled():
                     report_fault(_UNWRITABLE.end())
                 missing, reason = 0, ""
 

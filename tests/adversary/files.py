@@ -32,6 +32,7 @@ from tests.adversary import cib
 from tests.adversary.limits import processor_seconds
 from tests.adversary.richcib import rich_cib
 from tests.adversary.texts import EVERY
+from tests.patience import DEADLINE
 from tests.stack.cib.network import Network
 
 PATIENCE = 60.0
@@ -182,8 +183,10 @@ def _inputs(content: bytes, folder: Path) -> None:
     (folder / "pe-input.last").write_bytes(content)
     for made, limit in ((1, 10), (2, -1)):
         store, cib = InputStore(folder), rich_cib()
-        path = store.reserve(cib, "pe-input", limit)
-        store.write(cib, made)
+        store.flush(DEADLINE)
+        path = store.save(cib, "pe-input", limit, made)
+        store.close()
+        store.flush(DEADLINE)
         assert Path(path).exists()
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import socket
+import threading
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from unittest.mock import Mock
@@ -20,6 +21,7 @@ from hashell.stack.lrmd.effects import RunAlert
 from hashell.stack.lrmd.running_agents import AgentRuns
 from hashell.stack.schedulerd.saved_inputs import InputStore
 from hashell.stack.supervisor.fault_tracker import FaultTracker
+from tests.patience import DEADLINE
 
 Active = Callable[[], list[ActiveFault]]
 
@@ -74,8 +76,9 @@ def test_unsaved_scheduler_inputs_are_a_fault_until_one_is_saved(tmp_path: Path,
     store = InputStore(tmp_path / "pengine")
 
     def save() -> list[str]:
-        store.reserve(cib := etree.Element("cib"), "pe-input", 10)
-        store.write(cib)
+        store.flush(DEADLINE)
+        store.save(etree.Element("cib"), "pe-input", 10, 0)
+        store.flush(DEADLINE)
         return [fault.id for fault in active()]
 
     store.folder.touch()
@@ -98,3 +101,49 @@ def test_an_unwritable_log_is_a_fault_until_a_line_is_written(
     assert (write(), write(), write()) == ([], [], [FaultId.LOG_FILE])
     handler.path.parent.mkdir()
     assert write() == []
+
+
+class HungWrite:
+    """A replacement for a write function, which blocks until `thawed` is set."""
+
+    def __init__(self) -> None:
+        self.begun, self.thawed = threading.Event(), threading.Event()
+
+    def __call__(self, *_args: object, **_options: object) -> None:
+        self.begun.set()
+        self.thawed.wait(DEADLINE)
+
+
+@pytest.mark.parametrize(("limit", "value", "queued"), [("_QUEUE_BYTES", 1, 2), ("_STALL_SECONDS", 0, 4)])
+def test_dropped_or_stalled_scheduler_inputs_are_a_fault_until_the_disk_responds(
+    tmp_path: Path, active: Active, monkeypatch: pytest.MonkeyPatch, limit: str, value: int, queued: int
+) -> None:
+    store, write, paths = InputStore(tmp_path), HungWrite(), []
+    monkeypatch.setattr("hashell.stack.schedulerd.saved_inputs.write_atomically", write)
+    monkeypatch.setattr(f"hashell.stack.schedulerd.saved_inputs.{limit}", value)
+    store.flush(DEADLINE)
+    for epoch in "1234":
+        paths.append(store.save(etree.Element("cib", epoch=epoch), "pe-input", 10, 0))
+        assert write.begun.wait(DEADLINE)
+        store.report_stall()
+    assert sum(map(bool, paths)) == queued
+    assert [fault.id for fault in active()] == [FaultId.SCHEDULER_INPUT]
+    write.thawed.set()
+    store.flush(DEADLINE)
+    assert active() == []
+
+
+def test_a_stalled_log_is_a_fault_until_the_disk_responds(
+    tmp_path: Path, active: Active, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    handler, write = LogFile(tmp_path / "hashell.log"), HungWrite()
+    monkeypatch.setattr("hashell.stack.log_file._FLUSH_SECONDS", 60)
+    monkeypatch.setattr("hashell.stack.log_file._STALL_SECONDS", 0)
+    monkeypatch.setattr(handler, "_write", write)
+    for _ in range(4):
+        handler.handle(logging.makeLogRecord({"msg": "line"}))
+        assert write.begun.wait(DEADLINE)
+    assert [fault.id for fault in active()] == [FaultId.LOG_FILE]
+    write.thawed.set()
+    handler.flush()
+    assert active() == []

@@ -53,7 +53,6 @@ class CibDaemon(Daemon[CibCore]):
         storage = CibStorage(CibDirectory(settings.cib_dir, _owner(settings)), str(settings.cib_dir))
         self._loaded = storage.load(HIGHEST_SCHEMA if settings.embedded else schema_of_tools(_SCHEMAS))
         self._writer = DiskWriter(storage, on_result=self._disk_written)
-        self._list_discarded = storage.list_discarded
         self._reachable = 0
         self.link = self.join("cib", on_quorum=self._quorum_changed, peers_follow_quorum=False)
         self.own(self._writer)
@@ -76,7 +75,7 @@ class CibDaemon(Daemon[CibCore]):
             groups=unix_groups,
             unguarded=lambda: "" if self.settings.embedded else self_fencing.find_watchdog_problem(self.settings),
             is_provisional=loaded.is_provisional,
-            list_discarded=self._list_discarded,
+            list_discarded=self._writer.list_discarded,
             measure_stall=self._writer.measure_stall,
         )
         return core, []

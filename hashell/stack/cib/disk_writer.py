@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
+import threading
 import time
 from collections.abc import Callable, Iterable
 
@@ -22,6 +23,7 @@ RETRY_SECONDS = 5.0
 #: Seconds after which an unfinished write is reported as stalled.
 STALL_SECONDS = 10
 _SEVERITY = {Severity.ERROR: "error", Severity.WARNING: "warning", Severity.NOTE: "notice"}
+_LISTING_SECONDS = 0.5
 
 log = logging.getLogger("cib")
 
@@ -49,6 +51,26 @@ class DiskWriter:
         self._wake = asyncio.Event()
         self._finishing = self._failing = False
         self._writing_since: float | None = None
+        self._backups: list[str] = []
+        self._listed = threading.Event()  # clear while a thread is listing the backups
+        self._listed.set()
+
+    def list_discarded(self) -> list[str]:
+        """Return the backup files of discarded configurations, or the last known ones if the disk does not respond.
+
+        A stalled write can lock the directory. A request for the status must not block the CIB manager then.
+        """
+        if self._listed.is_set() and not self.measure_stall():
+            self._listed.clear()
+            asyncio.get_running_loop().run_in_executor(None, self._list_backups)
+            self._listed.wait(_LISTING_SECONDS)
+        return self._backups
+
+    def _list_backups(self) -> None:
+        try:
+            self._backups = self._storage.list_discarded()
+        finally:
+            self._listed.set()
 
     def measure_stall(self) -> int:
         """Return the age in seconds of the write in progress if it has reached STALL_SECONDS, otherwise 0."""

@@ -33,6 +33,10 @@ log = logging.getLogger("schedulerd")
 
 # Seconds to delay the warm-up, so that it does not compete with node start-up.
 _WARM_UP_DELAY = 5.0
+# Seconds to wait for the series counters at start-up, and for unsaved inputs at shutdown.
+_DISK_TIMEOUT = 2.0
+# Seconds between checks for a stalled write.
+_DISK_CHECK = 5.0
 _LEVELS = {Severity.ERROR: logging.ERROR, Severity.WARNING: logging.WARNING, Severity.NOTE: logging.INFO}
 
 
@@ -47,11 +51,22 @@ class SchedulerDaemon(Daemon[None]):
         self._newest: dict[Client, etree._Element] = {}  #: the last request of each client that wants an answer
         self._considered: etree._Element | None = None  # the latest background request
         self._runs = 0
-        self._saving: asyncio.Task[None] | None = None  #: the writing of the last input
 
     async def start_serving(self) -> None:
+        await asyncio.to_thread(self._store.flush, _DISK_TIMEOUT)
         await self.listen()
         self.tasks.start(self._warm_up())
+        self.tasks.start(self._watch_disk())
+
+    async def close(self) -> None:
+        await super().close()
+        self._store.close()
+        await asyncio.to_thread(self._store.flush, _DISK_TIMEOUT)
+
+    async def _watch_disk(self) -> None:
+        while True:
+            await asyncio.sleep(_DISK_CHECK)
+            self._store.report_stall()
 
     async def _warm_up(self) -> None:
         """Load the scheduler in advance, because a new DC's first request usually comes during a failover."""
@@ -82,10 +97,7 @@ class SchedulerDaemon(Daemon[None]):
             if self._newest.get(client) is not message:
                 log.debug("request of %r has been replaced by a newer one", client)
                 return
-            answer, made = await self._compute(message, cib)
-            self._answer(client, message, answer)
-            # Neither the transition nor the next request should wait for the disk.
-            self._saving = self.tasks.start(asyncio.to_thread(self._store.write, cib, made))
+            self._answer(client, message, await self._compute(message, cib))
 
     def _answer(self, client: Client, message: etree._Element, answer: etree._Element) -> None:
         if self._newest.get(client) is not message:
@@ -95,8 +107,8 @@ class SchedulerDaemon(Daemon[None]):
         if client.connected:
             client.event(answer)
 
-    async def _compute(self, message: etree._Element, cib: etree._Element) -> tuple[etree._Element, int]:
-        """Run the scheduler, and return the reply and the time of the run in epoch seconds.
+    async def _compute(self, message: etree._Element, cib: etree._Element) -> etree._Element:
+        """Run the scheduler, queue its input for saving, and return the reply.
 
         If the scheduler fails, the reply has no graph and the controller retries.
         """
@@ -113,15 +125,13 @@ class SchedulerDaemon(Daemon[None]):
                 log.log(_LEVELS[note.severity], "%s%s", note.text(), f" ({remedy})" if remedy else "")
         except Exception:
             log.exception("the scheduler failed; saving its input in the pe-error series")
-        if self._saving is not None:
-            await self._saving
-        path = await asyncio.to_thread(self._store.reserve, cib, series, limit)
+        path = await asyncio.to_thread(self._store.save, cib, series, limit, int(now))
         answer = envelope.reply(message, graph, origin="handle_pecalc_request")
         if path:
             answer.set("crm-tgraph-in", path)
         event = EventId.TRANSITION_CALCULATED.create(input=path)
         log.info("transition %d: %s", self._runs, path or "input not saved", extra={"event": event})
-        return answer, int(now)
+        return answer
 
     async def _answer_background_request(self, client: Client, message: etree._Element, cib: etree._Element) -> None:
         """Answer a low-priority scheduling request, such as for a failover plan, without saving its input.

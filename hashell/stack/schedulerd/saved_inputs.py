@@ -8,7 +8,11 @@ from __future__ import annotations
 
 import bz2
 import logging
+import threading
+import time
+from collections import deque
 from pathlib import Path
+from typing import NamedTuple
 
 from lxml import etree
 
@@ -16,7 +20,7 @@ from hashell.atomicfile import write_atomically
 from hashell.model.cib import acl
 from hashell.model.cib.digest import digest_v1
 from hashell.model.faults import Fault, FaultId
-from hashell.model.text.xml_format import pretty
+from hashell.model.text.xml_format import parse, pretty
 from hashell.model.values.scalars import integer
 from hashell.stack.fault_reports import report_fault
 
@@ -28,68 +32,119 @@ _NOT_SAVED = Fault(FaultId.SCHEDULER_INPUT)
 DEFAULTS = {"pe-error": -1, "pe-warn": 5000, "pe-input": 4000}
 # An input contains the whole CIB, so the cluster's group must not read it when ACLs are enabled.
 _MODE, _PRIVATE = 0o640, 0o600
+# Further inputs are dropped while this much XML is waiting for the disk.
+_QUEUE_BYTES = 16 << 20
+_STALL_SECONDS = 10.0
+
+
+class _Input(NamedTuple):
+    """A scheduler input that is waiting for the disk."""
+
+    path: Path
+    series: str
+    next_number: int
+    xml: bytes
 
 
 class InputStore:
-    """Saves scheduler inputs in a directory, in two steps: `reserve` a file name, and `write` the file later."""
+    """Saves scheduler inputs in a directory. Only its own thread touches the disk, which may hang."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
         self._last_digest = ""
         self._last_name = ""
-        self._is_failing = False
-        self._counted = ("", 0)  # series of the reserved file, and its next number
+        self._numbers: dict[str, int] = {}  # the next number of each series; empty until the counters have been read
+        self._queue: deque[_Input] = deque()
+        self._busy_since: float | None = time.monotonic()  # when the disk access in progress began
+        self._is_closed = False
+        self._change = threading.Condition()
+        threading.Thread(target=self._write_all, name="inputs", daemon=True).start()
 
-    def reserve(self, cib: etree._Element, series: str, limit: int) -> str:
-        """Return the path at which to save a scheduler input (a CIB), or '' if it will not be saved.
+    def save(self, cib: etree._Element, series: str, limit: int, made: int) -> str:
+        """Queue a scheduler input (a CIB) for saving. Return its future path, or '' if it will not be saved.
 
         `series` is the file name prefix, such as "pe-input". The file numbers wrap around after `limit` files, and a
-        limit of 0 disables saving. An input that differs from the previous one only in its `execution-date` gets the
-        same path.
+        limit of 0 disables saving. The timestamp `made` is stored as the `execution-date`. An input that differs from
+        the previous one only in that date gets the same path.
         """
-        self._counted = ("", 0)
         if limit == 0:
             return ""
         cib.attrib.pop("execution-date", "")
         digest = digest_v1(cib) + series
-        if digest != self._last_digest:
-            try:
-                self.folder.mkdir(parents=True, exist_ok=True)
-                number = self._next(series, limit)
-            except OSError as error:
-                self._report_failure(error)
-                return ""
-            self._counted = (series, 0 if 0 < limit <= number + 1 else number + 1)
-            self._last_digest, self._last_name = digest, str(self.folder / f"{series}-{number}.bz2")
-        return self._last_name
-
-    def write(self, cib: etree._Element, made: int = 0) -> None:
-        """Write a scheduler input (a CIB) to its reserved path, unless it is already saved.
-
-        The timestamp `made` is stored as its `execution-date`.
-        """
-        series, following = self._counted
-        if not series:
-            return
         cib.set("execution-date", str(made))
+        with self._change:
+            if digest == self._last_digest:
+                return self._last_name
+            if not self._numbers or sum(len(each.xml) for each in self._queue) >= _QUEUE_BYTES:
+                _report_failure(f"the disk with {self.folder} is too slow")
+                return ""
+            number = _wrap(self._numbers[series], limit)
+            self._numbers[series] = _wrap(number + 1, limit)
+            path = self.folder / f"{series}-{number}.bz2"
+            self._queue.append(_Input(path, series, self._numbers[series], etree.tostring(cib, with_tail=False)))
+            self._last_digest, self._last_name = digest, str(path)
+            self._change.notify_all()
+        return str(path)
+
+    def report_stall(self) -> None:
+        """Report a fault if the disk access in progress has stalled."""
+        with self._change:
+            if self._busy_since is not None and time.monotonic() - self._busy_since >= _STALL_SECONDS:
+                report_fault(_NOT_SAVED, f"the disk with {self.folder} does not respond")
+
+    def flush(self, timeout: float) -> None:
+        """Wait for up to `timeout` seconds until the counters have been read and all inputs have been written."""
+        with self._change:
+            self._change.wait_for(lambda: self._busy_since is None and not self._queue, timeout)
+
+    def close(self) -> None:
+        """Let the thread end once it has written the queued inputs."""
+        with self._change:
+            self._is_closed = True
+            self._change.notify_all()
+
+    # -- in the writer's thread ---------------------------------------------------------------------------
+
+    def _write_all(self) -> None:
+        self._numbers = {series: self._read_counter(series) for series in DEFAULTS}
+        while entry := self._wait_for_input():
+            try:
+                self._write(entry)
+            except Exception as error:  # the next write may succeed
+                _report_failure(str(error))
+                self._last_digest = ""
+            else:
+                report_fault(_NOT_SAVED.end())
+
+    def _wait_for_input(self) -> _Input | None:
+        """Return the next input to write, or None when the store is closed."""
+        with self._change:
+            self._busy_since = None
+            self._change.notify_all()
+            self._change.wait_for(lambda: self._queue or self._is_closed)
+            if not self._queue:
+                return None
+            self._busy_since = time.monotonic()
+            return self._queue.popleft()
+
+    def _read_counter(self, series: str) -> int:
+        try:
+            return integer((self.folder / f"{series}.last").read_text(errors="replace"))
+        except OSError:
+            return 0
+
+    def _write(self, entry: _Input) -> None:
+        cib = parse(entry.xml)
         options = cib.find("configuration/crm_config")
         mode = _PRIVATE if options is not None and acl.is_enabled(options) else _MODE
-        try:
-            write_atomically(self.folder / f"{series}.last", str(following), mode=_MODE)
-            write_atomically(Path(self._last_name), bz2.compress(pretty(cib).encode()), mode=mode)
-        except OSError as error:
-            self._report_failure(error)
-            self._last_digest = ""
-            return
-        if self._is_failing:
-            self._is_failing = False
-            report_fault(_NOT_SAVED.end())
+        self.folder.mkdir(parents=True, exist_ok=True)
+        write_atomically(self.folder / f"{entry.series}.last", str(entry.next_number), mode=_MODE)
+        write_atomically(entry.path, bz2.compress(pretty(cib).encode()), mode=mode)
 
-    def _report_failure(self, error: OSError) -> None:
-        self._is_failing = True
-        log.warning("scheduler input not saved: %s", error, extra=_NOT_SAVED.extra)
 
-    def _next(self, series: str, limit: int) -> int:
-        counter = self.folder / f"{series}.last"
-        number = integer(counter.read_text(errors="replace")) if counter.exists() else 0
-        return 0 if number < 0 or 0 < limit <= number else number
+def _wrap(number: int, limit: int) -> int:
+    return 0 if number < 0 or 0 < limit <= number else number
+
+
+def _report_failure(reason: str) -> None:
+    log.warning("scheduler input not saved: %s", reason, extra=_NOT_SAVED.extra)

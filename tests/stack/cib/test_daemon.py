@@ -6,10 +6,12 @@ import asyncio
 import random
 import signal
 import sys
+import threading
 from collections.abc import AsyncIterator, Callable
 from dataclasses import replace
 from pathlib import Path
 from typing import cast
+from unittest.mock import Mock
 
 import pytest
 from lxml import etree
@@ -364,3 +366,15 @@ async def test_reload_of_the_local_copy_is_repeated_until_it_succeeds(stack, mon
     await until(lambda: None in reports)
     assert not errors and client.cib.find("status/node_state[@id='9']") is not None
     await client.close()
+
+
+async def test_a_hung_directory_blocks_one_thread_and_gives_the_last_known_backups() -> None:
+    storage, thawed = Mock(), threading.Event()
+    storage.list_discarded.return_value = ["old"]
+    writer = DiskWriter(storage)
+    while writer.list_discarded() != ["old"]:
+        await asyncio.sleep(0.01)
+    storage.list_discarded = Mock(side_effect=lambda: thawed.wait(60) and ["new"])
+    assert [writer.list_discarded() for _ in range(10)] == [["old"]] * 10
+    assert storage.list_discarded.call_count <= 1
+    thawed.set()

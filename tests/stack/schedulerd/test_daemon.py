@@ -16,6 +16,7 @@ from hashell.model.cib.document import empty_cib
 from hashell.settings import NodeSettings
 from hashell.stack.crmd.connections.scheduler import SchedulerConnection
 from hashell.stack.schedulerd import daemon as daemon_module
+from hashell.stack.schedulerd import saved_inputs
 from hashell.stack.schedulerd.daemon import SchedulerDaemon
 from hashell.stack.schedulerd.saved_inputs import InputStore
 from hashell.stack.wire.pacemaker import frame
@@ -61,6 +62,14 @@ async def asker(tmp_path: Path) -> AsyncIterator[Asker]:
     await daemon.close()
 
 
+async def read_input(path: Path) -> etree._Element:
+    """Wait until a scheduler input has been saved, and return it."""
+    async with asyncio.timeout(DEADLINE):
+        while not path.exists():
+            await asyncio.sleep(0.01)
+    return etree.fromstring(bz2.decompress(path.read_bytes()))
+
+
 def some_cib() -> etree._Element:
     cib = empty_cib()
     cib.set("have-quorum", "1")
@@ -82,7 +91,7 @@ async def test_a_transition_is_computed_and_its_input_kept(asker: Asker, tmp_pat
     second = await asker.answer()
     assert second.find("crm_xml/transition_graph").get("transition_id") == "2"
     assert second.get("crm-tgraph-in") == str(path), "the same input is kept once"
-    assert etree.fromstring(bz2.decompress(path.read_bytes())).get("execution-date", "").isdigit()
+    assert (await read_input(path)).get("execution-date", "").isdigit()
 
 
 FENCE = '<resources><primitive id="F" class="stonith" type="fence_x"/></resources>'
@@ -136,7 +145,7 @@ async def test_each_series_has_its_maximum(asker: Asker, tmp_path: Path, series:
             cib.find("configuration/resources").clear()
         cib.set("epoch", str(number))
         await asker.ask(cib)
-        await asker.answer()
+        await read_input(Path((await asker.answer()).get("crm-tgraph-in")))
     names = sorted(path.name for path in (tmp_path / "pengine").glob("*.bz2"))
     assert names == [f"pe-{series}-0.bz2", f"pe-{series}-1.bz2"]
 
@@ -159,18 +168,37 @@ async def test_refused_input_is_answered_without_a_graph(asker: Asker) -> None:
     assert "pe-error" in answer.get("crm-tgraph-in", "")
 
 
-async def test_answer_does_not_wait_for_the_disk(asker: Asker, monkeypatch: pytest.MonkeyPatch) -> None:
-    answered, written = threading.Event(), threading.Event()
+async def test_no_answer_waits_for_a_hung_disk(asker: Asker, monkeypatch: pytest.MonkeyPatch) -> None:
+    thawed, write = threading.Event(), saved_inputs.write_atomically
+    monkeypatch.setattr(saved_inputs, "write_atomically", lambda *args, **mode: thawed.wait() and write(*args, **mode))
+    paths = []
+    try:
+        for epoch in range(40):  # more than any thread pool has threads
+            cib = some_cib()
+            cib.set("epoch", str(epoch))
+            await asker.ask(cib)
+            paths.append(Path((await asker.answer()).get("crm-tgraph-in")))
+    finally:
+        thawed.set()
+    assert [int((await read_input(path)).get("epoch")) for path in paths] == list(range(40))
 
-    def write(self: InputStore, cib: etree._Element, made: int) -> None:
-        assert answered.wait(DEADLINE)
-        written.set()
 
-    monkeypatch.setattr(InputStore, "write", write)
-    await asker.ask(some_cib())
-    await asker.answer()
-    answered.set()
-    assert await asyncio.to_thread(written.wait, DEADLINE)
+@pytest.fixture
+def hung_counter(tmp_path: Path) -> Path:
+    """Return a series counter that cannot be read until the test writes to it."""
+    (tmp_path / "pengine").mkdir()
+    os.mkfifo(tmp_path / "pengine/pe-input.last")
+    return tmp_path / "pengine/pe-input.last"
+
+
+async def test_the_first_answer_does_not_wait_for_the_counter(hung_counter: Path, asker: Asker) -> None:
+    try:
+        await asker.ask(live_cib())
+        answer = await asker.answer()
+    finally:
+        hung_counter.write_text("7")
+    assert answer.find("crm_xml/transition_graph") is not None
+    assert answer.get("crm-tgraph-in") is None, "a guessed number would overwrite an earlier input"
 
 
 async def test_newer_request_supersedes_queued_and_running_ones(asker: Asker, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -222,11 +250,11 @@ async def test_speculative_request_saves_no_input_and_yields_to_a_real_one(
 
 
 def saved(store: InputStore, cib: etree._Element, series: str, limit: int) -> str:
-    """Reserve a path and write the input. Return the path, or '' if none was saved."""
-    path = store.reserve(cib, series, limit)
-    store.write(cib)
-    assert not path or Path(path).exists()
-    return path
+    """Save an input and wait for the write. Return the path, or '' if none was saved."""
+    store.flush(DEADLINE)
+    path = store.save(cib, series, limit, 0)
+    store.flush(DEADLINE)
+    return path if path and Path(path).exists() else ""
 
 
 def test_series_wraps_around_and_reuses_an_unchanged_input(tmp_path: Path) -> None:

@@ -29,7 +29,9 @@ Which ring was last is irrelevant: one that fails while forming is seen by some 
 lease, and the newcomer counts it from the moment of receipt.
 
 6. H's announced terms bind it until all members have received new ones. Until then, H uses the shorter lease, needs a
-majority of both the old and the new node list, and does not open its filter (`settled`).
+majority of both the old and the new node list, and does not open its filter (`settled`). A quorate ring may never
+reach a majority of the old list, so it drops that list. Unless H's witnesses rule out a majority of the old list
+without H, H counts as excluded (`overrule`).
 
 7. Nodes unaware of leases, such as Corosync nodes or ones that have just started, learn of a loss immediately if they
 form a majority by themselves. But they never consider H blocked, so H is fenced before its resources start elsewhere.
@@ -85,6 +87,7 @@ class Lease:
         self.doubt = True
         self.others: dict[int, Terms] = {}
         self.told: list[Terms] = []  # terms that peers may rely on: the last received by all, and later ones
+        self._number = 0  # of the last announcement
         self._repeat = False
         self._lost: dict[int, tuple[float, float]] = {}  # per lost node: its lease, our last shared token time
         self._before: float | None = None  # arrival of this ring's previous token
@@ -210,22 +213,42 @@ class Lease:
             return None
         return 0.0 if self._since is None else self._since + self.length()
 
+    def is_minority(self) -> bool:
+        """Return whether the members are at most half of the current node list, and so too few to obtain a lease."""
+        return 2 * len(set(self.nodes).intersection(self.members)) <= len(self.nodes)
+
     def overrules(self, *, quorate: bool) -> bool:
-        """Return whether quorum overrules the fencing lease, so that virtual IPs may send traffic without a lease.
+        """Return whether the partition has quorum, but lacks the majority that renews or ends a fencing lease.
 
-        This applies to a quorate partition with at most half of the nodes, which is too few to obtain a lease. Such a
-        partition results from weighted votes, or when the user declares the other nodes dead or ignores quorum.
+        Such a partition results from weighted votes, or when the user removes the other nodes, declares them dead or
+        ignores quorum.
         """
-        return quorate and 2 * len(set(self.nodes).intersection(self.members)) <= len(self.nodes)
+        return quorate and not self.majority(self.members)
 
-    def overrule(self) -> None:
-        """Stop enforcing this node's fencing lease, because its partition has quorum without a majority of nodes.
+    def overrule(self) -> bool:
+        """Stop waiting for a majority that this quorate partition lacks, and return whether this node was excluded.
 
-        Such a partition cannot obtain a lease. Its virtual IPs may now send, even if other nodes assume that they are
-        blocked.
+        A majority of the current node list drops the older lists, and continues under the usual rules. A minority stops
+        enforcing the lease, so its virtual IPs may send even if other nodes assume that they are blocked.
         """
-        self.told.clear()
-        self.closed = False
+        is_excluded = self.closed and self.doubt and self._may_have_rival()
+        if not self.is_minority():
+            self.told = [terms for terms in self.told if terms.nodes == self.nodes]
+            self.doubt = False
+            self.begun()
+        elif self.closed:
+            self.told.clear()
+            self.closed = False
+        return is_excluded
+
+    def _may_have_rival(self) -> bool:
+        """Return whether the node list is changing, and a majority of any list may have formed without this node."""
+        told = {node: terms for node, terms in self.others.items() if terms.ring == self.ring}
+        lists = [*self._lists(), *(terms.nodes for terms in told.values())]
+        if all(known == self.nodes for known in lists):
+            return False
+        witnesses = {self.me, *(node for node, terms in told.items() if self._known and self._is_witness(terms))}
+        return any(2 * len(set(known) - witnesses) > len(known) for known in lists)
 
     def end(self) -> None:
         """Expire this node's fencing lease at once and for good, before the node announces that it is leaving."""
@@ -292,7 +315,8 @@ class Lease:
         )
         if new == last and not self._repeat:
             return None
-        new = replace(new, number=last.number + 1)
+        self._number += 1
+        new = replace(new, number=self._number)
         self._repeat = False
         self.told = [old for old in self.told if (old.lease, old.nodes) != (new.lease, new.nodes)] + [new]
         return new
@@ -300,6 +324,10 @@ class Lease:
     def repeat(self) -> None:
         """Make this node announce its fencing lease duration and state again, for a member that missed them."""
         self._repeat = True
+
+    def is_current(self, number: int) -> bool:
+        """Return whether the announcement with this serial number is the latest, and has the current node list."""
+        return bool(self.told) and (self.told[-1].number, self.told[-1].nodes) == (number, self.nodes)
 
     def settled(self, number: int) -> None:
         """Record that all members have received this node's fencing lease settings with serial number `number`.

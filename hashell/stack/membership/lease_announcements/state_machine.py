@@ -91,6 +91,7 @@ class RingLease:
         self._silent: tuple[int, ...] = ()  # lost nodes with expired leases, as published in cmap
         # own terms as delivered: ring, sequence number, terms number
         self._heard_here: tuple[Ring, int, int] | None = None
+        self._confirmed = 0  # number of the last own terms that all members of this ring have received
 
     def name_of(self, nodeid: int) -> str:
         return self.names.get(nodeid) or f"node {nodeid}"
@@ -163,16 +164,14 @@ class RingLease:
         if not (self.wanted or self.refusal or (mute and lease.others)):
             # Clients match the end of this text, and conclude that only the configuration prevents a lease.
             lease.obstacle = "fencing is off, something is in maintenance, or an option is against it"
-        # Require two consecutive ticks, because after a reload the votes are updated shortly after the node list.
-        goes_on = (self.node.quorate or self.alone) and self._is_ready()
-        before, self._overruled = self._overruled, lease.overrules(quorate=goes_on)
-        if self._overruled and self.node.quorate:
-            lease.obstacle = "the partition has quorum without a majority of the nodes"
-        if self._overruled and before and lease.closed:
-            lease.overrule()
-            self.gate.until(lease.until())
+        was_closed = lease.closed
+        self._follow_quorum()
         if age > EXCLUSION_CHECK_TIMEOUT and lease.assume_excluded():
             self.gate.left_out()
+        if lease.is_current(self._confirmed):  # it may have been confirmed in doubt, or without a majority
+            lease.settled(self._confirmed)
+        if was_closed != lease.closed:
+            self.gate.until(lease.until())
         self._announce_terms()
         self._publish_expired(raw)
         self._update_timing()
@@ -183,6 +182,22 @@ class RingLease:
         self.gate.until(self.lease.until())
 
     # -------------------------------------------------------------- internals
+
+    def _follow_quorum(self) -> None:
+        """Let a partition that runs resources send from its virtual IPs, even if it lacks a majority of the nodes.
+
+        After a reload, quorum is outdated until the new votes are delivered. They precede the terms with the new node
+        list, so those must be confirmed first. The second tick gives the other members time to announce their lists.
+        """
+        lease = self.lease
+        goes_on = (self.node.quorate or self.alone) and self._is_ready()
+        before, self._overruled = self._overruled, lease.overrules(quorate=goes_on)
+        if not self._overruled:
+            return
+        if self.node.quorate and lease.is_minority():
+            lease.obstacle = "the partition has quorum without a majority of the nodes"
+        if before and lease.is_current(self._confirmed) and lease.overrule():
+            self.gate.left_out()
 
     def _update_timing(self) -> None:
         lease = self.lease
@@ -200,6 +215,7 @@ class RingLease:
         for name in self.node.cmap.names(f"{KEYS}doubles."):
             self._put(partial(self.node.cmap.drop, name))
         self._heard_here = None
+        self._confirmed = 0
         self._begun = False
         self._fresh = True
 
@@ -255,6 +271,7 @@ class RingLease:
         totem = self.node.totem
         if ring == totem.ring_id and lte(place, totem.last_released):
             self._heard_here = None
+            self._confirmed = number
             self.lease.settled(number)
 
     def _put(self, change: Callable[[], None]) -> None:

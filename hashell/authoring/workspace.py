@@ -448,7 +448,7 @@ class Workspace:
             self._note("commit forced")
 
     def warn_of_unsafe_timing(self, cluster: Cluster) -> None:
-        """Warn if the commit sets timeouts that are unsafe with the node's membership, sbd, booth or DRBD timing.
+        """Warn if the commit sets timeouts that are unsafe with the node's membership, sbd, booth or write timeouts.
 
         The check is skipped if no timing setting changes, because reading an sbd disk can be slow. A commit that
         introduces DLM is checked against the token timeout.
@@ -457,6 +457,7 @@ class Workspace:
         from hashell.model.query import CibQuery
         from hashell.model.query.dlm import uses_dlm
         from hashell.model.timing_checks import TimingSettings, read_settings
+        from hashell.model.write_timeouts import find_primaries
 
         if not isinstance(cluster.source, LiveSource):
             return
@@ -467,6 +468,10 @@ class Workspace:
 
             report = self._connection.run(check_timing(cluster.source.settings, settings))
             self._dialogue.tell(*report.hazards, *report.mismatches)
+        if find_primaries(query):
+            from hashell.client.replication.checks import check_local_primaries
+
+            self._dialogue.tell(*check_local_primaries(self._connection, cluster.source.settings, query, base))
         if uses_dlm(query) and not uses_dlm(base):
             from hashell.client.timing_report import check_dlm_token
 

@@ -1,16 +1,16 @@
-"""Reads the local node's membership, sbd, booth and DRBD timeouts, and checks a CIB against them."""
+"""Reads the local node's membership, sbd and booth timeouts, and checks a CIB against them."""
 
 from __future__ import annotations
 
 import asyncio
 import re
-import shutil
 import subprocess
 from pathlib import Path
 
+from hashell.client.diagnostics import failed
 from hashell.lightclass import dataclass, field
 from hashell.model.ring_timing import CMAP_KEYS, TWO_NODE_KEY, RingTiming, is_two_node
-from hashell.model.timing_checks import DrbdResource, NodeTiming, SbdDisk, TimingSettings, UnsafeTiming, find_hazards
+from hashell.model.timing_checks import NodeTiming, SbdDisk, TimingSettings, UnsafeTiming, find_hazards
 from hashell.model.token_checks import TokenMismatch, check_dlm, check_watchdog
 from hashell.model.values.durations import milliseconds
 from hashell.settings import NodeSettings
@@ -22,9 +22,6 @@ from hashell.stack.wire.ipc.client import IpcError
 BOOTH = Path("/etc/booth")
 _ADAPTIVE = "totem.hashell_token"
 _TIMEOUT = 10.0
-DRBDADM_PATH = "/usr/sbin:/sbin:/usr/local/sbin"
-#: The timeout options of crm-fence-peer.sh and crm-fence-peer.9.sh, with their defaults in seconds.
-_HANDLER_TIMEOUTS = (("-t|--timeout", 90), ("-d|--dc-timeout", 20))
 
 
 @dataclass(frozen=True)
@@ -40,7 +37,7 @@ class TimingReport:
 
 
 async def check_timing(node: NodeSettings, settings: TimingSettings) -> TimingReport:
-    """Check the timeouts configured in the CIB against a running node's membership, sbd, booth and DRBD timeouts."""
+    """Check the timeouts configured in the CIB against a running node's membership, sbd and booth timeouts."""
     unreadable: list[str] = []
     values = await _read_cmap(node, unreadable)
     ring = RingTiming.from_cmap(values)
@@ -58,9 +55,18 @@ async def check_timing(node: NodeSettings, settings: TimingSettings) -> TimingRe
         unreadable.append(f"the reset time of sbd: {state.problem}")
     watchdog = state.resets_in / 1000 if state else None
     tickets = _read_booth(unreadable) if settings.tickets else {}
-    handlers = {} if two_node else await _read_drbd(settings.drbd, unreadable)
-    timing = NodeTiming(ring, two_node, watchdog, disks, tickets, handlers)
+    timing = NodeTiming(ring, two_node, watchdog, disks, tickets)
     return TimingReport(find_hazards(settings, timing), unreadable, check_watchdog(settings, timing))
+
+
+async def read_node_timing(node: NodeSettings) -> NodeTiming:
+    """Return a running node's membership timeouts and the timeout of its sbd. Raises HashellError."""
+    values = await _read_cmap(node, [])
+    ring = RingTiming.from_cmap(values)
+    if not ring.token:
+        raise failed("cannot read the token timeout", "run this as root on a cluster node", reason="cannot-read")
+    has_sbd = not node.embedded and sbd.process()
+    return NodeTiming(ring, is_two_node(values), sbd.read_state().resets_in / 1000 if has_sbd else None)
 
 
 async def check_dlm_token(node: NodeSettings) -> list[TokenMismatch]:
@@ -103,34 +109,6 @@ def _read_output(*command: str | Path) -> str:
     except subprocess.TimeoutExpired:
         child.kill()  # without waiting: a process that is blocked on a dead disk does not exit
         return ""
-
-
-async def _read_drbd(resources: tuple[DrbdResource, ...], unreadable: list[str]) -> dict[str, float]:
-    """Map DRBD resources to the timeouts of their fence-peer handlers. A node without drbdadm has none."""
-    found: dict[str, float] = {}
-    if not (program := shutil.which("drbdadm", path=DRBDADM_PATH)):
-        return found
-    for config in dict.fromkeys(resource.config for resource in resources):
-        if dump := await asyncio.to_thread(_read_output, program, "-c", config, "dump"):
-            found |= parse_handler_timeouts(dump)
-        else:
-            unreadable.append(f"the DRBD configuration {config}")
-    return found
-
-
-def parse_handler_timeouts(dump: str) -> dict[str, float]:
-    """Return the shorter timeout of crm-fence-peer for each resource in `drbdadm dump` that suspends its writes."""
-    parts = re.split(r'^resource\s+"?([^\s"]+)"?\s*\{', re.sub(r"(?m)^\s*#.*", "", dump), flags=re.M)
-    common, found = parts[0], {}
-    for name, own in zip(parts[1::2], parts[2::2]):
-        policy = re.search(r"^\s*fencing\s+([\w-]+)", own + common, re.M)
-        handler = re.search(r"^\s*fence-peer\s+(.*)", own + common, re.M)
-        if policy and policy[1] == "resource-and-stonith" and handler and "crm-fence-peer" in handler[1]:
-            found[name] = min(
-                float([default, *re.findall(rf"\s(?:{option})[=\s]+(\d+)", handler[1])][-1])
-                for option, default in _HANDLER_TIMEOUTS
-            )
-    return found
 
 
 def _read_booth(unreadable: list[str]) -> dict[str, float]:

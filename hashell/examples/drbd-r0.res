@@ -14,7 +14,8 @@ resource r0 {
     }
     handlers {
         # Both timeouts must exceed the time that the cluster needs to detect and fence a lost node.
-        fence-peer "/usr/lib/drbd/crm-fence-peer.sh --fencing-attribute drbd-host --timeout 60 --dc-timeout 60";
+        # `hashell cluster health` checks them. With a token timeout of 30 s, as on EC2 and Azure, use 160.
+        fence-peer "/usr/lib/drbd/crm-fence-peer.sh --fencing-attribute drbd-host --timeout 90 --dc-timeout 90";
         after-resync-target "/usr/lib/drbd/crm-unfence-peer.sh";
     }
 

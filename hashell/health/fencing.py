@@ -3,16 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from math import ceil
 
-from hashell.client.timing_report import check_timing
+from hashell.client.fencing.duration import read_fencing_duration
+from hashell.client.host import Host
+from hashell.client.replication.checks import describe_unchecked, read_write_timeouts
+from hashell.client.timing_report import check_timing, read_node_timing
 from hashell.grammar.checks.fence_race import RACE, has_fence_race
 from hashell.grammar.editable_cib import Cib
 from hashell.health.context import Context
 from hashell.health.results import Check, State, conclude
+from hashell.model.diagnostics import HashellError
 from hashell.model.fencing_proofs import read_proofs
 from hashell.model.query.fencing import has_fence_device, has_watchdog_fencing
-from hashell.model.timing_checks import TimingSettings, read_settings
+from hashell.model.timing_checks import TimingSettings, UnsafeTiming, read_settings
 from hashell.model.values.dates import format_local_time
+from hashell.model.write_timeouts import Primary, check_write_timeout, find_primaries
 from hashell.status.dashboard.fencing_problems import nodes_with_failed_devices
 
 
@@ -48,10 +54,16 @@ def report_proofs(context: Context) -> Iterator[Check]:
         yield Check("drill", State.NOTE, message, "`cluster drill` tests it by rebooting the nodes")
 
 
-def check_timeouts(context: Context) -> list[Check]:
-    """Check the timeouts of watchdog fencing, sbd, tickets and DRBD, if the cluster uses any of them."""
+def check_timeouts(context: Context) -> Iterator[Check]:
+    """Check the timeouts of watchdog fencing, sbd, tickets and replication, if the cluster uses any of them."""
+    if context.is_live:
+        yield from _check_recovery_timeouts(context)
+        yield from _check_write_timeouts(context)
+
+
+def _check_recovery_timeouts(context: Context) -> list[Check]:
     settings = read_settings(context.query)
-    if not context.is_live or settings == TimingSettings():
+    if settings == TimingSettings():
         return []
     report = context.connection.run(check_timing(context.settings, settings))
     found = [Check("timeouts", State.PROBLEM, each.text(), each.remedy(), separator=": ") for each in report.hazards]
@@ -63,3 +75,39 @@ def check_timeouts(context: Context) -> list[Check]:
     return conclude(
         "timeouts", found, "the timeouts on this node let a lost node stop before its resources are recovered"
     )
+
+
+def _check_write_timeouts(context: Context) -> Iterator[Check]:
+    """Check, on each node that may run a replicated resource, that it would be fenced before it writes alone."""
+    duration = read_fencing_duration(context.query) if find_primaries(context.query) else None
+    if not duration:
+        return
+    fencing_time = duration.compute_total(context.connection.run(read_node_timing(context.settings)))
+    for node in context.working_set.nodes:
+        for primary in find_primaries(context.query, node.attrs):
+            if node.name in context.access and node.name in context.eligible.get(primary.top, ()):
+                yield from _check_primary(primary, node.name, context.access[node.name], fencing_time)
+
+
+def _check_primary(primary: Primary, node: str, host: Host | str, fencing_time: float) -> list[Check]:
+    """Check a resource's write timeouts on a node. `host` is the error message if the login has failed."""
+    subject = f"{primary.id} on {node}"
+
+    def report(state: State, warning: UnsafeTiming) -> Check:
+        return Check("timeouts", state, warning.text(), warning.remedy(), node, primary.id)
+
+    if isinstance(host, str):
+        return [report(State.UNKNOWN, describe_unchecked(subject, fencing_time, host))]
+    try:
+        timeouts = read_write_timeouts(host, primary)
+    except HashellError as error:
+        return [report(State.UNKNOWN, describe_unchecked(subject, fencing_time, error.diagnostics[0].text()))]
+    if timeouts is None:
+        return [report(State.NOTE, describe_unchecked(subject, fencing_time))]
+    found = [
+        report(State.NOTE if timeout.is_lossy else State.PROBLEM, warning)
+        for timeout in timeouts
+        if (warning := check_write_timeout(subject, timeout, fencing_time))
+    ]
+    message = f"{subject} is configured not to write alone within the {ceil(fencing_time)} s that fencing can take"
+    return found or [Check("timeouts", State.OK, message, node=node, resource=primary.id)]

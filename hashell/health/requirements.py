@@ -17,7 +17,7 @@ from hashell.model.fencing_lease_policy.agent_traits import ADDRESSES
 from hashell.model.query import CibQuery
 from hashell.model.query.agent import Agent
 from hashell.model.query.fencing import WATCHDOG_AGENT
-from hashell.model.timing_checks import DRBD_AGENT, DRBD_CONFIG
+from hashell.model.write_timeouts import DRBD_AGENT, DRBD_CONFIG
 from hashell.ra import bundled_agents
 from hashell.ra.fence_agents import candidate_paths
 from hashell.ra.systemd import unit_name

@@ -19,6 +19,8 @@ SBD_LAG = 4.0
 WATCHDOG_CHECK_SHARE = 0.5
 #: How much earlier than its holder the other booth sites may consider a ticket expired.
 BOOTH_SKEW = 1.0
+#: The time allowed for electing a DC, joining it, running the scheduler and finding a fence device.
+ELECTION_ALLOWANCE = 5.0
 
 #: The least rate of a lost node's clock, relative to a survivor's.
 CLOCK_RATE = 0.99
@@ -157,9 +159,12 @@ def compute_least_acquire_after(release: float, hold: float = 0.0) -> float:
     return BOOTH_SKEW + hold + release
 
 
-def compute_least_handler_timeout(ring: RingTiming, hold: float, fencing: float) -> float:
-    """Return the minimum safe timeout of DRBD's fence-peer handler: the time until an isolated primary is fenced."""
-    return ring.exclusion + hold + fencing
+def compute_fencing_time(ring: RingTiming, hold: float, attempt: float) -> float:
+    """Return the longest time from the isolation of a node to the end of the first attempt to fence it.
+
+    `attempt` is the sum of the fencing delays, the devices' timeouts and the wait for a watchdog.
+    """
+    return round(ring.detection + hold + ELECTION_ALLOWANCE + attempt, 3)
 
 
 def compute_report_delay(lease: float) -> float:

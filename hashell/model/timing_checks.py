@@ -1,4 +1,4 @@
-"""Checks that fencing, SBD, ticket and DRBD timeouts are safe together (docs/internals/timing.md)."""
+"""Checks that fencing, SBD and ticket timeouts are safe together (docs/internals/timing.md)."""
 
 from __future__ import annotations
 
@@ -13,18 +13,17 @@ from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.model.dropout_tolerance import read_hold_tolerance
 from hashell.model.options.self_fencing import parse_option
 from hashell.model.query import CibQuery
-from hashell.model.query.fencing import WATCHDOG_AGENT, FenceDevice, find_fence_devices, is_fencing_enabled
+from hashell.model.query.fencing import FenceDevice, find_fence_devices, is_fencing_enabled
 from hashell.model.release import HASHELL_MARKER
 from hashell.model.values.durations import milliseconds
 
 #: The fence agents that use sbd disks, and the parameter that names the disks.
 _SBD_AGENTS = (("fence_sbd", "devices"), ("external/sbd", "sbd_device"))
 _DEFAULT_OPERATION_TIMEOUT = 20.0
-DRBD_AGENT, DRBD_CONFIG = "ocf:linbit:drbd", "/etc/drbd.conf"
 
 
 class UnsafeTiming(Diagnostic):
-    """A warning that the configured timeouts could let a resource run on two nodes or make fencing fail."""
+    """A warning that the timeouts could let a resource run on two nodes, lose writes or make fencing fail."""
 
     code: ClassVar[str] = "H552"
     severity: ClassVar[Severity] = Severity.WARNING
@@ -46,17 +45,8 @@ class SbdDevice:
 
 
 @dataclass(frozen=True)
-class DrbdResource:
-    """A DRBD resource whose primary relies on a fence device."""
-
-    name: str
-    config: str  #: the path of DRBD's configuration file
-    fencing: float  #: seconds that the slowest fence device may take
-
-
-@dataclass(frozen=True)
 class TimingSettings:
-    """The watchdog, SBD, ticket and DRBD settings from a CIB that the timeout safety checks need.
+    """The watchdog, SBD and ticket settings from a CIB that the timeout safety checks need.
 
     If all fields have their defaults, there is nothing to check.
     """
@@ -66,8 +56,7 @@ class TimingSettings:
     pacemaker_dc: bool = False
     sbd_devices: tuple[SbdDevice, ...] = ()
     tickets: tuple[tuple[str, float], ...] = ()  #: each with the seconds needed to give up its resources
-    drbd: tuple[DrbdResource, ...] = ()
-    tolerance: float = 0.0  #: `dropout-tolerance`, if the DC may hold fencing and tickets or DRBD must allow for that
+    tolerance: float = 0.0  #: `dropout-tolerance`, if the DC may hold fencing and tickets must allow for that
 
 
 @dataclass(frozen=True)
@@ -88,21 +77,16 @@ class NodeTiming:
     sbd_watchdog: float | None = None  #: the timeout of a running sbd: 0 if it has disks, None if none runs
     disks: Mapping[str, tuple[SbdDisk, ...]] = field(default_factory=dict)  #: by fence device
     acquire_after: Mapping[str, float] = field(default_factory=dict)  #: by ticket that booth moves automatically
-    #: by DRBD resource that suspends writes: the seconds after which its fence-peer handler gives up
-    handler_timeouts: Mapping[str, float] = field(default_factory=dict)
 
 
 def read_settings(query: CibQuery) -> TimingSettings:
-    """Read the watchdog, SBD, ticket and DRBD settings for the timeout safety checks from a CIB."""
+    """Read the watchdog, SBD and ticket settings for the timeout safety checks from a CIB."""
     tickets = tuple(sorted(_measure_tickets(query).items()))
     if not is_fencing_enabled(query):
         return TimingSettings(tickets=tickets)
     devices, option = tuple(_find_sbd_devices(query)), query.options().get("stonith-watchdog-timeout", "")
-    tolerance = read_hold_tolerance(query)
-    drbd = tuple(_find_drbd_resources(query)) if tolerance else ()
-    settings = TimingSettings(
-        sbd_devices=devices, tickets=tickets, drbd=drbd, tolerance=tolerance if tickets or drbd else 0.0
-    )
+    tolerance = read_hold_tolerance(query) if tickets else 0.0
+    settings = TimingSettings(sbd_devices=devices, tickets=tickets, tolerance=tolerance)
     if not parse_option(option):
         return settings
     dc = query.option("dc-version")
@@ -129,17 +113,6 @@ def _find_sbd_devices(query: CibQuery) -> Iterator[SbdDevice]:
         if parameter and not device.stopped:
             disks = tuple(re.findall(r"[^;,\s]+", device.params.get(parameter, "")))
             yield SbdDevice(device.id, disks, *_read_device_timeout(query, device))
-
-
-def _find_drbd_resources(query: CibQuery) -> Iterator[DrbdResource]:
-    """Yield the DRBD resources, unless only watchdogs fence: a hold does not delay those."""
-    devices = [each for each in find_fence_devices(query) if not each.stopped and each.agent != WATCHDOG_AGENT]
-    for primitive in query.primitives() if devices else ():
-        if query.agent(primitive).spec == DRBD_AGENT:
-            fencing = max(_read_device_timeout(query, device)[0] for device in devices)
-            parameters = query.parameters(primitive)
-            for name in parameters.possible("drbd_resource"):
-                yield DrbdResource(name, parameters.get("drbdconf") or DRBD_CONFIG, fencing)
 
 
 def _measure_tickets(query: CibQuery) -> dict[str, float]:
@@ -182,8 +155,6 @@ def find_hazards(settings: TimingSettings, node: NodeTiming) -> list[UnsafeTimin
         for disk in node.disks.get(device.id, ()):
             found += _check_sbd_disk(device, disk, node.ring)
     hold = 0.0 if node.two_node else ring_timing.compute_fencing_hold(node.ring, settings.tolerance)
-    for resource in settings.drbd if hold else ():
-        found += _check_drbd_handler(resource, node, hold)
     for ticket, release in settings.tickets:
         least = ceil(ring_timing.compute_least_acquire_after(release, hold))
         if node.acquire_after.get(ticket, least) < least:
@@ -196,17 +167,6 @@ def find_hazards(settings: TimingSettings, node: NodeTiming) -> list[UnsafeTimin
             advice = f"set acquire-after to at least {least} in the booth configuration of all sites and arbitrators"
             found.append(UnsafeTiming(problem=problem, advice=advice))
     return found
-
-
-def _check_drbd_handler(resource: DrbdResource, node: NodeTiming, hold: float) -> Iterator[UnsafeTiming]:
-    least = ceil(round(ring_timing.compute_least_handler_timeout(node.ring, hold, resource.fencing), 3))
-    if (timeout := node.handler_timeouts.get(resource.name, least)) < least:
-        yield UnsafeTiming(
-            problem=f"an isolated primary of DRBD resource {resource.name} can resume writing after {timeout:g} s, but "
-            f"may be fenced only after {least} s (dropout-tolerance and the fence device's timeout), which loses "
-            "those writes",
-            advice=f"on each DRBD node, set --timeout and --dc-timeout of the fence-peer handler to at least {least}",
-        )
 
 
 def _check_watchdog(settings: TimingSettings, node: NodeTiming) -> Iterator[UnsafeTiming]:

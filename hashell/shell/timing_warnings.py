@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 
+from hashell.client.replication.checks import check_local_primaries
 from hashell.client.sources import LiveSource
 from hashell.client.timing_report import TimingReport, check_dlm_token, check_timing
 from hashell.model.diagnostics import HashellError
@@ -25,10 +26,14 @@ def check_cluster_timing(session: Session) -> TimingReport | None:
 
 
 def warn_of_unsafe_timing(session: Session) -> None:
-    """Warn if fencing, ticket or token timeouts are unsuitable after a change to corosync.conf or the SBD settings."""
+    """Warn if fencing, ticket, write or token timeouts are unsuitable after a change to corosync.conf or to SBD."""
     with suppress(HashellError):  # a voter has no CIB
         if report := check_cluster_timing(session):
             session.tell(*report.hazards, *report.mismatches)
         source = session.cluster().source
-        if isinstance(source, LiveSource) and uses_dlm(CibQuery(session.cib().root)):
+        if not isinstance(source, LiveSource):
+            return
+        query = CibQuery(session.cib().root)
+        session.tell(*check_local_primaries(session.connection, source.settings, query))
+        if uses_dlm(query):
             session.tell(*session.run(check_dlm_token(source.settings)))

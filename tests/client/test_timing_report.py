@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.client import timing_report
-from hashell.client.timing_report import check_dlm_token, check_timing, parse_acquire_after, parse_handler_timeouts
+from hashell.client.timing_report import check_dlm_token, check_timing, parse_acquire_after
 from hashell.model.ring_timing import CONSENSUS_KEY, TOKEN_KEY
-from hashell.model.timing_checks import DrbdResource, SbdDevice, TimingSettings
+from hashell.model.timing_checks import SbdDevice, TimingSettings
 from hashell.stack.watchdog import sbd
 from hashell.stack.wire.corosync.cmap import CmapType
 from tests.stack.wire.fakering import FakeRing
@@ -22,38 +21,6 @@ ticket="own"
     acquire-after="1500ms"
 ticket = "manual"
     mode = MANUAL
-"""
-DRBD = """# /etc/drbd.conf
-common {
-    net {
-        fencing          resource-and-stonith;
-    }
-    handlers {
-        fence-peer       /usr/lib/drbd/crm-fence-peer.9.sh;
-    }
-}
-
-# resource inherits on node1: not ignored, not stacked
-resource inherits {
-}
-
-resource own {
-    handlers {
-        fence-peer       "/usr/lib/drbd/crm-fence-peer.sh -d 200 --timeout=100 --flock-timeout 5";
-    }
-}
-
-resource unsuspended {
-    disk {
-        fencing          resource-only;
-    }
-}
-
-resource custom {
-    handlers {
-        fence-peer       /usr/local/bin/other;
-    }
-}
 """
 
 
@@ -82,26 +49,6 @@ async def test_the_disk_header_is_checked_against_the_running_ring(tmp_path, mon
     assert len(report.hazards) == hazards
     assert len(report.unreadable) == 1 and "/dev/gone" in report.unreadable[0]
     assert len((await check_timing(ring.settings, settings)).unreadable) == 2
-
-
-def test_drbd_handler_gives_up_after_its_shorter_timeout():
-    assert parse_handler_timeouts(DRBD) == {"inherits": 20, "own": 100}
-
-
-@pytest.mark.parametrize(("dump", "hazards", "unreadable"), [(None, 0, 0), ("", 0, 1), (DRBD, 1, 0)])
-async def test_drbd_handlers_are_read_where_drbd_is_installed(tmp_path, monkeypatch, dump, hazards, unreadable):
-    monkeypatch.setattr(timing_report, "DRBDADM_PATH", str(tmp_path))
-    if dump is not None:
-        (tmp_path / "drbdadm").write_text(f"#!/bin/sh\nprintf %s '{dump}'\n")
-        (tmp_path / "drbdadm").chmod(0o755)
-    resources = tuple(DrbdResource(name, "/etc/drbd.conf", 60) for name in ("inherits", "own"))
-    ring = FakeRing()
-    await ring.start()
-    try:
-        report = await check_timing(ring.settings, TimingSettings(drbd=resources, tolerance=6))
-    finally:
-        await ring.close()
-    assert (len(report.hazards), len(report.unreadable)) == (hazards, unreadable)
 
 
 @pytest.mark.parametrize(("token", "mode", "warnings"), [(300, "file", 1), (3000, "file", 0), (3000, "auto", 1)])

@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 import re
-from importlib.resources import files
 
 import pytest
 
-from hashell.client.timing_report import parse_handler_timeouts
 from hashell.model import ring_timing
 from hashell.model.query import CibQuery
 from hashell.model.ring_timing import RingTiming
@@ -20,7 +18,6 @@ SHOP = (
     "primitive a ocf:pacemaker:Dummy op stop timeout=100s\nprimitive b ocf:pacemaker:Dummy\ngroup shop a b\n"
     "rsc_ticket c T: shop loss-policy={}\n"
 )
-DRBD = "primitive f stonith:fence_ipmilan {}\nprimitive d ocf:linbit:drbd params drbd_resource=r0\n"
 WITHOUT_HOLD = [
     ("property dropout-tolerance=0", {}),
     ("property no-quorum-policy=ignore", {}),
@@ -107,35 +104,12 @@ def test_a_ticket_moves_only_after_its_resources_can_have_stopped(policy, least)
 
 @pytest.mark.parametrize(("text", "node"), WITHOUT_HOLD)
 def test_timeouts_need_not_cover_a_hold_that_cannot_occur(text, node):
-    timeouts = {"acquire_after": {"T": 121}, "handler_timeouts": {"r0": 20}}
-    assert len(check(SHOP.format("stop") + DRBD.format(""), **timeouts)) == 2
-    assert not check(SHOP.format("stop") + DRBD.format("") + text, **timeouts, **node)
+    timeouts = {"acquire_after": {"T": 121}}
+    assert len(check(SHOP.format("stop"), **timeouts)) == 1
+    assert not check(SHOP.format("stop") + text, **timeouts, **node)
 
 
-@pytest.mark.parametrize(
-    ("text", "least"),
-    [
-        (DRBD.format(""), 66),
-        (DRBD.format("") + "property dropout-tolerance=1min", 120),
-        (DRBD.format("params pcmk_reboot_timeout=20"), 26),
-    ],
-)
-def test_drbd_handler_must_outlast_the_hold_and_the_fencing(text, least):
-    (hazard,) = check(text, handler_timeouts={"r0": least - 1})
-    assert read_advised(hazard) == least
-    assert not check(text, handler_timeouts={"r0": least})
-    assert not check(text, handler_timeouts={"other": 1})
-
-
-@pytest.mark.parametrize("text", [SHOP.format("stop"), DRBD.format("")])
-def test_changed_tolerance_changes_the_settings_that_commit_compares(text):
+def test_changed_tolerance_changes_the_settings_that_commit_compares():
+    text = SHOP.format("stop")
     before, after = (configured(f"{text}property dropout-tolerance={value}\n") for value in ("6s", "30s"))
     assert read_settings(CibQuery(before.root)) != read_settings(CibQuery(after.root))
-
-
-def test_drbd_recipe_needs_longer_timeouts_only_with_a_hold():
-    timeouts = parse_handler_timeouts((files("hashell") / "examples/drbd-r0.res").read_text())
-    assert timeouts.keys() == {"r0"}
-    assert not check(DRBD.format(""), two_node=True, handler_timeouts=timeouts)
-    (hazard,) = check(DRBD.format(""), handler_timeouts=timeouts)
-    assert read_advised(hazard) <= 70  # the value that the recipe gives for a third vote

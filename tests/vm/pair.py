@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
@@ -115,6 +116,21 @@ class Pair(Guests):
         """Return the output of `cluster health` on a node if the command fails, or else ""."""
         report = self.run("hashell cluster health 2>&1 && echo healthy || echo exit status $?", node)
         return "" if report.endswith("\nhealthy\n") else report
+
+    def check_timeouts(self, node: str) -> dict[str, str]:
+        """Run `cluster health` on a node, and return the state of the `timeouts` check for each node."""
+        report = json.loads(self.run("hashell --output-as=json cluster health --no-devices --no-agents || true", node))
+        return {check["node"]: check["state"] for check in report["checks"] if check["id"] == "timeouts"}
+
+    def set_handler_timeouts(self, seconds: int, node: str) -> None:
+        """Set both timeouts of DRBD's fence-peer handler on a node."""
+        self.run(f"sed -i -E '/fence-peer /s/timeout [0-9]+/timeout {seconds}/g' /etc/drbd.d/r0.res; sync", node)
+
+    def slow_down_fencing(self, seconds: int) -> None:
+        """Make the fence device take this long to switch a node off."""
+        for node in NODES:
+            self.run(f"sed -i 's/on|off) /&sleep {seconds};/' /usr/sbin/fence_vmlab", node)
+            assert self.succeeds("grep -q sleep /usr/sbin/fence_vmlab", node)
 
     def list_fenced(self) -> list[str]:
         """Return the target of every request that has reached the power switch."""

@@ -11,6 +11,8 @@ from tests.vm.trial import Trial, open_trial
 from tests.vm.workloads import DRBD, GFS2, NFS
 
 ROUNDS = int(os.environ.get("HASHELL_ROUNDS", "1"))
+#: The recipe's timeouts of the fence-peer handler for a token timeout of 30 s, and those of release 1.3.0.
+CLOUD_HANDLER_TIMEOUT, FORMER_HANDLER_TIMEOUT = 160, 60
 COMMON = (Trial.switch_over, Trial.lose_power, Trial.rejoin, Trial.partition, Trial.rejoin, Trial.restart_all)
 CASES = {
     "drbd": (DRBD, (Trial.cut_replication, *COMMON)),
@@ -49,6 +51,29 @@ def test_recipe_survives_faults(clusters, record_property, case):
 def test_drbd_fails_over_after_power_loss(clusters):
     with open_trial(clusters.create_pair(DRBD)) as trial:
         trial.apply(Trial.lose_power)
+
+
+@pytest.mark.timeout(2400)
+def test_isolated_drbd_primary_loses_no_write_with_cloud_timing(clusters, record_property):
+    pair = clusters.create_pair(DRBD)
+    pair.slow_down_fencing(20)
+    pair.run("hashell resource param power set pcmk_delay_base 10s")  # as in the fencing recipe
+    assert pair.check_timeouts("node1") == {"node1": "ok", "node2": "ok"}
+
+    pair.run("hashell corosync set totem.token 30000")
+    pair.run("hashell corosync set totem.token_retransmits_before_loss_const 10")
+    assert "--dc-timeout" in pair.run("hashell corosync push; hashell corosync reload 2>&1")
+    pair.set_handler_timeouts(CLOUD_HANDLER_TIMEOUT, "node1")
+    pair.set_handler_timeouts(FORMER_HANDLER_TIMEOUT, "node2")
+    assert pair.check_timeouts("node1") == {"node1": "ok", "node2": "problem"}
+    pair.set_handler_timeouts(CLOUD_HANDLER_TIMEOUT, "node2")
+    alarms = pair.find_health_alarms("node1")
+
+    with open_trial(pair) as trial:
+        pause = trial.apply(Trial.partition)
+    writes = sum(attempt.acknowledged for attempt in trial.client.history)
+    record_property("failover", f"drbd-cloud-partition: {writes} writes kept, writes paused for {pause:.0f} s")
+    assert not alarms, f"`cluster health` failed on a healthy cluster:\n{alarms}"
 
 
 @pytest.mark.timeout(2400)

@@ -1,0 +1,1 @@
+"""Reads and checks the timeouts after which a primary writes without its replica."""

@@ -1,0 +1,82 @@
+"""Compares the write timeouts on a host with the time that the cluster needs to fence a node."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from math import ceil
+
+from hashell.client.connection import Connection
+from hashell.client.fencing.duration import read_fencing_duration
+from hashell.client.host import Host
+from hashell.client.replication import drbd, mariadb, postgresql
+from hashell.client.timing_report import read_node_timing
+from hashell.model.diagnostics import HashellError
+from hashell.model.query import CibQuery
+from hashell.model.timing_checks import UnsafeTiming
+from hashell.model.write_timeouts import (
+    DRBD_AGENT,
+    PGSQL_AGENT,
+    Primary,
+    WriteTimeout,
+    check_write_timeout,
+    find_primaries,
+)
+from hashell.settings import NodeSettings
+
+_HOST_TIMEOUT = 10.0
+
+
+def read_write_timeouts(host: Host, primary: Primary) -> list[WriteTimeout] | None:
+    """Return a resource's write timeouts on a host, or None if a container or a custom handler hides them.
+
+    Raises HashellError if a setting cannot be read.
+    """
+    if primary.is_bundled:
+        return None
+    if primary.agent == DRBD_AGENT:
+        return drbd.read_timeouts(host, primary.params)
+    if primary.agent == PGSQL_AGENT:
+        return postgresql.read_timeouts(host, primary.params)
+    return mariadb.read_timeouts(host, primary.params)
+
+
+def describe_unchecked(subject: str, fencing_time: float, cause: str = "") -> UnsafeTiming:
+    """Return the warning for write timeouts that could not be read, or without a `cause`, that are hidden."""
+    cause = cause or "it is set in a container, or by another handler than crm-fence-peer"
+    return UnsafeTiming(
+        problem=f"the write timeout of {subject} was not checked: {cause}",
+        advice=f"make sure that an isolated primary waits at least {ceil(fencing_time)} s before it writes alone",
+    )
+
+
+def check_local_primaries(
+    connection: Connection, node: NodeSettings, query: CibQuery, base: CibQuery | None = None
+) -> Iterator[UnsafeTiming]:
+    """Yield a warning for each write timeout on this node that is too short or could not be checked.
+
+    With `base`, the CIB before a change, a resource is skipped unless it or the time to fence has changed.
+    """
+    primaries = find_primaries(query)
+    duration = read_fencing_duration(query)
+    if base and duration == read_fencing_duration(base):
+        unchanged = find_primaries(base)
+        primaries = [primary for primary in primaries if primary not in unchanged]
+    if not primaries or not duration:
+        return
+    try:
+        fencing_time = duration.compute_total(connection.run(read_node_timing(node)))
+    except HashellError as error:
+        problem = f"the write timeouts were not checked: {error.diagnostics[0].text()}"
+        yield UnsafeTiming(problem=problem, advice="`cluster health` checks them")
+        return
+    host = Host(node.name or "this node", node, local=True, seconds=_HOST_TIMEOUT)
+    for primary in primaries:
+        try:
+            timeouts = read_write_timeouts(host, primary)
+        except HashellError as error:
+            yield describe_unchecked(primary.id, fencing_time, error.diagnostics[0].text())
+            continue
+        if timeouts is None:
+            yield describe_unchecked(primary.id, fencing_time)
+        else:
+            yield from filter(None, (check_write_timeout(primary.id, each, fencing_time) for each in timeouts))

@@ -1,0 +1,63 @@
+"""Reads how long an isolated DRBD primary suspends its writes."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from shlex import quote
+from textwrap import shorten
+
+from hashell.client.diagnostics import failed
+from hashell.client.host import Host
+from hashell.model.write_timeouts import DRBD_CONFIG, WriteTimeout
+
+#: The timeout options of crm-fence-peer.sh and crm-fence-peer.9.sh, with their defaults in seconds.
+_HANDLER_OPTIONS = (("-t", "--timeout", "90"), ("-d", "--dc-timeout", "20"))
+_ADVICE = (
+    "set --timeout and --dc-timeout of crm-fence-peer to at least {least}, and keep the promote timeout above that"
+)
+
+
+def read_timeouts(host: Host, params: Mapping[str, str]) -> list[WriteTimeout] | None:
+    """Return the write timeouts of a DRBD resource on a host, or None for an unknown handler. Raises HashellError."""
+    config = params.get("drbdconf") or DRBD_CONFIG
+    # Without --dry-run, drbdadm prints nothing while the address of any resource is down.
+    result = host.run(f"PATH=$PATH:/usr/sbin:/sbin:/usr/local/sbin drbdadm --dry-run -c {quote(config)} dump")
+    if result.returncode:
+        cause = shorten(result.stderr.decode(errors="replace"), 120, placeholder=" …") or "drbdadm failed"
+        raise failed(f"cannot read {config}: {cause}", reason="cannot-read")
+    return parse_timeouts(result.stdout.decode(errors="replace"), params.get("drbd_resource", ""))
+
+
+def parse_timeouts(dump: str, resource: str) -> list[WriteTimeout] | None:
+    """Return a resource's write timeouts from `drbdadm dump`, or None for an unknown handler. Raises HashellError."""
+    common, *parts = re.split(r'^resource\s+"?([^\s"]+)"?\s*\{', dump, flags=re.M)
+    own = dict(zip(parts[::2], parts[1::2])).get(resource)
+    if own is None:
+        raise failed(f"DRBD's configuration has no resource '{resource}'", reason="cannot-read")
+
+    def read(option: str, default: str) -> str:
+        found = re.search(rf"^\s*{option}\s+(.*);", own + common, re.M)
+        return found[1] if found else default
+
+    if read("quorum", "off") not in ("off", "1"):  # DRBD 9 then refuses the writes of an isolated node
+        return []
+    is_lossy = read("protocol", "C").upper() == "A"
+    policy = read("fencing", "dont-care")
+    if policy != "resource-and-stonith":
+        advice = f"use DRBD's policy resource-and-stonith, {_ADVICE}"
+        return [WriteTimeout(f"DRBD's fencing policy is {policy}", 0, advice, is_lossy=is_lossy)]
+    handler = re.sub(r"[\"'\\]", "", read("fence-peer", ""))
+    call = re.search(r"\bcrm-fence-peer(?:\.9)?\.sh\b([^;&|]*)", handler)
+    if not call:
+        return None
+    seconds = min(_parse_option(call[1], *option) for option in _HANDLER_OPTIONS)
+    return [WriteTimeout(f"the fence-peer handler of {resource}", seconds, _ADVICE, is_lossy=is_lossy)]
+
+
+def _parse_option(arguments: str, short: str, long: str, default: str) -> int:
+    values = re.findall(rf"\s(?:{short}\s+|{long}\s+|{long}=)(\S+)", arguments)
+    value = values[-1] if values else default
+    if not re.fullmatch("0|[1-9][0-9]{0,17}", value):  # the handler knows no units, and reads 060 as octal
+        raise failed(f"{long} of crm-fence-peer is '{value}', not a plain number of seconds", reason="cannot-read")
+    return int(value)

@@ -1,0 +1,102 @@
+"""Reads how long a PostgreSQL primary keeps the connection to a lost standby.
+
+The pgsql agent turns synchronous replication off as soon as that connection is gone. The files are parsed here, because
+`postgres -C` would run a program that an uncommitted configuration names.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from math import inf
+from pathlib import Path
+from shlex import quote
+
+from hashell.client.diagnostics import failed
+from hashell.client.host import Host, last_line
+from hashell.model.write_timeouts import WriteTimeout
+
+_DEFAULT_PGDATA = "/var/lib/pgsql/data"
+_MAX_INCLUDE_DEPTH = 10
+_LINE = re.compile(r"\s*+(?:([\w.]++)\s*+=?+\s*+(?:'((?:[^'\\]|\\.|'')*+)'|([^\s#']++)))?\s*(?:#.*)?")
+_ARGUMENT = re.compile(r"""(?:-c\s*|--)["']?([\w-]+)=[\\"']*([^\s\\"']+)""")
+_UNITS = {"us": 1e-6, "ms": 1e-3, "s": 1, "min": 60, "h": 3600, "d": 86400}
+#: The defaults of Linux, which apply where PostgreSQL's setting is 0.
+_KEEPALIVE_IDLE, _KEEPALIVE_INTERVAL, _KEEPALIVE_COUNT = 7200, 75, 9
+
+
+def read_timeouts(host: Host, params: Mapping[str, str]) -> list[WriteTimeout]:
+    """Return the write timeouts of a resource of the pgsql agent on a host. Raises HashellError."""
+    settings = _read_settings(host, params)
+    sender = _parse_seconds(settings, "wal_sender_timeout", "ms", default="60s") or inf
+    # An idle standby reports at this interval, or when the primary asks after half of its timeout.
+    interval = _parse_seconds(settings, "wal_receiver_status_interval", "s", default="10s")
+    heartbeat = interval or sender / 2
+    idle = _parse_seconds(settings, "tcp_keepalives_idle", "s") or _KEEPALIVE_IDLE
+    pause = _parse_seconds(settings, "tcp_keepalives_interval", "s") or _KEEPALIVE_INTERVAL
+    count = _parse_seconds(settings, "tcp_keepalives_count", "s") or _KEEPALIVE_COUNT
+    user = _parse_seconds(settings, "tcp_user_timeout", "ms")
+    then = "reload PostgreSQL" if interval else "enable wal_receiver_status_interval"
+
+    def describe(name: str, seconds: float, heartbeat: float) -> WriteTimeout:
+        return WriteTimeout(name, seconds, f"set {name} to at least {{least}}s, and {then}", heartbeat)
+
+    found = [describe("wal_sender_timeout", sender, heartbeat)] if sender < inf else []
+    if user:
+        found.append(describe("tcp_user_timeout", user, min(heartbeat, idle)))
+    else:
+        found.append(describe("tcp_keepalives_idle", idle + pause * count, min(heartbeat, idle)))
+    return found
+
+
+def _read_settings(host: Host, params: Mapping[str, str]) -> dict[str, str]:
+    """Return the server's settings from its files, its command line and the standby's connection options."""
+    pgdata = Path(params.get("pgdata") or _DEFAULT_PGDATA)
+    options = " ".join(params.get(name, "") for name in ("ctl_opt", "start_opt", "primary_conninfo_opt"))
+    arguments = {name.lower().replace("-", "_"): value for name, value in _ARGUMENT.findall(options)}
+    config = arguments.get("config_file") or params.get("config") or "postgresql.conf"
+    settings = dict(_read_file(host, pgdata / config))
+    data_directory = pgdata / (settings | arguments).get("data_directory", "")
+    settings.update(_read_file(host, data_directory / "postgresql.auto.conf", is_optional=True))
+    return settings | arguments
+
+
+def _read_file(host: Host, path: Path, depth: int = 0, *, is_optional: bool = False) -> Iterator[tuple[str, str]]:
+    """Yield the names and values in a configuration file and in the files that it includes, in order."""
+    if depth > _MAX_INCLUDE_DEPTH:
+        raise failed(f"cannot read {path}: the includes are nested too deeply", reason="cannot-read")
+    for number, line in enumerate(_read_lines(host, "head -c 16M", path, is_optional=is_optional), 1):
+        match = _LINE.fullmatch(line)
+        if not match:
+            raise failed(f"cannot read {path}: syntax error in line {number}", reason="cannot-read")
+        if not match[1]:
+            continue
+        name = match[1].lower()
+        value = match[3] or re.sub(r"['\\](.)", r"\1", match[2])
+        if name == "include_dir":
+            for entry in _read_lines(host, "ls -Lp", path.parent / value):
+                if entry.endswith(".conf"):
+                    yield from _read_file(host, path.parent / value / entry, depth + 1)
+        elif name in ("include", "include_if_exists"):
+            yield from _read_file(host, path.parent / value, depth + 1, is_optional=name != "include")
+        else:
+            yield name, value
+
+
+def _read_lines(host: Host, command: str, path: Path, *, is_optional: bool = False) -> list[str]:
+    """Return the output of a command for a path. An optional path may be missing, but not unreadable."""
+    result = host.run(f"LC_ALL=C {command} -- {quote(str(path))}")
+    cause = last_line(result.stderr).rpartition(": ")[2]
+    if result.returncode and not (is_optional and cause == "No such file or directory"):
+        raise failed(f"cannot read {path}: {cause}", reason="cannot-read")
+    return result.stdout.decode(errors="replace").split("\n")
+
+
+def _parse_seconds(settings: Mapping[str, str], name: str, unit: str, default: str = "0") -> float:
+    """Return a setting in seconds. `unit` applies to a plain number."""
+    value = settings.get(name, default)
+    # PostgreSQL reads a number with a leading zero as octal.
+    match = re.fullmatch(rf"\+?((?:0|[1-9][0-9]{{0,17}})(?:\.[0-9]*)?)\s*({'|'.join(_UNITS)})?", value.strip())
+    if not match:
+        raise failed(f"{name} is '{value}', not a duration such as 100s", reason="cannot-read")
+    return round(float(match[1]) * _UNITS[match[2] or unit], 3)

@@ -1,0 +1,178 @@
+"""Health, `commit` and `corosync reload` report a primary that could write alone before it is fenced."""
+
+from __future__ import annotations
+
+import os
+import re
+from pathlib import Path
+from unittest.mock import AsyncMock, Mock
+
+import pytest
+
+from hashell.authoring.workspace import Workspace
+from hashell.client import timing_report
+from hashell.client.host import Host
+from hashell.client.sources import LiveSource
+from hashell.health.fencing import check_timeouts
+from hashell.health.results import State
+from hashell.model.diagnostics import HashellError
+from hashell.model.ring_timing import CONSENSUS_KEY, TOKEN_KEY, TWO_NODE_KEY
+from hashell.shell.timing_warnings import warn_of_unsafe_timing
+
+REPO = Path(__file__).parents[2]
+FENCING = (REPO / "examples/fencing-redfish.crm").read_text()
+RESOURCE_FILE = (REPO / "examples/drbd-r0.res").read_text()
+CLONE = "\nclone copies data meta promotable=true\nlocation pair copies -inf: node3\n"
+DRBD = f"primitive data ocf:linbit:drbd params drbd_resource=r0{CLONE}"
+PGSQL = f"primitive data ocf:heartbeat:pgsql params rep_mode=sync pgdata=PGDATA{CLONE}"
+MARIADB = f"primitive data ocf:heartbeat:mariadb params node_list=node1{CLONE}"
+LAYOUTS = {"pair": {TWO_NODE_KEY: 1}, "three": {}, "device": {"quorum.device.model": "net"}}
+
+
+class Cluster:
+    """A CIB file that passes for a live cluster, with stand-ins for the ring and for the programs on its hosts."""
+
+    def __init__(self, settle, directory, monkeypatch):
+        self._settle, self._directory, self._monkeypatch = settle, directory, monkeypatch
+        monkeypatch.setenv("PATH", str(directory), prepend=os.pathsep)
+        self.set_ring(3650, "pair")
+
+    def load(self, configuration):
+        self.context = self._settle(configuration.replace("PGDATA", str(self._directory)), FENCING)
+        self.context.is_live = True
+        self.context.access = {f"node{i}": Host(f"node{i}", self.context.settings, local=True) for i in (1, 2, 3)}
+
+    def set_ring(self, token, layout):
+        values = {TOKEN_KEY: token, CONSENSUS_KEY: token * 12 // 10, **LAYOUTS[layout]}
+        self._monkeypatch.setattr(timing_report, "_read_cmap", AsyncMock(return_value=values))
+
+    def install(self, program, output, status=0):
+        (self._directory / program).write_text(f"#!/bin/sh\ncat <<'END'\n{output}\nEND\nexit {status}\n")
+        (self._directory / program).chmod(0o755)
+
+    def set_timeouts(self, seconds):
+        self.install("drbdadm", re.sub(r"(--timeout|--dc-timeout) \d+", rf"\1 {seconds}", RESOURCE_FILE))
+        self.install("my_print_defaults", f"--read_only\n--loose-rpl-semi-sync-master-timeout={seconds}000")
+        (self._directory / "postgresql.conf").write_text(f"wal_sender_timeout = {seconds}s\n")
+
+    def check(self):
+        return {check.state for check in check_timeouts(self.context)}
+
+    def commit(self, configuration):
+        """Load a configuration, and return the codes of the warnings that its commit gives."""
+        base = self.context.cib
+        self.load(configuration)
+        workspace = Mock(_base=base, config=Mock(root=self.context.cib), _connection=self.context.connection)
+        Workspace.warn_of_unsafe_timing(workspace, Mock(source=LiveSource(self.context.settings)))
+        return [warning.code for call in workspace._dialogue.tell.call_args_list for warning in call.args]
+
+    def reload(self):
+        """Return the codes of the warnings that follow a reload of corosync.conf."""
+        connection = self.context.connection
+        session = Mock(connection=connection, run=connection.run, cib=connection.cib)
+        session.cluster().source = LiveSource(self.context.settings)
+        warn_of_unsafe_timing(session)
+        return [warning.code for call in session.tell.call_args_list for warning in call.args]
+
+
+@pytest.fixture
+def cluster(settle, tmp_path, monkeypatch):
+    return Cluster(settle, tmp_path, monkeypatch)
+
+
+@pytest.mark.parametrize(("resource", "state"), [(DRBD, State.PROBLEM), (PGSQL, State.PROBLEM), (MARIADB, State.NOTE)])
+@pytest.mark.parametrize("layout", LAYOUTS)
+def test_short_timeout_is_reported_with_the_least_safe_value(cluster, resource, state, layout):
+    cluster.load(resource)
+    for token in (300, 3650, 30000):
+        cluster.set_ring(token, layout)
+        cluster.set_timeouts(60)
+        checks = list(check_timeouts(cluster.context))
+        assert [(check.node, check.state) for check in checks] == [("node1", state), ("node2", state)]
+        least = int(re.search(r"\d+", checks[0].advice)[0].removesuffix("000"))
+        cluster.set_timeouts(least - 1)
+        assert cluster.check() == {state}
+        cluster.set_timeouts(least)
+        assert cluster.check() == {State.OK}
+
+
+@pytest.mark.parametrize(("resource", "page"), [(DRBD, "drbd.md"), (PGSQL, "postgresql-replicated.md")])
+def test_values_in_the_recipes_pass(cluster, resource, page):
+    text = (REPO / "docs/recipes" / page).read_text()
+    rows = re.findall(r"^\| \D*(\d+), as .* \| (\d+)s? \| (\d+)s? \|$", text, re.M)
+    assert len(rows) == 3
+    assert set(re.findall(r"(?:--timeout|--dc-timeout|wal_sender_timeout =) (\d+)", text)) == {rows[0][1]}
+    cluster.load(resource)
+    for token, usual, with_device in [*rows, (300, *rows[0][1:])]:
+        for layout in LAYOUTS:
+            cluster.set_ring(int(token), layout)
+            cluster.set_timeouts(with_device if layout == "device" else usual)
+            assert cluster.check() == {State.OK}, (token, layout)
+
+
+@pytest.mark.parametrize("resource", [DRBD, PGSQL, MARIADB])
+def test_unreadable_setting_is_unknown(cluster, resource):
+    cluster.load(resource)
+    cluster.install("drbdadm", "", status=10)
+    cluster.install("my_print_defaults", "", status=2)
+    assert cluster.check() == {State.UNKNOWN}
+    assert cluster.reload() == ["H552"]
+
+
+def test_unreachable_node_is_unknown(cluster):
+    cluster.load(DRBD)
+    cluster.set_timeouts(90)
+    cluster.context.access["node2"] = "no route to host"
+    assert [check.state for check in check_timeouts(cluster.context)] == [State.OK, State.UNKNOWN]
+
+
+def test_unreadable_token_leaves_the_check_incomplete(cluster):
+    cluster.load(DRBD)
+    cluster.set_timeouts(90)
+    cluster.set_ring(0, "pair")
+    with pytest.raises(HashellError):
+        cluster.check()
+    assert cluster.reload() == ["H552"]
+
+
+@pytest.mark.parametrize(
+    ("dump", "state"),
+    [
+        (RESOURCE_FILE.replace("crm-fence-peer.sh", "custom"), State.NOTE),
+        ("resource r0 {\n}", State.PROBLEM),
+        ("resource r0 {\n net {\n protocol A;\n }\n}", State.NOTE),
+    ],
+    ids=["custom handler", "no fencing policy", "asynchronous"],
+)
+def test_drbd_without_the_usual_handler_is_not_ok(cluster, dump, state):
+    cluster.load(DRBD)
+    cluster.install("drbdadm", dump)
+    assert cluster.check() == {state}
+
+
+@pytest.mark.parametrize(
+    "resource", [PGSQL.replace("=sync", "=async"), DRBD.replace("meta", "meta target-role=Stopped")]
+)
+def test_asynchronous_or_disabled_resource_is_not_checked(cluster, resource):
+    cluster.load(resource)
+    assert not cluster.check()
+
+
+@pytest.mark.parametrize("resource", [DRBD, PGSQL])
+def test_commit_warns_when_it_adds_a_primary_or_slows_fencing(cluster, resource):
+    cluster.load("")
+    cluster.set_timeouts(60)
+    assert cluster.commit(resource) == ["H552"]
+    assert not cluster.commit("primitive other Dummy")
+    cluster.set_timeouts(100)
+    assert not cluster.commit("primitive spare stonith:fence_x params pcmk_reboot_timeout=1")
+    assert cluster.commit("primitive spare stonith:fence_x params pcmk_reboot_timeout=30") == ["H552"]
+
+
+@pytest.mark.parametrize("resource", [DRBD, PGSQL])
+def test_reload_warns_of_a_longer_token(cluster, resource):
+    cluster.load(resource)
+    cluster.set_timeouts(100)
+    assert not cluster.reload()
+    cluster.set_ring(30000, "pair")
+    assert cluster.reload() == ["H552"]

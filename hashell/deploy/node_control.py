@@ -14,7 +14,7 @@ from contextlib import closing, suppress
 from hashell.client.cluster import Cluster
 from hashell.client.diagnostics import NO_CLUSTER_HINT, CommandFailed, Progress, failed
 from hashell.client.factory import open_cluster
-from hashell.client.host import Host, last_line
+from hashell.client.host import Host, last_line, map_hosts
 from hashell.client.loop_thread import LoopThread
 from hashell.client.sources import LiveSource, is_running
 from hashell.client.transient_attributes import set_transient_together
@@ -42,6 +42,11 @@ _PROGRESS_SECONDS = 5.0
 #: What `start` and `stop` print when there is nothing to do. Other nodes look for these texts, so keep them.
 _UNCHANGED = {"start": "the cluster runs already on this machine", "stop": "no cluster runs on this machine"}
 STANDBY_HINT = "a node that has not stopped may be in standby, which `node online NODE` ends"
+#: Prints why `cluster stop` would fail on a host, if it would.
+_STOP_OBSTACLE = (
+    "if pid=$(pgrep -ox hashelld); then kill -0 $pid 2>/dev/null || echo only root may stop it; "
+    "elif pgrep -x pacemakerd >/dev/null; then echo it runs Pacemaker; fi"
+)
 _DONE = {"start": "the cluster is started", "stop": "the cluster is stopped", "restart": "the cluster is restarted"}
 
 
@@ -53,6 +58,21 @@ def is_cluster_running(settings: NodeSettings) -> bool:
 def has_daemons(host: Host) -> bool:
     """Return whether a node is running or starting on a host, under either stack. Raises HashellError."""
     return host.run("pgrep -x 'hashelld|corosync|pacemakerd'").returncode != 1  # any failure counts as yes
+
+
+def find_stop_obstacles(hosts: Sequence[Host]) -> dict[str, str]:
+    """Return the hosts on which this user could not stop a node, by name, each with the reason."""
+
+    def ask(host: Host) -> str:
+        try:
+            if not host.local:
+                run_hashell_on(host, "--version", host.seconds)
+            obstacle = last_line(host.run(_STOP_OBSTACLE).stdout, "")
+        except HashellError as error:
+            return error.diagnostics[0].text()
+        return f"{host.name}: {obstacle}" if obstacle else ""
+
+    return {host.name: obstacle for host, obstacle in zip(hosts, map_hosts(hosts, ask)) if obstacle}
 
 
 def control_nodes(

@@ -5,6 +5,7 @@ from __future__ import annotations
 import shlex
 import time
 from collections.abc import Sequence
+from contextlib import ExitStack
 from functools import partial
 
 from hashell.client.diagnostics import failed
@@ -24,7 +25,11 @@ from hashell.deploy.sbd import host_operations as sbdmachine
 from hashell.deploy.sbd import rollout
 from hashell.deploy.sbd.host_operations import sbd_delay
 from hashell.deploy.setup_plan import Plan, Step, execute_plan
+from hashell.grammar.edit.nodes import node_attribute
+from hashell.grammar.editable_cib import Cib
+from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
+from hashell.model.values.scalars import is_true
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 
@@ -65,7 +70,11 @@ def remove(
 
     `force` also removes unreachable nodes, and skips the quorum check.
     """
-    with lock_node_list(progress, hosts):
+    with ExitStack() as locks:
+        for host in hosts:  # the lock is on the first listed host, which changes as nodes are removed
+            locks.enter_context(lock_node_list(progress, [host]))
+            if host.name not in names:
+                break
         gone = [host for host in hosts if host.name in names]
         # Other nodes may have joined while we waited for the lock.
         left = [host for host in hosts_in_conf(local_or_first(hosts).conf(), hosts) if host.name not in names]
@@ -110,8 +119,12 @@ def _find_absent_hosts(
 def _check_votes(gone: Sequence[Host], left: Sequence[Host]) -> None:
     """Raise HashellError if the removal would cost quorum because some remaining nodes are stopped."""
     stopped = [host.name for host in left if not _is_running_on(host)]
-    voting, everybody = len(left) - len(stopped), len(left) + len(gone)
-    if stopped and 0 < 2 * voting <= everybody < 2 * (voting + sum(map(_is_running_on, gone))):
+    if not stopped:
+        return
+    voting, leaving = len(left) - len(stopped), sum(map(_is_running_on, gone))
+    has_quorum = 2 * (voting + leaving) > len(left) + len(gone)
+    # The votes are scarcest when the last node has stopped, and is still listed.
+    if has_quorum and leaving and 0 < 2 * voting <= len(left) + 1:
         raise failed(
             "during the removal, the cluster would lose quorum and stop all resources, "
             f"because {' '.join(stopped)} is stopped",
@@ -183,9 +196,10 @@ def _check_same_cluster(host: Host, left: CorosyncText) -> None:
 
 
 def plan(running: LocalCluster, gone: Sequence[Host], left: Sequence[Host], absent: Sequence[Host] = ()) -> Plan:
-    """Return the steps that remove nodes: stop them, update the remaining nodes, then delete their files.
+    """Return the steps that remove nodes: take them out of the node list in turns, then delete their files.
 
-    Only the final deletions cannot be rolled back. No command is run on the hosts listed in `absent`. Raises
+    A failure rolls back only the current turn, because the former node list could cost quorum. The nodes stay in the
+    CIB until the end, so that the same command can resume. No command is run on the hosts listed in `absent`. Raises
     HashellError.
     """
     there = [host for host in gone if host not in absent]
@@ -196,22 +210,15 @@ def plan(running: LocalCluster, gone: Sequence[Host], left: Sequence[Host], abse
     witness = fetch_peer_cib(servers)
     manager = witness.host if witness is not None else local_or_first(servers or left) if left else None
     checks = [Step("", partial(_check_resources_can_move, running, gone, servers, witness))] if servers else []
-    steps = [_stop_step(host) for host in there]
-    if manager is not None:
+    active = [host for host in there if _is_running_on(host)]
+    if manager is None:
+        turns = [Plan([], [_stop_step(host, is_running=host in active) for host in there])]
+    else:
+        active.sort(key=lambda host: (host.local, host.name in voters))
+        drained = _list_without_standby(witness, active)
+        turns = _plan_turns(manager, gone, left, there=there, active=active, drained=drained)
         before = manager.conf()
-        text = CorosyncEditor(before)
-        for host in gone:
-            if host.listed_name in text.names():
-                text.remove_node(host.listed_name)
-            elif host in there:  # resuming an interrupted removal
-                _check_same_cluster(host, text)
-        new = validate_conf(str(text), bundled=True)
-        endings += plan_short_token_warning(before, new)
-        read = partial(conf_updates.reload, manager)
-        steps += [
-            conf_updates.write_step(new, manager, left, [host.listed_name for host in gone]),
-            Step(f"reload it on {manager.name}", lambda _: read(), read),
-        ]
+        endings += plan_short_token_warning(before, _remove_from_conf(before, gone))
     for host in gone:
         # Voters have no node entry in the CIB.
         forget = partial(_delete_node, None if host.name in voters else manager, host.name)
@@ -221,7 +228,86 @@ def plan(running: LocalCluster, gone: Sequence[Host], left: Sequence[Host], abse
     endings += [Step("", partial(_warn_about_leftovers, host, [each.name for each in left])) for host in there]
     if manager is not None and manager.local:
         endings.append(Step("", lambda _: rollout.adjust_to_node_count(running, left, [host.name for host in there])))
-    return Plan(left, steps, f"remove {', '.join(host.name for host in gone)} from the cluster:", checks, endings)
+    *earlier, last = turns
+    preparations = [*checks, *(Step(turn.title, partial(execute_plan, turn)) for turn in earlier)]
+    title = f"remove {', '.join(host.name for host in gone)} from the cluster:"
+    return replace(last, title=title, preparations=preparations, endings=endings)
+
+
+def _plan_turns(
+    manager: Host,
+    gone: Sequence[Host],
+    left: Sequence[Host],
+    *,
+    there: Sequence[Host],
+    active: Sequence[Host],
+    drained: Sequence[Host],
+) -> list[Plan]:
+    """Return the plans that shorten the node list: one for all stopped nodes, then one for each `active` node.
+
+    In this order, at most one vote is missing at a time. The `drained` nodes go into standby before the first of them
+    stops, so that no resource moves twice. Commands run only on those leaving hosts that are `there`.
+    """
+    conf = manager.conf()
+    listed = CorosyncText(conf)
+    for host in there:
+        if host.listed_name not in listed.names():  # resuming an interrupted removal
+            _check_same_cluster(host, listed)
+    members = [host for host in active if host.listed_name in listed.names()]
+    stopped = [host for host in gone if host not in members]
+    reload = partial(conf_updates.reload, manager)
+    turns: list[Plan] = []
+    for leaving in filter(None, [stopped, *([host] for host in members)]):
+        names = [host.name for host in members if host in drained]
+        steps = [_standby_step(manager, names)] if names and leaving is not stopped else []
+        members = [host for host in members if host not in leaving]
+        staying = [*left, *members]
+        conf = _remove_from_conf(conf, leaving)
+        steps += [
+            *(_stop_step(host, is_running=host in active) for host in leaving if host in there),
+            conf_updates.write_step(conf, manager, staying, [host.listed_name for host in gone]),
+            Step(f"reload it on {manager.name}", lambda _: reload(), reload),
+        ]
+        title = f"take {', '.join(host.name for host in leaving)} out of the node list"
+        outcome = "only some of the nodes have left the node list; repeat the command to finish" if turns else ""
+        turns.append(Plan(staying, steps, title, rolled_back=outcome))
+    return turns
+
+
+def _remove_from_conf(conf: str, hosts: Sequence[Host]) -> str:
+    """Return a corosync.conf without the given nodes. Raises HashellError if it would be invalid."""
+    text = CorosyncEditor(conf)
+    for host in hosts:
+        if host.listed_name in text.names():
+            text.remove_node(host.listed_name)
+    return validate_conf(str(text), bundled=True)
+
+
+def _list_without_standby(witness: PeerCib | None, hosts: Sequence[Host]) -> list[Host]:
+    """Return the hosts that are nodes in the CIB, and not in permanent standby."""
+    if witness is None:
+        return []
+    cib = Cib(witness.cib)
+    known = [host for host in hosts if cib.find_node(host.name) is not None]
+    return [host for host in known if not is_true(node_attribute(cib, host.name, "standby"))]
+
+
+def _standby_step(manager: Host, names: Sequence[str]) -> Step:
+    """Return the step that puts nodes in standby together. A failure only warns, because a stop moves resources too."""
+
+    def switch(verb: str) -> None:
+        result = run_hashell_on(manager, f"-F node {verb} {shlex.join(names)}")
+        if result.returncode:
+            message = f"`node {verb} {' '.join(names)}` failed on {manager.name}: {last_line(result.stderr)}"
+            raise failed(message, reason="program-failed")
+
+    def do(progress: ProgressCallback) -> None:
+        try:
+            switch("standby")
+        except HashellError as error:
+            warn(progress, f"{error.diagnostics[0].text()}; resources move when each node stops")
+
+    return Step(f"move the resources off {', '.join(names)}", do, partial(switch, "online"))
 
 
 def _check_resources_can_move(
@@ -247,7 +333,7 @@ def _check_resources_can_move(
         running.check_leaves_nothing(witness.cib, host.name)
 
 
-def _stop_step(host: Host) -> Step:
+def _stop_step(host: Host, *, is_running: bool) -> Step:
     """Return the step that stops a node. Its rollback restarts the node if it was running."""
 
     def do(_tell: ProgressCallback) -> None:
@@ -258,7 +344,7 @@ def _stop_step(host: Host) -> Step:
                 reason="service-stop-failed",
             )
 
-    return Step(f"stop the cluster on {host.name}", do, partial(_start_again, host) if _is_running_on(host) else None)
+    return Step(f"stop the cluster on {host.name}", do, partial(_start_again, host) if is_running else None)
 
 
 def _start_again(host: Host) -> None:

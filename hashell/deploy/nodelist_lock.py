@@ -1,4 +1,4 @@
-"""The cluster-wide lock that serializes changes to the node list."""
+"""The cluster-wide lock that serializes the procedures that change or save the node list, keys and nodes' files."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ _NOTIFY_AFTER_SECONDS = 1.0
 
 @contextmanager
 def lock_node_list(
-    progress: ProgressCallback, hosts: Sequence[Host], path: str = "", subject: str = "the cluster's node list"
+    progress: ProgressCallback, hosts: Sequence[Host], path: str = "", subject: str = "the cluster"
 ) -> Iterator[None]:
-    """Hold the cluster-wide lock that serializes node additions and removals during a `with` block.
+    """Hold the cluster-wide lock that serializes conflicting procedures during a `with` block.
 
     The lock is taken on the first reachable host and is released when the connection to it closes. Another `path`
     gives a separate lock for another `subject`. Raises HashellError.

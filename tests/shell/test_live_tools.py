@@ -196,8 +196,11 @@ def test_a_node_that_takes_quorum_along_is_not_stopped_unasked() -> None:
         run("configure", "property", "no-quorum-policy=stop")
         try:
             refused = run("cluster", "stop", "node2")
+            with patch("hashell.shell.commands.cluster.lifecycle._stop", return_value=None):
+                agreed = run("cluster", "stop", "-y", "node2")
         finally:
             run("configure", "property", "no-quorum-policy=ignore")
+    assert agreed.code == 0 and "p, q would stop" in agreed.err
     assert refused.code == 1 and "Without node2 the other nodes have no quorum: p, q would stop" in refused.err
     assert "node2 (127.0.0.12): running" in run("cluster", "status").out
 

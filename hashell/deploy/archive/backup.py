@@ -25,17 +25,19 @@ from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host, Permissions, local_or_first, map_hosts
 from hashell.client.node_names import resolve_names_in
-from hashell.deploy.corosync.conf_validation import validate_conf
+from hashell.deploy.corosync.authkey import locate_key
+from hashell.deploy.corosync.conf_validation import is_vital, list_differing_settings, uses_key_file, validate_conf
 from hashell.deploy.inventory import Inventory
 from hashell.deploy.node_files import NodeFile
 from hashell.deploy.sbd.host_operations import is_in_use
-from hashell.lightclass import dataclass
+from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.release import VERSION
 from hashell.model.schema import find_cib_problems
 from hashell.model.text.xml_format import parse, pretty
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.line_syntax import decode_conf
+from hashell.stack.corosyncconf.parser import parse_conf
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 
 _FORMAT = 1
@@ -86,6 +88,35 @@ def collect(hosts: Sequence[Host], cib: etree._Element) -> Backup:
     return Backup(time.strftime("%Y-%m-%d %H:%M:%S %z"), conf, cib, dict(zip(names, files)), with_sbd)
 
 
+def unify(backup: Backup, settings: NodeSettings) -> Backup:
+    """Return the backup with files from which all nodes form one cluster. Raises HashellError if it lacks the key.
+
+    The files may have changed while they were collected. Every node gets the first key, and a node whose corosync.conf
+    conflicts with the first node's gets that file too.
+    """
+    nodes = {node: {file.path: file for file in files} for node, files in backup.files.items()}
+    first, path = next(iter(nodes.values())), settings.corosync_conf
+
+    def read_conf(files: Mapping[Path, NodeFile]) -> CorosyncText:
+        return CorosyncText(decode_conf(files[path].data))
+
+    for files in nodes.values():
+        if any(map(is_vital, list_differing_settings(backup.conf, read_conf(files)))):
+            files[path] = first[path]
+    if uses_key_file(parse_conf(str(backup.conf), "corosync.conf")):
+        places = [(files, locate_key(settings, read_conf(files))) for files in nodes.values()]
+        key = next((files[place] for files, place in places if place in files), None)
+        if key is None:
+            raise failed(
+                f"the backup cannot rebuild the cluster: no node has a key in {locate_key(settings, backup.conf)}",
+                "create a key with `cluster rotate-key`, and take a new backup",
+                reason="secret-missing",
+            )
+        for files, place in places:
+            files[place] = replace(files.get(place, key), path=place, data=key.data)
+    return replace(backup, files={node: list(files.values()) for node, files in nodes.items()})
+
+
 def save(backup: Backup, path: Path, settings: NodeSettings) -> None:
     """Write an archive that only its owner can read. Raises HashellError, also if it could not be restored."""
     members = {_CIB: pretty(backup.cib).encode()}
@@ -106,7 +137,7 @@ def save(backup: Backup, path: Path, settings: NodeSettings) -> None:
             entry.size, entry.mode, entry.mtime = len(data), 0o600, int(time.time())
             archive.addfile(entry, io.BytesIO(data))
     packed.seek(0)
-    _read(packed, "the new backup", settings)
+    unify(_read(packed, "the new backup", settings), settings)
     try:
         write_atomically(path, packed.getvalue(), mode=0o600)
     except OSError as error:

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host, Permissions, find_local_name, last_line, local_or_first, map_hosts
-from hashell.deploy.archive.backup import Backup
+from hashell.deploy.archive.backup import Backup, unify
 from hashell.deploy.backups import archive_cib_directory
 from hashell.deploy.corosync import conf_updates
 from hashell.deploy.corosync.conf_validation import addresses_in, check_machines
@@ -162,6 +162,10 @@ def plan_rebuild(progress: ProgressCallback, backup: Backup, hosts: Sequence[Hos
     The other hosts were started by an interrupted restore, and so have their files already.
     """
     own = local_or_first(hosts)
+    saved = backup.files
+    backup = unify(backup, own.settings)
+    if odd := [node for node, files in saved.items() if list(files) != backup.files[node]]:
+        note(progress, f"the backup has a differing key or corosync.conf for {' '.join(odd)}; all nodes get the same")
     inventory = Inventory(own.settings, backup.conf, backup.cib)
     # An interrupted restore may have written the tokens on some hosts only.
     path, with_tokens = locate_rebuild_marker(own.settings), f"{backup.created} with tokens".encode()

@@ -126,7 +126,7 @@ def check_machines(
                 warn(progress, fault.text())
             else:
                 faults.append(fault)
-    if asked and _uses_key_file(conf):
+    if asked and uses_key_file(conf):
         place = _key_path(asked[0], conf)
         faults += [*_find_missing_keys(keys, place), *_compare_keys(keys, place)]
     if faults:
@@ -140,7 +140,7 @@ def check_agreement(progress: ProgressCallback, files: Sequence[tuple[Host, str]
     outdated file of a stopped node blocks nothing. A difference that the cluster survives causes only a warning.
     """
     confs = {host.name: parse_conf(text, f"{host.name}: corosync.conf") for host, text in files}
-    keyed = [host for host, _ in files if _uses_key_file(confs[host.name])]
+    keyed = [host for host, _ in files if uses_key_file(confs[host.name])]
     faults: list[Diagnostic] = []
     if len(keyed) > 1:
         answers = zip(keyed, map_hosts(keyed, lambda host: _query_host(host, confs[host.name])))
@@ -162,10 +162,15 @@ def _compare_settings(progress: ProgressCallback, files: Sequence[tuple[Host, st
     for name, text in texts[1:]:
         if settings := list_differing_settings(texts[0][1], text):
             message = f"{texts[0][0]} and {name} have different settings in corosync.conf: {' '.join(settings)}"
-            if any(fnmatchcase(setting, pattern) for setting in settings for pattern in _VITAL):
+            if any(map(is_vital, settings)):
                 yield CommandFailed(message=message, hint=_PUSH_HINT, reason="corosync-config-differs")
             else:
                 progress(Warned(message=message, hint=_PUSH_HINT))
+
+
+def is_vital(setting: str) -> bool:
+    """Return whether nodes that differ in this dotted key of corosync.conf cannot form one safe cluster."""
+    return any(fnmatchcase(setting, pattern) for pattern in _VITAL)
 
 
 def list_differing_settings(one: CorosyncText, other: CorosyncText) -> list[str]:
@@ -262,7 +267,7 @@ def _missing_addresses(
             )
 
 
-def _uses_key_file(conf: Conf) -> bool:
+def uses_key_file(conf: Conf) -> bool:
     return crypto_names(conf)[1] != "none" and not conf.has("totem.key")
 
 

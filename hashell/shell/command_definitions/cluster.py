@@ -211,12 +211,14 @@ def cluster_level() -> Level:
         Command("stop", "cluster.lifecycle:stop", "stop the cluster services", (_WORDS,),
                 "stop [-y] [--all|NODE…]\n\nThe default is the embedded cluster if one is running, otherwise the "
                 "local node. Other hosts are\nstopped over SSH. Resources are moved or stopped first. Asks for "
-                "confirmation if the remaining nodes\ncannot run them, for example because they would lose quorum.",
+                "confirmation if the remaining nodes\ncannot run them, for example because they would lose quorum."
+                "\n\nIf one of several nodes is running but cannot be stopped from here, none is stopped. -F stops the"
+                "\nothers anyway.",
                 example="stop node2",
                 needs="cluster", confirmed=True, crmsh="better: asks before causing an outage",
                 options=(options.ALL, options.RUNNING_EMBEDDED), strict=True, changes_hosts=True),
         Command("restart", "cluster.lifecycle:restart", "restart the cluster services", (_WORDS,),
-                "restart [-y] [--all|NODE…]\n\nAsks for confirmation in the same cases as `stop`.",
+                "restart [-y] [--all|NODE…]\n\nChecks the nodes and asks for confirmation as `stop` does.",
                 example="restart node2",
                 needs="embedded", confirmed=True, crmsh="better: asks before causing an outage",
                 options=(options.ALL, options.RUNNING_EMBEDDED), strict=True, changes_hosts=True),

@@ -167,6 +167,31 @@ def test_a_rebuild_gives_empty_hosts_their_files_and_a_cib_that_loads(
     assert CibStorage(CibDirectory(hosts[2].place(saved.settings.cib_dir))).load().document.get("epoch") == "7"
 
 
+@pytest.mark.parametrize("odd", [0, 2])
+@pytest.mark.parametrize("change", ["key", "no key", "transport"])
+def test_a_rebuild_gives_all_nodes_one_key_and_conf_if_the_saved_ones_differ(
+    change: str, odd: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(backups, "BUNDLE_PATH", tmp_path / "top/bundle")
+    hosts = make_cluster(tmp_path, Network())
+    settings = hosts[0].settings
+    if change == "key":
+        hosts[odd].write(settings.authkey, b"b" * 256, 0o400)
+    elif change == "no key":
+        hosts[odd].remove(settings.authkey)
+    else:
+        hosts[odd].write(settings.corosync_conf, generate_corosync_conf("office", NODES, "udpu").encode())
+    rebuild(save_and_lose(hosts), hosts)
+    assert len({(host.conf(), host.read(settings.authkey)) for host in hosts}) == 1
+
+
+def test_a_backup_without_any_key_is_not_saved(tmp_path: Path) -> None:
+    hosts = make_cluster(tmp_path, Network())
+    for host in hosts:
+        host.remove(host.settings.authkey)
+    assert reason_of(lambda: save_and_lose(hosts)) == "secret-missing"
+
+
 def test_a_node_list_without_names_is_restored_by_the_names_in_the_cib(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

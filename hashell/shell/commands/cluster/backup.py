@@ -24,7 +24,7 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.rolling_markers import find_rolling_markers
 from hashell.settings import NodeSettings
 from hashell.shell.commands.actions import confirm_commit
-from hashell.shell.commands.cluster.session_cluster import SessionCluster
+from hashell.shell.commands.cluster.session_cluster import SessionCluster, exclusive
 from hashell.shell.commands.cluster.setup import require_real_host
 from hashell.shell.commands.configure.load_command import apply_loaded, xml_statements
 from hashell.shell.commit_preview import preview_if_disruptive
@@ -35,20 +35,28 @@ from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 def backup(session: Session, words: list[str]) -> None:
     """Save the CIB and the files of all nodes in one archive."""
     require_real_host(session)
-    path, hosts = Path(words[0]).absolute(), all_hosts(session.environ())
+    path = Path(words[0]).absolute()
     if path.exists() and not path.is_file():
         raise failed(f"cannot write {path}: it is not a regular file", "name a file", reason="cannot-write")
-    cib = _read_settled_cib(session)
-    reached = [host for host in hosts if _is_included(session, host)]
-    conf_updates.compare_files(session.tell, reached)
-    found = archive.collect(reached, cib)
+    settings = all_hosts(session.environ())[0].settings
+    _read_settled_cib(session)  # an upgrade holds the lock while its --run command may be taking a backup
+    found = _collect(session)
     session.out(f"back up cluster {found.conf.cluster} to {path}:\n  the configuration")
     for node, files in found.files.items():
         session.out(f"  from {node}: {' '.join(str(file.path) for file in files)}")
     if path.exists():
         session.confirm(f"Overwrite {path}")
-    archive.save(found, path, hosts[0].settings)
+    archive.save(found, path, settings)
     session.note(f"{path} contains keys and passwords, so only root can read it; keep a copy outside the cluster")
+
+
+@exclusive
+def _collect(session: Session) -> Backup:
+    session.end_line()  # the node may have restarted during the wait for the lock
+    cib = _read_settled_cib(session)
+    reached = [host for host in all_hosts(session.environ()) if _is_included(session, host)]
+    conf_updates.compare_files(session.tell, reached)
+    return archive.collect(reached, cib)
 
 
 def _read_settled_cib(session: Session) -> etree._Element:
@@ -84,6 +92,7 @@ def restore(session: Session, words: list[str]) -> ExitCode:
     return _restore_running(session, found) if is_running and not code else code
 
 
+@exclusive
 def _restore_running(session: Session, found: Backup) -> ExitCode:
     hosts = all_hosts(session.environ())
     own = local_or_first(hosts)

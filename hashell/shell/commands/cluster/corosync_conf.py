@@ -17,7 +17,7 @@ from hashell.model.text.decoding import encode_text
 from hashell.model.text.input_limits import MAX_TEXT_BYTES
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands.cluster.all_nodes import print_differences
-from hashell.shell.commands.cluster.session_cluster import SessionCluster
+from hashell.shell.commands.cluster.session_cluster import SessionCluster, exclusive
 from hashell.shell.commands.corosync import own_host
 from hashell.shell.diagnostics import WrongArguments, usage_error
 from hashell.shell.session import Session
@@ -108,6 +108,7 @@ def edit(session: Session, words: list[str]) -> None:
         return
 
 
+@exclusive
 def push(session: Session, words: list[str]) -> None:
     """Copy the local corosync.conf to the named nodes, by default to all others."""
     own = own_host(session)
@@ -121,6 +122,7 @@ def push(session: Session, words: list[str]) -> None:
     session.note(conf_updates.activation_hint(text, before))
 
 
+@exclusive
 def pull(session: Session, words: list[str]) -> None:
     """Replace the local corosync.conf with that of another node."""
     own = own_host(session)
@@ -194,6 +196,7 @@ def _parse_link_arguments(words: list[str], usage: str) -> tuple[Mapping[str, st
     return (dict(w.split("=", 1) for w in words[:cut]), dict(w.split("=", 1) for w in words[cut + 1 :]))
 
 
+@exclusive
 def _change_links(session: Session, work: Callable[[CorosyncEditor], object]) -> None:
     hosts, own = all_hosts(session.environ()), own_host(session)
     show_and_apply(session, conf_updates.plan_links(session.tell, SessionCluster(session), hosts, own, work))

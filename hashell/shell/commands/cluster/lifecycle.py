@@ -10,20 +10,22 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from hashell.client.diagnostics import Warned, failed
-from hashell.client.host import all_hosts, chosen_hosts, read_local_conf, read_local_node_name, this_host
+from hashell.client.host import Host, all_hosts, chosen_hosts, read_local_conf, read_local_node_name, this_host
 from hashell.client.remote_node import own_remote_node
 from hashell.client.sources import LiveSource, is_running
 from hashell.client.voters import nodes_to_ask
 from hashell.deploy import node_control
 from hashell.deploy.host_setup.system import set_at_boot
+from hashell.deploy.peer_cib import fetch_peer_cib
 from hashell.deploy.remote_nodes import connection_resource
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.operations.wait import take_baseline, wait_for_startup, wait_for_transition
 from hashell.settings import NodeSettings, embedded_dir
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands import corosync
-from hashell.shell.commands.cluster.outages import confirm_stop, confirm_voter_start
+from hashell.shell.commands.cluster.outages import confirm_stop, confirm_voter_start, warn_of_stop_outage
 from hashell.shell.commands.cluster.session_cluster import SessionCluster
 from hashell.shell.diagnostics import WrongArguments, usage_error
 from hashell.shell.session import Session
@@ -209,6 +211,8 @@ def _control_hosts(session: Session, verb: str, names: list[str], *, agreed: boo
     refuse_on_remote_node(session, f"resource {verb} NODE")
     if names:
         hosts, voters = chosen_hosts(session.environ(), _explicit_names(names)), voters_by_id(session).values()
+        if verb != "start" and len(hosts) > 1 and not session.options.force:
+            _check_stoppable(session, verb, hosts)
         node_control.control_nodes(session.tell, verb, hosts, agreed=agreed, last=voters if verb == "start" else ())
     elif verb == "start":
         node_control.start(session.tell)
@@ -217,6 +221,29 @@ def _control_hosts(session: Session, verb: str, names: list[str], *, agreed: boo
         if verb == "restart":
             node_control.start(session.tell)
     return ExitCode.OK
+
+
+def _check_stoppable(session: Session, verb: str, hosts: list[Host]) -> None:
+    """Raise HashellError if a running node cannot be stopped, and so would take over the resources of the others."""
+    obstacles = node_control.find_stop_obstacles(hosts)
+    if not obstacles:
+        return
+    members = _list_members(session, [host for host in hosts if host.name not in obstacles])
+    if blocking := [obstacle for name, obstacle in obstacles.items() if name in members]:
+        raise failed(
+            f"cluster {verb}: no node was stopped, because a running node cannot be: {'; '.join(blocking)}",
+            f"correct that, or run `cluster {verb}` on each node; with -F, the other nodes {verb} anyway",
+            reason="failed-on-nodes",
+        )
+
+
+def _list_members(session: Session, reachable: list[Host]) -> list[str]:
+    """Return the names of the members, as known to this node or else to the first running one of the given hosts."""
+    with contextlib.suppress(HashellError):
+        return [host.name for host in corosync.list_members(session)]
+    peer = fetch_peer_cib(reachable)
+    states = peer.cib.findall("status/node_state") if peer else []
+    return [state.get("uname", "") for state in states if is_member(state)]
 
 
 async def _wait_for_cibs(cluster: EmbeddedCluster) -> None:
@@ -231,14 +258,16 @@ async def _wait_for_cibs(cluster: EmbeddedCluster) -> None:
 def _warn_before_stop(session: Session, names: list[str]) -> None:
     """Warn about nodes that have failed to write the latest CIB to disk, a shutdown that would hang, and resets.
 
-    `names` lists the nodes to stop, and is empty for all nodes.
+    `names` lists the nodes to stop, and is empty for all nodes. A user who will not be asked is also warned of an
+    outage.
 
     The check gives up after three seconds, so that a hung daemon cannot block the stop.
     """
     from hashell.client.factory import open_cluster
     from hashell.client.storage_errors import describe_storage_problems
     from hashell.operations.risks import find_blocked_shutdown, find_start_alone_resets
-    from hashell.status.membership.queries import read_membership
+    from hashell.status.membership.diagnostics import translate_errors
+    from hashell.status.membership.queries import quorum, read_membership
 
     async def warn() -> None:
         async with asyncio.timeout(3.0):
@@ -249,10 +278,12 @@ def _warn_before_stop(session: Session, names: list[str]) -> None:
                 cib = await cluster.cib()
                 session.tell(*find_blocked_shutdown(cib, names))
                 session.tell(*find_start_alone_resets(cib, await read_membership(cluster.source), names))
+                if names and session.has_agreed and isinstance(cluster.source, LiveSource):
+                    warn_of_stop_outage(session, cib, await quorum(cluster.source.settings), names)
             finally:
                 await cluster.close()
 
-    with contextlib.suppress(HashellError, TimeoutError):
+    with contextlib.suppress(HashellError, TimeoutError), translate_errors():
         session.run(warn())
 
 

@@ -18,6 +18,8 @@ from hashell.settings import NodeSettings
 from hashell.shell.session import Session
 
 if TYPE_CHECKING:
+    from lxml.etree import _Element
+
     from hashell.status.membership.queries import Quorum
     from hashell.status.simulation.outages import PredictedOutage
 
@@ -45,13 +47,24 @@ def confirm_stop(session: Session, names: Sequence[str]) -> bool:
     return True
 
 
+def warn_of_stop_outage(session: Session, cib: _Element, votes: Quorum, names: Sequence[str]) -> None:
+    """Warn of the services that would stop with the nodes, unless these are all the members."""
+    from hashell.status.simulation.outages import predict_stop_outage
+
+    if all(node.name in names for node in votes.nodes if node.state == "member"):
+        return
+    outage = predict_stop_outage(cib, names, quorum_lost=stop_loses_quorum(votes, names))
+    if outage.services:
+        session.tell(Warned(message=outage.words()))
+
+
 def _confirm_quorum_loss(session: Session, names: Sequence[str]) -> bool:
     """Ask for confirmation if stopping the nodes would lose quorum, and return whether it would.
 
     This is the fallback for a voting-only node that cannot read a CIB.
     """
     try:
-        lost = bool(_servers(session)) and _would_lose_quorum(session, names)
+        lost = bool(_servers(session)) and stop_loses_quorum(_read_quorum(session), names)
     except HashellError:
         return False
     if lost:
@@ -107,14 +120,25 @@ def confirm_voter_start(session: Session, names: Sequence[str]) -> None:
 
 def describe_outage(session: Session, names: Sequence[str]) -> str:
     """Return a clause for a confirmation prompt that names the resources that cannot run without these nodes, or ""."""
-    if session.has_agreed:
-        return ""
+    return "" if session.has_agreed else _describe_outage(session, names)
+
+
+def confirm_removal(session: Session, names: Sequence[str], deletions: str = "", *, yes: bool) -> None:
+    """Ask before removing nodes, or warn of any outage if the user has agreed already. Raises HashellError."""
+    outage = _describe_outage(session, names, is_removal=True)
+    effect = f"removes {', '.join(names)} from the cluster{outage}"
+    if outage and (yes or session.has_agreed):
+        session.tell(Warned(message=f"this {effect}"))
+    session.confirm(f"This {effect}{deletions}. Continue", yes=yes)
+
+
+def _describe_outage(session: Session, names: Sequence[str], *, is_removal: bool = False) -> str:
     from hashell.status.simulation.outages import describe_partition_risk
 
     try:
         cib = _fetch_cib(session)
         words = "no node is left for any service" if _is_all(cib, names) else describe_partition_risk(cib.root, names)
-        found = None if words else _predict_outage(session, cib, names)
+        found = None if words else _predict_outage(session, cib, names, is_removal=is_removal)
     except HashellError:
         return ", and this host cannot determine which resources would stop"
     words = words or (found.words() if found is not None else "")
@@ -125,8 +149,10 @@ def _is_all(cib: Cib, names: Sequence[str]) -> bool:
     return set(cib.member_names()) <= set(names)
 
 
-def _predict_outage(session: Session, cib: Cib, names: Sequence[str]) -> PredictedOutage | None:
-    """Predict the resource outage that stopping the named nodes would cause. Raises HashellError.
+def _predict_outage(
+    session: Session, cib: Cib, names: Sequence[str], *, is_removal: bool = False
+) -> PredictedOutage | None:
+    """Predict the resource outage that stopping or removing the named nodes would cause. Raises HashellError.
 
     Return None if all nodes are being stopped, or if the session uses a CIB file instead of a cluster.
     """
@@ -134,7 +160,8 @@ def _predict_outage(session: Session, cib: Cib, names: Sequence[str]) -> Predict
 
     if _is_all(cib, names) or (not _servers(session) and session.is_file):
         return None
-    return predict_stop_outage(cib.root, names, quorum_lost=_would_lose_quorum(session, names))
+    loses_quorum = removal_loses_quorum if is_removal else stop_loses_quorum
+    return predict_stop_outage(cib.root, names, quorum_lost=loses_quorum(_read_quorum(session), names))
 
 
 def _read_quorum(session: Session) -> Quorum:
@@ -147,11 +174,24 @@ def _read_quorum(session: Session) -> Quorum:
     return query_membership(session, quorum(source.settings))
 
 
-def _would_lose_quorum(session: Session, names: Sequence[str]) -> bool:
+def stop_loses_quorum(found: Quorum, names: Sequence[str]) -> bool:
     """Return whether stopping the nodes would make a quorate partition lose quorum."""
-    found = _read_quorum(session)
     going = sum(node.votes for node in found.nodes if node.name in names and node.state == "member")
     return found.quorate and found.total - going < found.needed
+
+
+def removal_loses_quorum(found: Quorum, names: Sequence[str]) -> bool:
+    """Return whether a quorate partition would lose quorum when the nodes are removed in turn, stopped ones first."""
+    total, expected, needed = found.total, found.expected, found.needed
+    leaving = [node for node in found.nodes if node.name in names]
+    for node in sorted(leaving, key=lambda node: node.state == "member"):
+        if node.state == "member":
+            total -= node.votes
+        if total < needed:
+            return found.quorate
+        expected -= node.votes or 1  # the votes of a node that was never seen are unknown
+        needed = 1 if expected == 2 else expected // 2 + 1  # two nodes get `two_node`
+    return False
 
 
 def _confirm_or_warn(session: Session, found: PredictedOutage | None) -> None:

@@ -11,8 +11,8 @@ from hashell.deploy.setup_plan import execute_plan
 from hashell.model.exit_codes import ExitCode
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands.cluster.lifecycle import refuse_on_remote_node
-from hashell.shell.commands.cluster.outages import describe_outage
-from hashell.shell.commands.cluster.session_cluster import SessionCluster
+from hashell.shell.commands.cluster.outages import confirm_removal
+from hashell.shell.commands.cluster.session_cluster import SessionCluster, exclusive
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
 
@@ -37,6 +37,7 @@ def _members(session: Session, command: str, embedded: str) -> list[Host]:
     return resource_hosts(hosts)
 
 
+@exclusive
 def add(session: Session, words: Arguments) -> ExitCode:
     if len(words) != 1:
         raise usage_error("cluster", _ADD, "expected one host to add as a remote node")
@@ -75,6 +76,7 @@ def _services(session: Session, name: str) -> list[str]:
     return [one.id for one in session.board().resources if one.kind == "primitive" and name in (*one.nodes, *one.left)]
 
 
+@exclusive
 def remove(session: Session, words: Arguments) -> ExitCode:
     if len(words) not in (1, 2):
         raise usage_error("cluster", _REMOVE, "expected one node to remove, optionally followed by its host")
@@ -93,6 +95,5 @@ def remove(session: Session, words: Arguments) -> ExitCode:
     if not words.has("--quiet"):
         for line in plan.lines():
             session.out(line)
-    lost = describe_outage(session, [node.name])
-    session.confirm(f"This removes {node.name} from the cluster{lost}. Continue", yes=force or words.has("--yes"))
+    confirm_removal(session, [node.name], yes=force or words.has("--yes"))
     return execute_plan(plan, session.tell)

@@ -13,7 +13,7 @@ from hashell.deploy.sbd.setup import CRASHDUMP, WATCHDOG_DEVICE, Setup
 from hashell.deploy.setup_plan import execute_plan
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.suspicious_characters import check_lines
-from hashell.shell.commands.cluster.session_cluster import SessionCluster
+from hashell.shell.commands.cluster.session_cluster import SessionCluster, exclusive
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
 from hashell.shell.timing_warnings import warn_of_unsafe_timing
@@ -77,6 +77,7 @@ def confirm_overwrite(session: Session, wanted: Setup) -> Setup:
     return wanted
 
 
+@exclusive
 def add(session: Session, devices: Sequence[str], watchdog: str = "") -> ExitCode:
     """Enable SBD on a running cluster, or replace its disks, for `cluster init sbd -s DEVICE`."""
     hosts = _hosts(session)
@@ -125,7 +126,11 @@ def configure(session: Session, words: list[str]) -> ExitCode:
     """Show or change the SBD settings: `configure show [PART]`, `configure NAME=VALUE…`."""
     if words[0] == "show":
         return _show(session, words[1:])
-    values = _assignments(words)
+    return _change_settings(session, _assignments(words))
+
+
+@exclusive
+def _change_settings(session: Session, values: dict[str, str]) -> ExitCode:
     hosts = _hosts(session)
     wanted = setup.with_values(session.tell, hosts, setup.current_setup(hosts), values, force=session.options.force)
     return _apply_setup(session, hosts, wanted, crashdump=True if CRASHDUMP in values else None)
@@ -177,6 +182,7 @@ def _show_properties(session: Session) -> None:
 # Changing disks and removing SBD
 
 
+@exclusive
 def device(session: Session, words: list[str]) -> ExitCode:
     """Add or remove SBD disks, keeping the others in use."""
     verb, named = words[0], split_devices(words[1:])
@@ -193,6 +199,7 @@ def device(session: Session, words: list[str]) -> ExitCode:
     return _apply_setup(session, hosts, setup.without_disks(session.tell, old, named))
 
 
+@exclusive
 def purge(session: Session, words: list[str]) -> ExitCode:
     """Remove SBD from the cluster or, with `crashdump`, only disable crash dumps on fencing."""
     hosts = _hosts(session)

@@ -1,15 +1,17 @@
-"""An adapter that gives the deployment code access to the local cluster through a shell session."""
+"""Connects the deployment code to a shell session: access to the local cluster, and the lock of its procedures."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar
+from functools import wraps
+from typing import Any, Concatenate, ParamSpec, TypeVar
 
 from lxml import etree
 
 from hashell.client.cluster import Cluster
-from hashell.client.host import read_local_node_name
+from hashell.client.host import Host, all_hosts, read_local_node_name
 from hashell.deploy.local_cluster import MEMBER_STATES
+from hashell.deploy.nodelist_lock import lock_node_list
 from hashell.grammar.edit.statements import Mode
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
@@ -18,7 +20,32 @@ from hashell.shell.commands import corosync
 from hashell.shell.session import Session
 
 T = TypeVar("T")
+P = ParamSpec("P")
 _SETTLE_SECONDS = 120.0
+
+
+def exclusive(procedure: Callable[Concatenate[Session, P], T]) -> Callable[Concatenate[Session, P], T]:
+    """Make a procedure wait for conflicting ones, and hold the cluster-wide lock while it runs.
+
+    The lock is not reentrant, so commands that procedures run on nodes, such as `corosync reload`, must not take it.
+    """
+
+    @wraps(procedure)
+    def run(session: Session, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        while hosts := _list_real_hosts(session):
+            with lock_node_list(session.tell, hosts):
+                if _list_real_hosts(session) == hosts:  # otherwise the lock's host may have been removed meanwhile
+                    return procedure(session, *args, **kwargs)
+        return procedure(session, *args, **kwargs)
+
+    return run
+
+
+def _list_real_hosts(session: Session) -> list[Host]:
+    try:
+        return [host for host in all_hosts(session.environ()) if not host.settings.embedded]
+    except HashellError:
+        return []  # the procedure reports that this host is in no cluster
 
 
 class SessionCluster:

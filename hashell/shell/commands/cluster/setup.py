@@ -15,7 +15,6 @@ from hashell.deploy import cluster_init, cluster_join, node_removal, node_replac
 from hashell.deploy.corosync import conf_updates, key_rotation, quorum_device
 from hashell.deploy.host_setup import packages
 from hashell.deploy.node_control import has_daemons, is_cluster_running
-from hashell.deploy.nodelist_lock import lock_node_list
 from hashell.deploy.rolling_upgrade import version_skew
 from hashell.deploy.sbd import setup as sbdsetup
 from hashell.deploy.setup_options import TRANSPORTS, Options
@@ -28,8 +27,8 @@ from hashell.settings import NodeSettings
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands import corosync
 from hashell.shell.commands.cluster import corosync_conf, lifecycle, sbd
-from hashell.shell.commands.cluster.outages import describe_outage
-from hashell.shell.commands.cluster.session_cluster import SessionCluster
+from hashell.shell.commands.cluster.outages import confirm_removal
+from hashell.shell.commands.cluster.session_cluster import SessionCluster, exclusive
 from hashell.shell.diagnostics import WrongArguments, usage_error
 from hashell.shell.session import Session
 from hashell.status.membership.queries import node_lists_of
@@ -264,9 +263,7 @@ def remove(session: Session, words: Arguments) -> ExitCode:
     gone = [*begun, *(chosen_hosts(session.environ(), listed) if listed else ())]
     hosts += begun
     node_removal.check(gone, hosts, force=force)
-    if not force and not words.has("--yes"):
-        goes = f"{describe_outage(session, names)}{_describe_deletions(session, names)}"
-        session.confirm(f"This removes {', '.join(names)} from the cluster{goes}. Continue")
+    confirm_removal(session, names, _describe_deletions(session, names), yes=force or words.has("--yes"))
     node_removal.remove(session.tell, running, hosts, names, force=force)
     with suppress(HashellError):  # this host may be the one that was removed
         if corosync.has_fence_race(session):
@@ -304,6 +301,7 @@ def _describe_deletions(session: Session, names: list[str]) -> str:
     )
 
 
+@exclusive
 def rename(session: Session, words: list[str]) -> None:
     """Change the cluster name in corosync.conf and in the cluster-name property."""
     hosts, own = all_hosts(session.environ()), corosync.own_host(session)
@@ -329,18 +327,18 @@ def require_real_host(session: Session) -> None:
         raise failed("this command reads and writes the cluster's keys", "run it as root", reason="permission-denied")
 
 
+@exclusive
 def rotate_key(session: Session, words: list[str]) -> None:
     """Replace the authkey on all nodes, and activate it."""
     require_real_host(session)
     hosts = all_hosts(session.environ())
-    with lock_node_list(session.tell, hosts):
-        running = [host for host, runs in zip(hosts, map_hosts(hosts, has_daemons)) if runs]
-        members = corosync.list_members(session) if any(host.local for host in running) else []
-        key_rotation.check_ring([host.name for host in running], [host.name for host in members])
-        plan = key_rotation.plan(session.tell, hosts, SessionCluster(session).reload_ring if running else None)
-        session.out("\n".join(plan.lines()))
-        session.confirm("Rotate the key")
-        execute_plan(plan, session.tell)
+    running = [host for host, runs in zip(hosts, map_hosts(hosts, has_daemons)) if runs]
+    members = corosync.list_members(session) if any(host.local for host in running) else []
+    key_rotation.check_ring([host.name for host in running], [host.name for host in members])
+    plan = key_rotation.plan(session.tell, hosts, SessionCluster(session).reload_ring if running else None)
+    session.out("\n".join(plan.lines()))
+    session.confirm("Rotate the key")
+    execute_plan(plan, session.tell)
 
 
 def setup_usage_error(command: str, problem: str) -> HashellError:

@@ -15,6 +15,7 @@ from tests.lab.harness import admin, peerlab
 from tests.lab.harness.fencing import add_controller_addresses
 from tests.lab.harness.peerlab import NET, REPO, Host, wait_for
 from tests.lab.harness.web_service import FENCE_AGENT, Power
+from tests.lab.procedures.site import KILLING_SSH
 
 pytestmark = pytest.mark.timeout(1200)
 #: The first address prefers node1. The second prefers the nodes that are removed.
@@ -45,7 +46,8 @@ def start_site(size: int) -> Iterator[tuple[list[Host], Host]]:
         host.write("/var/www/html/index.html", host.name)
         host.start_unit("nginx")
     with closing(Power()) as power:
-        shell(first, "cluster", "init", "-y", *(word for host in nodes[1:] for word in ("-N", host.name)))
+        founder, *others = *nodes[2:], *nodes[:2]  # the DC and the host of the lock are removed
+        shell(founder, "cluster", "init", "-y", *(word for host in others for word in ("-N", host.name)))
         for command in ("set totem.token 5000", "push", "reload"):  # the machine may run other tests too
             shell(first, "corosync", *command.split())
         online(first, *(host.name for host in nodes))
@@ -80,7 +82,12 @@ def wait_served(client: Host, since: float) -> None:
 
 def test_four_nodes_shrink_to_two_while_the_client_is_served(lab: None) -> None:
     with start_site(4) as ((one, two, three, four), client):
-        print(shell(one, "cluster", "remove", "-y", "node4", "node3"))
+        remove = ("cluster", "remove", "-y", "node4", "node3")
+        one.write("/opt/killing/ssh", KILLING_SSH)
+        one.run("chmod", "755", "/opt/killing/ssh", check=True)
+        killing = "PATH=/opt/killing:$PATH KILL_AFTER='node4 hashell -y cluster stop'"
+        assert one.run("sh", "-c", f"{killing} hashell {' '.join(remove)}; exit $?", timeout=400).returncode == 137
+        shell(one, *remove)
         online(one, "node1", "node2")
         assert not any(runs(host) or host.place(CONF).exists() for host in (three, four))
 
@@ -115,4 +122,3 @@ def test_addresses_work_after_three_nodes_of_five_are_removed_by_hand(lab: None)
         for address in (STAYING, MOVING):
             times = [reloaded, *(when for when, _ in read_answers(client, address) if when > reloaded)]
             print(f"{address}: no answer for {max(after - before for before, after in pairwise(times)):.2f} s")
-        print(shell(nodes[0], "status"))

@@ -53,7 +53,7 @@ monitor) mountpoint -q /srv/data || exit 7 ;;
 esac
 """
 #: Runs a command over ssh, and then kills the caller if the command contains $KILL_AFTER.
-_KILLING_SSH = """#!/bin/sh
+KILLING_SSH = """#!/bin/sh
 case "$*" in *"$KILL_AFTER"*) /usr/bin/ssh "$@"; kill -9 $PPID; exit ;; esac
 exec /usr/bin/ssh "$@"
 """
@@ -118,7 +118,7 @@ class Site:
         admin.switch_on(host, self._image)
         number = os.stat(self._device).st_rdev
         host.write("/usr/local/lib/fileserver.py", (REPO / "tests/writecheck/fileserver.py").read_text())
-        host.write("/opt/killing/ssh", _KILLING_SSH)
+        host.write("/opt/killing/ssh", KILLING_SSH)
         # As on a real host. Otherwise a sandboxed service, such as logind, keeps its copy of the volume's mount.
         self.shell(host, "mount --make-rshared /")
         # The image's policy would keep package scripts from stopping services, which they do on a real host.

@@ -131,7 +131,8 @@ def _main(arguments: list[str]) -> int:
         return run_on_report(options, words)
     if options.scripts:
         os.environ["HASHELL_SCRIPTS"] = options.scripts
-    if words and words[0] in PROGRAMS:
+    runs_on_shadow = options.shadow and words[:1] in (["monitor"], ["simulate"])  # the session selects it
+    if words and words[0] in PROGRAMS and not runs_on_shadow:
         if options.node:
             os.environ["HASHELL_TALK_TO"] = options.node
         return run_program(words[0], words[1:])

@@ -10,6 +10,7 @@ import signal
 import sys
 from collections.abc import Sequence
 
+from hashell.agenttools.environment import check_environment
 from hashell.agenttools.errors import ToolError, exit_code_for
 from hashell.model.cib.document import rc_text
 from hashell.model.diagnostics import HashellError
@@ -31,10 +32,13 @@ def _run(settings: NodeSettings, tool: str, words: list[str]) -> int:
     if tool == "set_attributes":
         from hashell.agenttools import attrd_updater
 
+        check_environment(settings, None, words)
         return asyncio.run(attrd_updater.set_from_stdin(settings, words))
     if tool not in os.listdir(TOOLS):
         raise ToolError(f"hashell provides no such tool; the available tools are in {TOOLS}")
-    result = importlib.import_module(f"hashell.agenttools.{tool.replace('-', '_')}").run(settings, words)
+    module = importlib.import_module(f"hashell.agenttools.{tool.replace('-', '_')}")
+    check_environment(settings, module, words)
+    result = module.run(settings, words)
     return int(asyncio.run(result) if asyncio.iscoroutine(result) else result)
 
 

@@ -10,6 +10,7 @@ from hashell.agenttools.node_lookup import LOCAL_NAMES, attribute_target
 from hashell.agenttools.options import Options
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
+from hashell.stack.launcher import CIB_VARIABLES
 from hashell.stack.wire.attrd.client import AttrdClient
 
 
@@ -41,6 +42,13 @@ def _parse(words: list[str]) -> argparse.Namespace:
     options.switch("-z", "--utilization", text="treat the attribute as a utilization attribute")
     options.switch("-q", "--quiet", text="accepted for compatibility with Pacemaker; has no effect")
     return options.parse(words)
+
+
+def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
+    """Return all CIB variables for a change, which goes to the attribute manager."""
+    given = _parse(words)
+    has_value = given.update is not None or given.update_both is not None
+    return CIB_VARIABLES if has_value or given.delete or given.refresh or given.update_delay else ()
 
 
 async def run(settings: NodeSettings, words: list[str]) -> int:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import argparse
 import asyncio
 import copy
-import os
 import sys
 
 from lxml import etree
@@ -58,7 +57,7 @@ def _parse(words: list[str]) -> argparse.Namespace:
     options.switch("-c", "--allow-create", text="with --modify: create the element if it does not exist")
     options.switch("-f", "--force", text="confirm --erase, --delete-all or --upgrade")
     options.value("-t", "--timeout", text="seconds to wait for the result", type=duration)
-    options.value("-U", "--user", text="apply the ACLs of this user", default=os.environ.get("CIB_user"))  # noqa: SIM112
+    options.value("-U", "--user", text="apply the ACLs of this user")
     options.switch(
         "-s",
         "--sync-call",
@@ -76,6 +75,11 @@ def _parse(words: list[str]) -> argparse.Namespace:
     return given
 
 
+def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
+    """Return no variable, because every request goes through `open_cib`."""
+    return ()
+
+
 async def run(settings: NodeSettings, words: list[str]) -> int:
     given = _parse(words)
     if given.empty:
@@ -90,10 +94,13 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
     section = given.scope if given.xpath is None else given.xpath
     options = _call_options(given)
     try:
-        async with asyncio.timeout(given.timeout or _DEFAULT_TIMEOUT), open_cib(settings, "cibadmin") as cib:
+        async with (
+            asyncio.timeout(given.timeout or _DEFAULT_TIMEOUT),
+            open_cib(settings, "cibadmin", given.user) as cib,
+        ):
             if given.command in _VALIDATED and section != "status":
                 await _validate(cib, op, section, data, options)
-            output = await cib.call(op, section=section, data=data, options=options, user=given.user)
+            output = await cib.call(op, section=section, data=data, options=options)
     except CibError as error:
         if error.rc == Rc.SCHEMA_UNCHANGED:
             print("Upgrade unnecessary: Schema is already the latest available")

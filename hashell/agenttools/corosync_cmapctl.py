@@ -15,6 +15,11 @@ _MAPS = {"icmap": MAP_ICMAP, "stats": MAP_STATS}
 _ABBREVIATIONS = {CmapType.FLOAT: "flt", CmapType.DOUBLE: "dbl", CmapType.STRING: "str", CmapType.BINARY: "bin"}
 
 
+def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
+    """Return no variable, because this tool never changes the cluster."""
+    return ()
+
+
 async def run(settings: NodeSettings, words: list[str]) -> int:
     options = Options("corosync-cmapctl", "Show keys of the configuration or statistics map.", pacemaker=False)
     options.add_argument("keys", nargs="*", metavar="PREFIX", help="show only the cmap keys that begin with PREFIX")

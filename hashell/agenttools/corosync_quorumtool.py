@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import argparse
 import asyncio
 import time
 
 from hashell.agenttools.options import Options
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
+from hashell.stack.launcher import CIB_VARIABLES
 from hashell.stack.wire.corosync import votequorum
 from hashell.stack.wire.corosync.ipc_clients import CfgClient, VotequorumClient
 from hashell.stack.wire.corosync.votequorum import InfoReply, NodelistEvent
@@ -31,7 +33,7 @@ _DEVICE_FLAGS = {
 }
 
 
-async def run(settings: NodeSettings, words: list[str]) -> int:
+def _parse(words: list[str]) -> argparse.Namespace:
     options = Options("corosync-quorumtool", "Show quorum and membership.", pacemaker=False)
     options.command("-s", "--status", text="show the quorum status, and exit with 2 without quorum (default)")
     options.command("-l", "--list", text="list the member nodes and their votes")
@@ -41,6 +43,16 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
     given = options.parse(words)
     if given.command == "expected" and not (given.operand.isdecimal() and 0 < int(given.operand) < 2**31):
         options.error("-e needs a positive number of expected votes")
+    return given
+
+
+def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
+    """Return all CIB variables for a change, which goes to the membership daemon."""
+    return () if _parse(words).command in (None, "status", "list") else CIB_VARIABLES
+
+
+async def run(settings: NodeSettings, words: list[str]) -> int:
+    given = _parse(words)
     events: asyncio.Queue[object] = asyncio.Queue()
     async with asyncio.timeout(_TIMEOUT), connected(VotequorumClient(settings, on_event=events.put_nowait)) as client:
         if given.command == "expected":

@@ -8,13 +8,12 @@ from typing import NamedTuple
 
 from lxml import etree
 
-from hashell.agenttools.cib_access import CibAccess, find_all, open_cib, select_source
+from hashell.agenttools.cib_access import CibAccess, find_all, is_file_selected, open_cib
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.local_node import own_name
 from hashell.agenttools.node_lookup import Node, agent_meta, attribute_target, query_node
 from hashell.agenttools.options import Options
 from hashell.agenttools.xml_io import print_result
-from hashell.client.sources import LiveSource
 from hashell.model.cib.document import CallOption
 from hashell.model.exit_codes import ExitCode
 from hashell.model.options.cluster import PROPERTIES
@@ -77,15 +76,30 @@ def build_parser(tool: str) -> Options:
     return options
 
 
-async def run(settings: NodeSettings, words: list[str]) -> int:
+def _parse(words: list[str]) -> argparse.Namespace:
     options = build_parser(_TOOL)
     options.command("-L", "--list-options", operand="cluster", text="list the cluster options")
     options.switch("-a", "--all", text="has no effect: --list-options always includes the advanced options")
     given = options.parse(words)
+    if given.command == "list-options" and (given.operand != "cluster" or given.output_as != "text"):
+        options.error("--list-options supports only the value 'cluster', and only text output")
+    return given
+
+
+def is_attrd_change(given: argparse.Namespace) -> bool:
+    """Return whether a call changes a transient attribute through the attribute manager instead of the CIB."""
+    return given.command in ("update", "delete") and _select_section(given) == "status" and not is_file_selected()
+
+
+def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
+    """Return CIB_user for a change that goes to the attribute manager."""
+    return ("CIB_user",) if is_attrd_change(_parse(words)) else ()
+
+
+async def run(settings: NodeSettings, words: list[str]) -> int:
+    given = _parse(words)
     if given.command != "list-options":
         return await execute(settings, given, words)
-    if given.operand != "cluster" or given.output_as != "text":
-        options.error("--list-options supports only the value 'cluster', and only text output")
     for option in PROPERTIES.values():
         default = "no default" if option.default is None else f'default: "{option.default}"'
         print(f"  * {option.name}: {option.text}")
@@ -113,20 +127,27 @@ async def execute(settings: NodeSettings, given: argparse.Namespace, words: list
     return ExitCode.OK
 
 
+def _select_section(given: argparse.Namespace) -> str:
+    if given.type:
+        return str(_LIFETIMES.get(given.type, given.type))
+    if given.promotion is not None:
+        return "status"
+    return "nodes" if given.node is not None or given.utilization else "crm_config"
+
+
 def _apply_defaults(given: argparse.Namespace) -> None:
     """Fill in the default attribute name and CIB section in the parsed `crm_attribute` options.
 
     Raises ToolError for an invalid combination of options.
     """
-    section = "nodes" if given.node is not None or given.utilization else "crm_config"
     if given.promotion is not None:
         resource = given.promotion or os.environ.get("OCF_RESOURCE_INSTANCE", "")
         if not resource:
             raise ToolError(
                 "--promotion needs a resource name: no resource is specified, and OCF_RESOURCE_INSTANCE is not set"
             )
-        given.name, section = f"master-{resource}", "status"
-    given.type = _LIFETIMES.get(given.type, given.type) or section
+        given.name = f"master-{resource}"
+    given.type = _select_section(given)
     if given.type not in SECTIONS:
         raise ToolError(f"invalid type or lifetime '{given.type}': expected {', '.join((*_LIFETIMES, *SECTIONS))}")
     if given.name and given.pattern:
@@ -141,7 +162,7 @@ def _apply_defaults(given: argparse.Namespace) -> None:
 
 async def _perform(settings: NodeSettings, given: argparse.Namespace) -> Values:
     """Query, set or delete the requested attribute. Return the (name, value) pairs that a query finds."""
-    live = isinstance(select_source(settings), LiveSource)
+    live = not is_file_selected()
     by_name_only = given.name and not (given.id or given.set_name)
     if live and given.type == "status" and (given.command != "query" or by_name_only):
         values = await _use_attribute_manager(settings, given)

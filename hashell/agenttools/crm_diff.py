@@ -16,6 +16,11 @@ from hashell.model.text.xml_format import pretty
 from hashell.settings import NodeSettings
 
 
+def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
+    """Return no variable, because this tool never changes the cluster."""
+    return ()
+
+
 def run(settings: NodeSettings, words: list[str]) -> int:
     """Print the patch or the patched CIB. Like diff(1), return 1 if the inputs differ."""
     options = Options("crm_diff", "Compare two CIB files, or apply a patch to one.")

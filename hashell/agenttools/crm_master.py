@@ -5,11 +5,13 @@ Unlike with `crm_attribute --promotion`, the default lifetime of a score is `for
 
 from __future__ import annotations
 
+import argparse
+
 from hashell.agenttools import crm_attribute
 from hashell.settings import NodeSettings
 
 
-async def run(settings: NodeSettings, words: list[str]) -> int:
+def _parse(words: list[str]) -> argparse.Namespace:
     options = crm_attribute.build_parser("crm_master")
     options.value(
         "-r",
@@ -18,4 +20,13 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
         dest="promotion",
     )
     options.set_defaults(promotion="", type="forever")
-    return await crm_attribute.execute(settings, options.parse(words), words)
+    return options.parse(words)
+
+
+def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
+    """Return CIB_user for a change that goes to the attribute manager."""
+    return ("CIB_user",) if crm_attribute.is_attrd_change(_parse(words)) else ()
+
+
+async def run(settings: NodeSettings, words: list[str]) -> int:
+    return await crm_attribute.execute(settings, _parse(words), words)

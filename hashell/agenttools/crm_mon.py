@@ -14,7 +14,7 @@ from typing import Any
 
 from lxml import etree
 
-from hashell.agenttools.cib_access import read_cib, select_source
+from hashell.agenttools.cib_access import read_cib, select_source, select_user
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.options import PACEMAKER_VERSION, Options
 from hashell.atomicfile import write_atomically
@@ -26,6 +26,7 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import pretty
 from hashell.model.values.durations import milliseconds
 from hashell.settings import NodeSettings
+from hashell.stack.wire.pacemaker.unix_accounts import may_act_as
 from hashell.status.crm_mon.facts import Facts, facts_of, gather
 from hashell.status.crm_mon.options import add_options, display_of
 from hashell.status.crm_mon.report import status_report
@@ -69,6 +70,11 @@ def _parse(words: list[str]) -> argparse.Namespace:
     return given
 
 
+def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
+    """Return no variable, because this tool never changes the cluster."""
+    return ()
+
+
 def run(settings: NodeSettings, words: list[str]) -> int:
     """Run `crm_mon` and return the exit code. Raises HashellError if the status cannot be read or written."""
     given = _parse(words)
@@ -98,7 +104,8 @@ async def _gather(settings: NodeSettings, given: argparse.Namespace, request: st
     source = select_source(settings)
     if not isinstance(source, LiveSource):
         return facts_of(await read_cib(settings, "crm_mon"), given.display, int(time.time()), request)
-    async with connect(source) as cluster:
+    user = select_user()
+    async with connect(source, user if may_act_as(settings, user) else "") as cluster:
         return await gather(cluster, given.display, request)
 
 

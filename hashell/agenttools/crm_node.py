@@ -12,6 +12,11 @@ from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 
 
+def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
+    """Return no variable, because this tool never changes the cluster."""
+    return ()
+
+
 async def run(settings: NodeSettings, words: list[str]) -> int:
     """Run `crm_node` and return the exit code. Raises HashellError, IpcError or TimeoutError without a cluster."""
     options = Options("crm_node", "Show this node and the members of its cluster.")

@@ -13,12 +13,13 @@ import time
 
 from lxml import etree
 
+from hashell.agenttools.cib_access import CibAccess, find_all, open_cib
 from hashell.agenttools.options import Options
 from hashell.model.cib.document import CallOption, Rc
 from hashell.model.exit_codes import ExitCode
-from hashell.model.values.scalars import integer_of
+from hashell.model.values.scalars import integer_of, is_true
 from hashell.settings import NodeSettings
-from hashell.stack.wire.cib.client import CibClient, CibError
+from hashell.stack.wire.cib.client import CibError
 
 
 def _parse(words: list[str]) -> argparse.Namespace:
@@ -44,7 +45,7 @@ def _parse(words: list[str]) -> argparse.Namespace:
         help="new value of the ticket attribute named by -S",
     )
     options.value("-D", "--delete-attr", text="remove this attribute from the ticket")
-    options.switch("-f", "--force", text="accepted for compatibility with Pacemaker; has no effect")
+    options.switch("-f", "--force", text="confirm that no other site holds the ticket; a grant warns without this")
     options.switch("--revoke-expired", text="revoke all expired tickets")
     given = options.parse(words)
     if given.revoke_expired:
@@ -56,38 +57,42 @@ def _parse(words: list[str]) -> argparse.Namespace:
     return given
 
 
+def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
+    """Return no variable, because every request goes through `open_cib`."""
+    return ()
+
+
 async def run(settings: NodeSettings, words: list[str]) -> int:
     """Run `crm_ticket` and return the exit code. Raises IpcError or TimeoutError if the CIB manager is unavailable."""
     given = _parse(words)
-    client = CibClient(settings, "crm_ticket")
-    await client.connect()
     try:
-        if given.revoke_expired:
-            return await _revoke_expired(client)
-        return await _perform(client, given)
+        async with open_cib(settings, "crm_ticket") as client:
+            if given.revoke_expired:
+                return await _revoke_expired(client)
+            return await _perform(client, given)
     except CibError as error:
+        if error.rc == Rc.EACCES:
+            raise
         known = "does not exist" if error.rc == Rc.ENXIO else f"could not be read or changed: {error}"
         print(f"crm_ticket: ticket {given.ticket} {known}", file=sys.stderr)
         return ExitCode.NOSUCH if error.rc == Rc.ENXIO else ExitCode.ERROR
-    finally:
-        await client.close()
 
 
-async def _revoke_expired(client: CibClient) -> int:
-    for state in (await client.query("status")).iterfind("tickets/ticket_state[@granted='true']"):
+async def _revoke_expired(client: CibAccess) -> int:
+    for state in await find_all(client, "/cib/status/tickets/ticket_state[@granted='true']"):
         if 0 < integer_of(state, "expires") < time.time():
             print(f"crm_ticket: {state.get('id')} has expired and is revoked", file=sys.stderr)
             await _modify(client, state.get("id") or "", {"granted": "false"})
     return ExitCode.OK
 
 
-async def _modify(client: CibClient, ticket: str, values: dict[str, str]) -> None:
+async def _modify(client: CibAccess, ticket: str, values: dict[str, str]) -> None:
     status = etree.Element("status")
     etree.SubElement(etree.SubElement(status, "tickets"), "ticket_state", {"id": ticket, **values})
-    await client.modify("status", status)
+    await client.call("cib_modify", section="status", data=status)
 
 
-async def _perform(client: CibClient, given: argparse.Namespace) -> int:
+async def _perform(client: CibAccess, given: argparse.Namespace) -> int:
     values = dict(zip(given.set_attr, given.attr_value, strict=True))
     if given.grant or given.revoke:
         values["granted"] = "true" if given.grant else "false"
@@ -95,9 +100,17 @@ async def _perform(client: CibClient, given: argparse.Namespace) -> int:
         values["last-granted"] = f"{time.time():.0f}"
     if values:
         await _modify(client, given.ticket, values)
+        if is_true(values.get("granted")) and not given.force:
+            print(
+                f"crm_ticket: warning: granted {given.ticket} without checking the other sites; if one holds it too, "
+                "its resources run twice. Check them first, and confirm that with --force",
+                file=sys.stderr,
+            )
         return ExitCode.OK
     place = f"/cib/status/tickets/ticket_state[@id='{given.ticket}']"
-    state = await client.query(xpath=place)
+    state = await client.call("cib_query", section=place, options=CallOption.XPATH)
+    if state is None:
+        raise CibError("cib_query", Rc.ENXIO)
     if given.delete_attr:
         state.attrib.pop(given.delete_attr, "")
         await client.call("cib_replace", section=place, data=state, options=CallOption.XPATH)

@@ -20,6 +20,11 @@ from hashell.status.membership.queries import connected
 _DEFAULT_TIMEOUT = 30.0
 
 
+def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
+    """Return no variable, because this tool never changes the cluster."""
+    return ()
+
+
 async def run(settings: NodeSettings, words: list[str]) -> int:
     options = Options("crmadmin", "Query the controllers, and list the nodes.")
     options.command("-S", "--status", operand="NODE", text="show the state of a node's controller")

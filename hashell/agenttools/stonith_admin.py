@@ -20,6 +20,7 @@ from hashell.client.sources import LiveSource
 from hashell.model.exit_codes import ExitCode
 from hashell.model.result_codes import ExecStatus
 from hashell.settings import NodeSettings
+from hashell.stack.launcher import CIB_VARIABLES
 from hashell.stack.wire.stonithd.client import FenceOutcome, FencerClient
 from hashell.stack.wire.stonithd.messages import CallOption
 from hashell.status.crm_mon.fencing import describe_event, fence_event
@@ -27,6 +28,7 @@ from hashell.status.dashboard.board_builder import build_board
 from hashell.status.membership.queries import connected
 
 _TOOL = "stonith_admin"
+_QUERIES = ("history", "last", "list", "list-registered", "query")
 _ACTIONS = {"fence": "off", "reboot": "reboot", "unfence": "on"}
 
 
@@ -73,6 +75,12 @@ def _parse(words: list[str]) -> argparse.Namespace:
     if given.output_as == "xml" and (given.command != "history" or given.cleanup):
         options.error("--output-as=xml is supported only for showing --history")
     return given
+
+
+def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
+    """Return all CIB variables for a change, which goes to the fencer."""
+    given = _parse(words)
+    return () if given.command in _QUERIES and not given.cleanup else CIB_VARIABLES
 
 
 async def run(settings: NodeSettings, words: list[str]) -> int:

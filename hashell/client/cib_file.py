@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from lxml import etree
 
 from hashell.client.cluster import Cluster
-from hashell.client.diagnostics import Conflict, UnreadableCib, UnwritableCib
+from hashell.client.diagnostics import Conflict, NotAllowed, UnreadableCib, UnwritableCib
 from hashell.client.sources import FileSource
 from hashell.client.tickets import put_ticket
 from hashell.model.cib.version import CibVersion
@@ -22,18 +22,19 @@ from hashell.stack.limited_reads import read_file
 class CibFile(Cluster):
     """A CIB in a file. It is read again for each use, because other programs may change it at any time."""
 
-    def __init__(self, source: FileSource) -> None:
+    def __init__(self, source: FileSource, user: str = "") -> None:
         super().__init__(source)
         self.path = source.path
+        self._user = user  # whose ACLs apply to changes
         # The file's signature and the CIB that `open` read, until the first caller takes it.
         self._opened: tuple[tuple[int, ...], etree._Element] | None = None
         self._given: tuple[tuple[int, ...], etree._Element] | None = None  # signature and CIB last returned
         self._is_compressed = False
 
     @classmethod
-    async def open(cls, source: FileSource) -> CibFile:
+    async def open(cls, source: FileSource, user: str = "") -> CibFile:
         """Check that the file is a readable CIB. Raises HashellError with UnreadableCib."""
-        cluster = cls(source)
+        cluster = cls(source, user)
         state = cluster._state()
         cluster._opened = (state, cluster.read())
         return cluster
@@ -76,16 +77,28 @@ class CibFile(Cluster):
         if expected != found:
             raise HashellError(Conflict(expected=str(expected), found=str(found)))
         if compact(old) != compact(new):
-            self._write(_bump_version(current, new))
+            self._store(current, new)
 
     async def _replace(self, new: etree._Element) -> None:
-        self._write(_bump_version(self.read(), new))
+        self._store(self.read(), new)
 
     async def set_ticket(self, ticket: str, values: Mapping[str, str] | None) -> None:
         root = self.read()
         put_ticket(root, ticket, values)
-        self._write(_bump_version(self.read(), root))
+        self._store(self.read(), root)
         self.change_count += 1
+
+    def _store(self, current: etree._Element, new: etree._Element) -> None:
+        """Write the next version of the CIB. Raises HashellError with NotAllowed if the user's ACLs forbid it."""
+        if self._user:
+            from hashell.model.cib.document import Rc
+            from hashell.model.cib_requests.processing import CibRequest, RequestContext, perform
+            from hashell.stack.wire.pacemaker.unix_accounts import unix_groups
+
+            request = CibRequest(op="cib_replace", data=copy.deepcopy(new), user=self._user)
+            if perform(current, request, RequestContext(groups=unix_groups)).rc == Rc.EACCES:
+                raise HashellError(NotAllowed(what="the change", user=self._user))
+        self._write(_bump_version(current, new))
 
     def _write(self, root: etree._Element) -> None:
         import bz2

@@ -14,16 +14,16 @@ from hashell.client.sources import FileSource, Source, is_crm_file
 async def open_cluster(source: Source, user: str = "") -> Cluster:
     """Open a live cluster or a file. Raises HashellError with NotConnected, NotPermitted or UnreadableCib."""
     if isinstance(source, FileSource):
-        return await open_file(source)
+        return await open_file(source, user)
     from hashell.client.live_cluster import LiveCluster
 
     return await LiveCluster.open(source, user)
 
 
 @asynccontextmanager
-async def connect(source: Source) -> AsyncIterator[Cluster]:
+async def connect(source: Source, user: str = "") -> AsyncIterator[Cluster]:
     """Keep a live cluster or a file open during an `async with` block. Raises HashellError."""
-    cluster = await open_cluster(source)
+    cluster = await open_cluster(source, user)
     try:
         yield cluster
     finally:
@@ -36,7 +36,7 @@ async def fetch_cib(source: Source) -> etree._Element:
         return await cluster.cib()
 
 
-async def open_file(source: FileSource) -> Cluster:
+async def open_file(source: FileSource, user: str = "") -> Cluster:
     """Open a CIB file or a .crm file as a `Cluster`. Raises HashellError.
 
     This coroutine never suspends, so it can be run without an event loop.
@@ -44,7 +44,7 @@ async def open_file(source: FileSource) -> Cluster:
     if is_crm_file(source.path):
         from hashell.client.crm_file import CrmFile
 
-        return await CrmFile.open(source)
+        return await CrmFile.open(source, user)
     from hashell.client.cib_file import CibFile
 
-    return await CibFile.open(source)
+    return await CibFile.open(source, user)

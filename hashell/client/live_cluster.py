@@ -42,7 +42,7 @@ from hashell.stack.wire.cib.messages import command
 from hashell.stack.wire.crmd.client import CrmdError
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import Denied
-from hashell.stack.wire.pacemaker.unix_accounts import cluster_ids, user_name
+from hashell.stack.wire.pacemaker.unix_accounts import may_act_as
 
 # A commit is retried when it races with a status update. Needing more attempts than this indicates a problem.
 _COMMIT_TRIES = 20
@@ -82,7 +82,7 @@ class LiveCluster(Cluster):
         If `user` is given, that user's ACLs apply. The connection then does not subscribe to CIB change notifications,
         because they would bypass the ACLs.
         """
-        if user and not _may_act_as(source.settings, user):
+        if user and not may_act_as(source.settings, user):
             error = failed(
                 f"cannot act as user {user}: the current user is not permitted to impersonate other users",
                 "run as root or hacluster",
@@ -538,18 +538,6 @@ class LiveCluster(Cluster):
                 on_wait((describe_pending_operations(followed) if followed is not None else "") or state)
             await asyncio.sleep(0.25)
         return True
-
-
-def _may_act_as(settings: NodeSettings, user: str) -> bool:
-    """Return whether this process may make CIB requests on behalf of another ACL user.
-
-    If it may not, the CIB manager silently applies the ACLs of the process's own user.
-    """
-    uid = os.geteuid()
-    with contextlib.suppress(OSError):
-        if settings.embedded and settings.state_dir.stat().st_uid == uid:
-            return True
-    return uid in (0, cluster_ids(settings)[0]) or user == user_name(uid)
 
 
 def _build_patch(current: etree._Element, new: etree._Element) -> etree._Element | None:

@@ -154,8 +154,6 @@ def _read_input(options: argparse.Namespace) -> _Element:
 
     name = options.xml_file
     if name is not None and name.endswith(".crm") and (path := _find_crm_file(name)):
-        if options.in_place:
-            raise _fail(name, "--in-place cannot write a CIB to a .crm file", "write it elsewhere with --save-output")
         return _load_crm_file(path)
     is_piped = options.xml_pipe or name == "-"
     name = "standard input" if is_piped else name
@@ -299,7 +297,35 @@ def _wants_graph(options: argparse.Namespace) -> bool:
     return bool(options.save_graph or options.save_dotfile or options.show_scores or options.show_utilization)
 
 
+def is_in_place(argv: list[str]) -> bool:
+    """Return whether a command line has the option --in-place. Exits with 64 if the command line is invalid."""
+    try:
+        return bool(build_parser().parse_args(argv).in_place)
+    except SystemExit as end:
+        raise SystemExit(int(ExitCode.USAGE if end.code else ExitCode.OK)) from None
+
+
+def _find_in_place_file(options: argparse.Namespace) -> str | None:
+    """Return the file that --in-place overwrites: the input file, or the selected CIB file or shadow CIB.
+
+    Return None, with a warning, if the input is a pipe or a live cluster. Raises HashellError for a .crm file.
+    """
+    from hashell.client.sources import FileSource, find_source
+
+    name: str | None = options.xml_file
+    if name is None and not options.xml_pipe:
+        source = options.source or find_source()
+        name = str(source.path) if isinstance(source, FileSource) else None
+    if name is None or name == "-":
+        _warn("warning: --in-place writes nothing, because the input is not a file; use --save-output\n")
+        return None
+    if name.endswith(".crm") and _find_crm_file(name):
+        raise _fail(name, "--in-place cannot write a CIB to a .crm file", "write it elsewhere with --save-output")
+    return name
+
+
 def _run(options: argparse.Namespace) -> ExitCode:
+    in_place_file = _find_in_place_file(options) if options.in_place else None
     cib = _read_input(options)
     from hashell.status.time_formats import host_now
 
@@ -326,7 +352,7 @@ def _run(options: argparse.Namespace) -> ExitCode:
         sys.stdout.flush()
         for problem in simulation.messages:
             print(problem, file=sys.stderr)
-    for name in (options.save_output, options.xml_file if options.in_place else None):
+    for name in (options.save_output, in_place_file):
         if name:
             write_file(name, pretty(simulation.cib))
     return ExitCode.OK if complete else ExitCode.ERROR

@@ -20,7 +20,7 @@ from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.release import VERSION
 from hashell.settings import NodeSettings
-from hashell.stack.launcher import python_command, sanitize_path, with_hashell_pythonpath
+from hashell.stack.launcher import python_command, sanitize_daemon_environment, with_hashell_pythonpath
 from hashell.stack.log_file import open_log
 from hashell.stack.supervisor import startup_checks
 from hashell.stack.supervisor.check_process import run_forked
@@ -386,7 +386,7 @@ def _await_start(read: int, logfile: Path) -> int:
 def main(argv: list[str] | None = None) -> int:
     """Run `hashelld` and return its exit code."""
     arguments = parse_arguments(sys.argv[1:] if argv is None else argv)
-    sanitize_path(os.environ)
+    sanitize_daemon_environment(os.environ)
     if arguments.remote:
         become_remote(arguments.settings)
     try:

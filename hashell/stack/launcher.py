@@ -15,6 +15,15 @@ if TYPE_CHECKING:
 
 # The directory that contains the hashell package.
 HOME = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+#: The variables that make Pacemaker's tools work on a copy of the CIB, or with another user's ACLs.
+CIB_VARIABLES = ("CIB_file", "CIB_shadow", "CIB_user")
+
+
+def sanitize_daemon_environment(environment: MutableMapping[str, str]) -> None:
+    """Remove the settings of the user's shell that would misdirect a daemon's agents and the tools that they call."""
+    sanitize_path(environment)
+    for name in CIB_VARIABLES:
+        environment.pop(name, None)
 
 
 def sanitize_path(environment: MutableMapping[str, str]) -> None:

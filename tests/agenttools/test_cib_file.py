@@ -177,3 +177,10 @@ def test_empty_option_values_are_kept(run: Run) -> None:
 @pytest.mark.parametrize("call", ['crm_attribute "" -n a --nonsense', 'crm_resource --cleanup ""', "cibadmin -Q word"])
 def test_arguments_that_pacemaker_rejects_are_usage_errors(run: Run, call: str) -> None:
     assert run(call)[0] == 64
+
+
+def test_ticket_grant_without_force_works_and_warns(run: Run) -> None:
+    code, _, warning = run("crm_ticket -t site --grant")
+    assert code == 0 and "--force" in warning
+    assert 'granted="true"' in run("crm_ticket -t site -q")[1]
+    assert run("crm_ticket -t site --grant --force") == (0, "", "")

@@ -16,6 +16,7 @@ from hashell.model.cib.document import Rc
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
+from hashell.stack.wire.pacemaker.unix_accounts import user_name
 from tests.client.manager import Manager
 from tests.status.clusters import cluster
 
@@ -110,7 +111,7 @@ async def test_a_cleanup_that_would_be_refused_clears_no_failure(manager, verb, 
     manager.cib = cluster(db_failed=True)
     live_cluster = await open_cluster(LiveSource(manager.settings))
     with pytest.raises(
-        HashellError, match=f"clearing the history of db on .*ACLs.*for user {client_live_cluster.user_name(uid)}"
+        HashellError, match=f"clearing the history of db on .*ACLs.*for user {user_name(uid)}"
     ) as refused:
         await getattr(live_cluster, verb)("db")
     assert refused.value.exit_code == ExitCode.INSUFFICIENT_PRIV and manager.asked == ["cib_delete?"]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import argparse
 
-from hashell.agenttools.cib_access import read_cib, select_source
+from hashell.agenttools.cib_access import read_cib, select_source, select_user
 from hashell.agenttools.crm_resource.changes import perform_change
 from hashell.agenttools.crm_resource.queries import QUERIES
 from hashell.agenttools.errors import ToolError
@@ -17,6 +17,7 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.values.ids import base_name
 from hashell.settings import NodeSettings
 
+_CIB_EDITS = ("set-parameter", "delete-parameter", "move", "ban", "clear")
 _RESOURCE_OPTIONAL = ("list", "list-raw", "list-operations", "list-all-operations", "cleanup", "refresh", "wait")
 
 
@@ -82,6 +83,11 @@ def _parse(words: list[str]) -> argparse.Namespace:
     return given
 
 
+def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
+    """Return CIB_user for a change that goes to the controller. A CIB file refuses those changes itself."""
+    return () if _parse(words).command in (*QUERIES, *_CIB_EDITS, "wait") else ("CIB_user",)
+
+
 async def run(settings: NodeSettings, words: list[str]) -> int:
     given = _parse(words)
     cib = Cib(await read_cib(settings, "crm_resource"))
@@ -90,7 +96,7 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
     if given.command in QUERIES:
         QUERIES[given.command](cib, given)
         return ExitCode.OK
-    async with connect(select_source(settings)) as cluster:
+    async with connect(select_source(settings), select_user()) as cluster:
         cluster.purpose = f"crm_resource --{given.command} {given.resource}"
         report = await perform_change(cluster, cib, given)
     if report and not given.quiet:

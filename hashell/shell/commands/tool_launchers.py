@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+
 from hashell.model.exit_codes import ExitCode
 from hashell.shell.command_options import Arguments
 from hashell.shell.diagnostics import usage_error
@@ -10,9 +12,21 @@ from hashell.shell.session import Session
 
 
 def _run(session: Session, name: str, words: list[str]) -> ExitCode:
+    """Run a program on the CIB that the session uses, which -c or `cib use` may have selected."""
     session.end_line()
-    code = run_program(name, words)
+    original = dict(os.environ)
+    _replace_environment(session.environ())
+    try:
+        code = run_program(name, words)
+    finally:
+        _replace_environment(original)
     return ExitCode(code) if code in ExitCode._value2member_map_ else ExitCode.ERROR
+
+
+def _replace_environment(variables: dict[str, str]) -> None:
+    for name in os.environ.keys() - variables.keys():
+        del os.environ[name]
+    os.environ.update(variables)
 
 
 def monitor(session: Session, words: list[str]) -> ExitCode:

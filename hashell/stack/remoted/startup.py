@@ -8,7 +8,7 @@ from pathlib import Path
 
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.launcher import sanitize_path
+from hashell.stack.launcher import sanitize_daemon_environment
 from hashell.stack.process_setup import run_daemon
 from hashell.stack.remoted import daemon
 from hashell.stack.supervisor.directories import make_remote_directories
@@ -18,7 +18,7 @@ from hashell.stack.wire.ipc.connection_files import remove_stale_dirs
 
 def serve(file: str) -> int:
     """Run the remote node daemon with a settings file or the system defaults, and return its exit code."""
-    sanitize_path(os.environ)
+    sanitize_daemon_environment(os.environ)
     try:
         settings = read_settings(Path(file)) if file else NodeSettings()
         make_remote_directories(settings)

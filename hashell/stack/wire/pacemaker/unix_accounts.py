@@ -61,3 +61,15 @@ def unix_groups(user: str) -> tuple[str, ...]:
         except KeyError:
             continue
     return tuple(names)
+
+
+def may_act_as(settings: NodeSettings, user: str) -> bool:
+    """Return whether this process may make CIB requests on behalf of another ACL user.
+
+    If it may not, the CIB manager silently applies the ACLs of the process's own user.
+    """
+    uid = os.geteuid()
+    with contextlib.suppress(OSError):
+        if settings.embedded and settings.state_dir.stat().st_uid == uid:
+            return True
+    return uid in (0, cluster_ids(settings)[0]) or user == user_name(uid)

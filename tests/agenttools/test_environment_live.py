@@ -1,0 +1,152 @@
+"""Every tool honours CIB_file, CIB_shadow and CIB_user, or refuses to change an embedded cluster."""
+
+from __future__ import annotations
+
+import io
+import os
+import shlex
+from collections.abc import Iterator
+from contextlib import redirect_stdout
+from pathlib import Path
+from types import ModuleType
+from unittest.mock import patch
+
+import pytest
+
+from hashell import cli
+from hashell.agenttools.__main__ import main
+from hashell.client.sources import LiveSource, find_source
+from hashell.ra.bundled_agents import TOOLS
+
+SETUP = """
+primitive db ocf:pacemaker:Stateful op monitor interval=60s
+clone dbs db meta promotable=true
+primitive web ocf:pacemaker:Dummy
+role reader read xpath:/cib
+role writer write xpath:/cib
+acl_target guest reader
+acl_target admin writer
+property enable-acl=true
+"""
+READ_ONLY = {"corosync-cmapctl", "crm_diff", "crm_mon", "crm_node", "crmadmin", "pacemakerd", "ping_hosts"}
+CIB_EDITS = [
+    """cibadmin -M -X '<primitive id="web" description="changed"/>'""",
+    "crm_attribute -n batch-limit -v 7",
+    "crm_attribute -n fencing-timeout -v 77",
+    "crm_master -r web -N node1 -v 7",
+    "crm_resource -r web --meta -p priority -v 7",
+    "crm_resource -r web --ban -N node2",
+    "crm_ticket -t site --grant --force",
+]
+FILE_EDITS = [
+    *CIB_EDITS,
+    "crm_attribute -N node1 -l reboot -n rack -v 7",
+    "crm_master -r web -N node1 -l reboot -v 7",
+    "crm_simulate --live-check --in-place --ticket-grant other",
+]
+DAEMON_REQUESTS = [
+    *(f"attrd_updater -n rack {change}" for change in ("-U 7", "-B 7 -d 1", "-Y -d 1", "-D", "-R")),
+    *(f"crm_resource -r web --{change}" for change in ("cleanup", "refresh", "fail", "restart")),
+    "set_attributes",
+    "corosync-quorumtool -e 2",
+    *(f"stonith_admin {change} node2" for change in ("--cleanup -H", "-U", "-C", "-B", "-F")),
+    "dlm_stonith -n 2",
+]
+
+
+@pytest.fixture(scope="module", autouse=True)
+def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    home = tmp_path_factory.mktemp("tools")
+    (home / "setup.crm").write_text(SETUP)
+    with patch.dict(os.environ, HOME=str(home), HASHELL_EMBEDDED_DIR=str(home / "embedded"), CIB_shadow_dir=str(home)):
+        try:
+            with patch.dict(os.environ, CIB_user="guest"):
+                assert cli.main(["cluster", "start", "--embedded", "2"]) == 0
+            assert cli.main(["cluster", "wait_for_startup", "60"]) == 0
+            assert cli.main(["-w", "configure", "load", "update", str(home / "setup.crm")]) == 0
+            source = find_source(node="node1")
+            assert isinstance(source, LiveSource)
+            os.environ["HASHELL_SETTINGS"] = source.settings.to_json()
+            yield
+        finally:
+            cli.main(["cluster", "destroy", "-y"])
+
+
+def run(call: str, **variables: str) -> tuple[int, str]:
+    with (
+        patch.dict(os.environ, variables),
+        patch("sys.stdin", io.StringIO("rack 7\n")),
+        patch("os.execve", side_effect=AssertionError("the tool started another program")),
+        redirect_stdout(io.StringIO()) as output,
+    ):
+        return main(shlex.split(call)), output.getvalue()
+
+
+def read_live() -> list[str]:
+    """Return everything that the tested calls could change, without the bookkeeping of the daemons."""
+    parts = ("//configuration", "//tickets", "//lrm_resource[@id='web']", "//nvpair[@value='7']")
+    return [run("stonith_admin -H '*'")[1], *(run(f'cibadmin -Q -A "{part}"')[1] for part in parts)]
+
+
+@pytest.fixture
+def copy() -> Path:
+    path = Path.home() / "shadow.copy"
+    path.write_text(run("cibadmin -Q")[1])
+    return path
+
+
+def test_every_tool_is_covered() -> None:
+    assert READ_ONLY | {call.split()[0] for call in FILE_EDITS + DAEMON_REQUESTS} == set(os.listdir(TOOLS))
+
+
+def test_tool_without_a_declaration_is_refused(copy: Path) -> None:
+    with patch.dict("sys.modules", {"hashell.agenttools.crm_node": ModuleType("new")}):
+        assert run("crm_node", CIB_file=str(copy))[0] == 64
+        assert run("crm_node", CIB_user="guest")[0] == 4
+
+
+def test_agents_do_not_inherit_the_variables() -> None:
+    assert "Promoted" in run("crm_resource -r dbs --locate")[1]
+
+
+@pytest.mark.parametrize("variable", ["CIB_file", "CIB_shadow"])
+@pytest.mark.parametrize("call", FILE_EDITS + DAEMON_REQUESTS)
+def test_change_goes_to_the_copy_or_is_refused(copy: Path, call: str, variable: str) -> None:
+    live, before = read_live(), copy.read_text()
+    code, _ = run(call, **{variable: str(copy) if variable == "CIB_file" else "copy"})
+    assert read_live() == live
+    assert (code == 0) == (copy.read_text() != before) == (call in FILE_EDITS)
+
+
+@pytest.mark.parametrize("call", FILE_EDITS)
+def test_read_only_user_cannot_change_a_file(copy: Path, call: str) -> None:
+    before = copy.read_text()
+    assert run(call, CIB_file=str(copy), CIB_user="guest")[0] == 4
+    assert copy.read_text() == before
+
+
+@pytest.mark.parametrize("call", [call for call in FILE_EDITS + DAEMON_REQUESTS if "simulate" not in call])
+def test_read_only_user_cannot_change_the_cluster(call: str) -> None:
+    live = read_live()
+    assert run(call, CIB_user="guest")[0] == (1 if call.startswith("corosync") else 4)
+    assert read_live() == live
+
+
+@pytest.mark.parametrize(
+    "call",
+    ["crm_node -n", "crmadmin -D", "crm_mon -1", "stonith_admin -L", "attrd_updater -n master-db", "crm_simulate -LS"],
+)
+def test_queries_still_work(copy: Path, call: str) -> None:
+    assert run(call, CIB_file=str(copy))[0] == run(call, CIB_user="guest")[0] == 0
+
+
+def test_caller_who_cannot_act_as_the_user_can_only_read() -> None:
+    with patch("hashell.agenttools.cib_access.may_act_as", return_value=False):
+        assert run("cibadmin -Q", CIB_user="admin")[0] == 0
+        assert run("crm_attribute -n batch-limit -v 8", CIB_user="admin")[0] == 4
+
+
+def test_permitted_user_makes_changes(copy: Path) -> None:
+    for call in CIB_EDITS:
+        assert run(call, CIB_file=str(copy), CIB_user="admin")[0] == run(call, CIB_user="admin")[0] == 0, call
+    assert run("attrd_updater -n row -U 1", CIB_user="hacluster")[0] == 0

@@ -49,6 +49,7 @@ REASONS: dict[str, dict[str, str]] = {
     "Configuration": {
         "id-in-use": "Another object has this id",
         "shadow-exists": "A shadow CIB has this name already",
+        "cib-switch-failed": "An earlier `cib new`, `cib use` or `cib import` of the script failed",
         "shadow-in-use": "The shadow CIB is the current one",
         "no-shadow-in-use": "The command needs a shadow CIB",
         "template-exists": "A configuration template has this name already",

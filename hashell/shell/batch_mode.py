@@ -13,10 +13,12 @@ from hashell.grammar.tokenizer import LogicalLine, iter_lines, logical_lines, sp
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.input_limits import MAX_ERRORS
-from hashell.shell.dispatch import leave_all, run_line, run_reporting_errors
+from hashell.shell.command_table import Command, Level
+from hashell.shell.dispatch import HELP, leave_all, match_child, run_line, run_reporting_errors
 from hashell.shell.session import Session
 
 _UNDO = re.compile(r"\bun?d?o?\b", re.IGNORECASE)  # with its abbreviations
+_SWITCH_WORDS = frozenset({"cib", "new", "use", "import"})
 _KEYWORDS = frozenset(
     {"primitive", "rsc_template", "monitor", "group", "clone", "ms", "location", "colocation", "order", "tag"}
 )
@@ -37,7 +39,7 @@ def run_script(session: Session, lines: Iterable[LogicalLine]) -> ExitCode:
             if session.pending:
                 session.note("the script was aborted, so the pending changes were not committed")
             return failed
-        code = run_line(session, line)
+        code = run_script_line(session, line)
         # Only unknown commands count towards the limit: a script may delete many objects that are already gone.
         if code is not ExitCode.OK and not _names_command(session, line):
             unrecognized += 1
@@ -47,6 +49,36 @@ def run_script(session: Session, lines: Iterable[LogicalLine]) -> ExitCode:
             break
     code = finish(session)
     return failed if failed is not ExitCode.OK else code
+
+
+def run_script_line(session: Session, line: LogicalLine) -> ExitCode:
+    """Run one line of a script or paste. If it fails to switch the CIB, refuse changes until a switch succeeds.
+
+    The following lines were meant for another CIB than the one that is still in use.
+    """
+    level = session.level
+    code = run_line(session, line)
+    if code is not ExitCode.OK and _may_switch_cib(level, line):
+        session.has_failed_switch = True
+    return code
+
+
+def _may_switch_cib(level: Level, line: LogicalLine) -> bool:
+    """Return whether a line may be meant to switch the CIB, even if it is mistyped or given at the wrong level."""
+    words = [word.strip("'\"") for word in line.text.lower().split() if word not in ("crm", "hashell")]
+    for index, word in enumerate(words):
+        if word in HELP:
+            break
+        try:
+            child = match_child(level, word)
+        except HashellError:
+            child = None
+        if isinstance(child, Command):
+            return child.switches_cib
+        if child is None:
+            return level.name == "cib" or not _SWITCH_WORDS.isdisjoint(words[index : index + 2])
+        level = child
+    return False
 
 
 def _names_command(session: Session, line: LogicalLine) -> bool:
@@ -122,7 +154,7 @@ def _apply_valid_prefix(session: Session, lines: deque[LogicalLine], *, may_undo
 
     space = session.working_copy
     count = len(lines) - (UNDO_DEPTH if may_undo else 0)
-    while space is not None and count > 0:
+    while space is not None and count > 0 and not session.has_failed_switch:
         statements = (space.parser.parse_words(split_words(line)) for line in islice(lines, count))
         applied = 0
         try:

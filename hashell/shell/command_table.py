@@ -62,6 +62,8 @@ class Command:
     changes_hosts: bool = False  #: may modify files or services of hosts, so its result has `changed`
     read_only: bool = False  # with any arguments, it changes nothing and writes no file
     edits: bool = False  # changes only the CIB, so it can be previewed on a copy
+    switches_cib: bool = False  #: selects the CIB that later commands work on
+    spares_cib: bool = False  #: changes neither the CIB in use nor a host, so it may follow a failed switch
     warning: str = ""  # shown if the command is irreversible
     confirmed: bool = False  #: its handler calls `Session.confirm`; -y or -F among its words answers it
     example: str = ""  #: lines as typed at its level; the manual shows them and a test runs them

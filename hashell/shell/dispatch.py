@@ -281,11 +281,15 @@ def _run_navigation(session: Session, move: Callable[[], object], *, ups: int) -
 
 
 def find_child(session: Session, text: str) -> Command | Level | None:
+    """Look up a command or sublevel of the current level, and print a note if its name was abbreviated."""
+    return match_child(session.level, text, session.note)
+
+
+def match_child(level: Level, text: str, note: Callable[[str], None] = lambda _: None) -> Command | Level | None:
     """Look up a command or sublevel by name, alias or unique abbreviation; return None if none matches.
 
     An abbreviation that skips letters may be at most half as long as the name. A longer one is treated as a typo.
     """
-    level = session.level
     found: Command | Level | None = level.command(text) or level.level(text)
     if found is None and text != text.lower():
         text = text.lower()
@@ -297,7 +301,7 @@ def find_child(session: Session, text: str) -> Command | Level | None:
         raise HashellError(AmbiguousCommand(word=text, matches=tuple(matches)))
     matches = matches or _prefer_crmsh_names(level, [name for name in level.children() if _is_abbreviation(text, name)])
     if len(matches) == 1 and (matches[0].startswith(text) or 2 * len(text) <= len(matches[0])):
-        session.note(f'"{text}" is accepted as "{matches[0]}"')
+        note(f'"{text}" is accepted as "{matches[0]}"')
         return level.command(matches[0]) or level.level(matches[0])
     return None
 
@@ -329,6 +333,12 @@ def call(session: Session, command: Command, words: list[Word]) -> ExitCode:
             return ExitCode.OK
         session.output.print_wrapped(help_text(command))
         return ExitCode.OK
+    if session.has_failed_switch and not (command.read_only or command.switches_cib or command.spares_cib):
+        raise failed(
+            f"{command.name} was not run on {session.cib_name()}: an earlier command failed to switch the CIB",
+            "correct that command, or select the CIB first: cib use NAME",
+            reason="cib-switch-failed",
+        )
     if not command.statement and not _takes_raw_arguments(command):
         session.tell(*check_characters(words, strict=False))
     arguments = command.parse(given, ".".join([*(level.name for level in session.stack[1:]), command.name]))

@@ -32,8 +32,9 @@ from hashell.grammar.tokenizer import LogicalLine, logical_lines
 from hashell.model.exit_codes import ExitCode
 from hashell.model.secrets import has_secret_argument
 from hashell.settings import cache_dir
+from hashell.shell.batch_mode import run_script_line
 from hashell.shell.completion import complete
-from hashell.shell.dispatch import leave_all, run_line, run_reporting_errors
+from hashell.shell.dispatch import leave_all, run_reporting_errors
 from hashell.shell.highlight import highlight_spans
 from hashell.shell.preferences import preferences_file
 from hashell.shell.prompt_reader import PromptReader
@@ -318,7 +319,7 @@ def run_rc(session: Session) -> None:
         return
     try:
         for line in logical_lines(read_text(path), str(path)):
-            run_line(session, line)
+            run_script_line(session, line)
     except OSError as error:
         session.tell(Warned(message=f"cannot read {path}: {error}", hint="correct the file"))
 
@@ -346,11 +347,12 @@ def run_interactive(session: Session) -> ExitCode:
 
 
 def _run(session: Session, lines: list[LogicalLine]) -> None:
+    session.has_failed_switch = False  # the user has seen the error, and the prompt names the CIB in use
     for line in lines:
         if session.left:
             return
         try:
-            run_line(session, line)
+            run_script_line(session, line)
         except KeyboardInterrupt:
             session.note("interrupted; actions already started may continue in the cluster")
             return

@@ -76,6 +76,7 @@ class Session(Context):
         self.hides_notes = False
         self.standing: list[str] = []  # the level path that the user will be at after the current line
         self.ignore_shadow = False  # `cib use live` has overridden CIB_shadow
+        self.has_failed_switch = False  #: a script failed to select the CIB that its next commands are meant for
         self.trial: TrialStatus | None = None  #: what the cibstatus level has loaded and changed
         self.history: Records | None = None  #: the source and limits of the history level
         self.template = ""  #: the template in use, for commands that name none

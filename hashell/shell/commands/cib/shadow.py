@@ -118,6 +118,7 @@ def _switch(session: Session, name: str, made: str = "") -> None:
     session.end_line()
     session.drop_workspace()
     session.options.shadow = name
+    session.has_failed_switch = False
     if session.one_line:
         hint = (
             (f"use it with `hashell -c {name} …`; without -c, commands use the live CIB")

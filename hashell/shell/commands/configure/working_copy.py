@@ -320,6 +320,10 @@ def leave(session: Session) -> bool:
         if answer == "no":
             session.drop_workspace()
             return True
+    elif session.has_failed_switch:
+        session.note("the pending changes were discarded, because an earlier command failed to switch the CIB")
+        session.drop_workspace()
+        return True
     elif session.workspace.was_refused:
         session.drop_workspace()  # the error was already printed and set the script's exit code
         return True

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import contextlib
 import copy
 import sys
 
@@ -16,6 +17,7 @@ from hashell.agenttools.xml_io import read_xml
 from hashell.model.cib.document import CallOption, Rc, empty_cib, ensure_section, rc_text, section_path
 from hashell.model.cib.sections import HIGHEST_SCHEMA
 from hashell.model.exit_codes import ExitCode
+from hashell.model.options.cluster import is_renamed
 from hashell.model.text.xml_format import pretty
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib.client import CibError
@@ -101,6 +103,8 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
             if given.command in _VALIDATED and section != "status":
                 await _validate(cib, op, section, data, options)
             output = await cib.call(op, section=section, data=data, options=options)
+            if data is not None and any(is_renamed(pair.get("name", "")) for pair in data.iter("nvpair")):
+                await _warn_of_option_names(cib)
     except CibError as error:
         if error.rc == Rc.SCHEMA_UNCHANGED:
             print("Upgrade unnecessary: Schema is already the latest available")
@@ -128,6 +132,15 @@ async def _validate(cib: CibAccess, op: str, section: str | None, data: etree._E
     request = CibRequest(op=op, section=section, data=copy.deepcopy(data), options=CallOption(options))
     if violations := find_new_violations(current, request):
         raise ToolError("\n  ".join([f"Call failed: {rc_text(Rc.SCHEMA_VALIDATION)}", *violations]), ExitCode.CONFIG)
+
+
+async def _warn_of_option_names(cib: CibAccess) -> None:
+    """Print a warning if the two names of a cluster option disagree, since XML is stored exactly as it is given."""
+    from hashell.grammar.checks.renamed_options import check_option_names
+
+    with contextlib.suppress(CibError):  # the change has succeeded, even if ACLs forbid this query
+        for warning in check_option_names(await query_all(cib)):
+            print(f"cibadmin: {warning}", file=sys.stderr)
 
 
 def _read_input(given: argparse.Namespace) -> etree._Element | None:

@@ -8,15 +8,15 @@ from typing import NamedTuple
 
 from lxml import etree
 
-from hashell.agenttools.cib_access import CibAccess, find_all, is_file_selected, open_cib
+from hashell.agenttools.cib_access import CibAccess, find_all, is_file_selected, open_cib, query_all
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.local_node import own_name
 from hashell.agenttools.node_lookup import Node, agent_meta, attribute_target, query_node
 from hashell.agenttools.options import Options
 from hashell.agenttools.xml_io import print_result
-from hashell.model.cib.document import CallOption
+from hashell.model.cib.document import CallOption, expand_score
 from hashell.model.exit_codes import ExitCode
-from hashell.model.options.cluster import PROPERTIES
+from hashell.model.options.cluster import PROPERTIES, ignores_newer_names, is_renamed, list_names
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values import regular_expressions
 from hashell.model.values.ids import sanitize_nvpair_id
@@ -212,15 +212,21 @@ async def _use_attribute_manager(settings: NodeSettings, given: argparse.Namespa
 
 
 async def _use_cib(cib: CibAccess, scope: Scope, given: argparse.Namespace) -> Values:
-    pairs = await find_all(cib, scope.build_xpath(given.name, given.id))
-    if given.matcher:
-        pairs = [pair for pair in pairs if given.matcher.search(pair.get("name", ""))]
+    pairs = await _find_pairs(cib, scope, given)
     if given.command == "query":
-        return [(pair.get("name", ""), pair.get("value", "")) for pair in pairs]
+        return [(given.name or pair.get("name", ""), pair.get("value", "")) for pair in pairs]
     if given.name and len(pairs) > 1:
         ids = ", ".join(pair.get("id", "") for pair in pairs)
         raise ToolError(f"attribute {given.name} is set several times; choose one with --id: {ids}", ExitCode.MULTIPLE)
+    names = [given.name] if given.name else [pair.get("name", "") for pair in pairs]
+    renamed = [name for name in names if scope.section == "crm_config" and is_renamed(name)]
+    if renamed and given.command == "update":
+        await _update_renamed_options(cib, scope, given, pairs)
+        return []
     if given.command == "delete":
+        other_names = {each for name in renamed for each in list_names(name)} - {pair.get("name") for pair in pairs}
+        for name in sorted(other_names):
+            pairs += await find_all(cib, scope.build_xpath(name, given.id))
         for pair in pairs:
             await _delete(cib, scope, pair, quiet=given.quiet or given.output_as != "text")
         return []
@@ -230,6 +236,58 @@ async def _use_cib(cib: CibAccess, scope: Scope, given: argparse.Namespace) -> V
     for update in updates:
         await cib.call("cib_modify", section=scope.section, data=update, options=CallOption.SCORE_UPDATE)
     return []
+
+
+async def _find_pairs(cib: CibAccess, scope: Scope, given: argparse.Namespace) -> list[etree._Element]:
+    """Return the nvpairs that a call selects. For a renamed cluster option, use the name that is in effect."""
+    names = [given.name]
+    if scope.section == "crm_config" and given.name and is_renamed(given.name):
+        names = list(list_names(given.name))
+        versions = await find_all(cib, "/cib/configuration/crm_config/*/nvpair[@name='dc-version']")
+        if given.command == "query" and any(ignores_newer_names(pair.get("value", "")) for pair in versions):
+            del names[0]
+    for name in names:
+        if pairs := await find_all(cib, scope.build_xpath(name, given.id)):
+            return [pair for pair in pairs if not given.matcher or given.matcher.search(pair.get("name", ""))]
+    return []
+
+
+async def _update_renamed_options(
+    cib: CibAccess, scope: Scope, given: argparse.Namespace, pairs: list[etree._Element]
+) -> None:
+    """Update the selected nvpairs, or add the option, under all names that it needs and in one request."""
+    # Imported late, because agents never set these options.
+    from hashell.grammar.edit import nvpairs
+    from hashell.grammar.editable_cib import Cib
+
+    edited = Cib(await query_all(cib))
+    section = edited.section("crm_config")
+    stored = {pair.get("id"): pair for pair in section.iter("nvpair")}
+    before = {pair_id: pair.get("value") for pair_id, pair in stored.items()}
+    for pair in pairs:
+        if pair.get("id") not in stored:
+            raise ToolError(f"{pair.get('name')} was deleted meanwhile; repeat the command", ExitCode.NOSUCH)
+        nvpairs.update_pair(edited, stored[pair.get("id")], expand_score("value", pair.get("value"), given.operand))
+    if not pairs:
+        set_id = scope.set_id or scope.default_set_id()
+        block = next((each for each in section if each.get("id") == set_id), None)
+        if block is None:
+            block = etree.SubElement(section, scope.set_tag, id=set_id)
+        value = expand_score("value", None, given.operand)
+        if given.id:
+            etree.SubElement(block, "nvpair", id=given.id, name=given.name, value=value)
+        nvpairs.set_renamed_option(edited, block, given.name, value)
+    selected = {pair.get("id") for pair in pairs}
+    update = etree.Element("crm_config")
+    for block in section:
+        changed = [
+            pair
+            for pair in block.iterchildren("nvpair")
+            if pair.get("id") in selected or pair.get("value") != before.get(pair.get("id"))
+        ]
+        if changed:
+            etree.SubElement(update, block.tag, id=block.get("id", "")).extend(changed)
+    await cib.call("cib_modify", section="crm_config", data=update)
 
 
 async def _delete(cib: CibAccess, scope: Scope, pair: etree._Element, *, quiet: bool) -> None:
@@ -281,12 +339,12 @@ class Scope(NamedTuple):
             owner = etree.SubElement(section, "node", type="remote", id=self.node.id, uname=self.node.name)
         elif self.node:
             owner = etree.SubElement(section, "node", id=self.node.id)
-        set_id = self.set_id or self._default_set_id()
+        set_id = self.set_id or self.default_set_id()
         pair_id = pair_id or f"{set_id}-{sanitize_nvpair_id(name)}"
         etree.SubElement(etree.SubElement(owner, self.set_tag, id=set_id), "nvpair", id=pair_id, name=name, value=value)
         return section
 
-    def _default_set_id(self) -> str:
+    def default_set_id(self) -> str:
         if self.node:
             return f"{self.section}-{self.node.id}{'-utilization' if self.utilization else ''}"
         return "cib-bootstrap-options" if self.section == "crm_config" else f"{self.section}-options"

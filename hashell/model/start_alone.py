@@ -95,7 +95,7 @@ def list_replicated(query: CibQuery) -> Iterator[_Element]:
 
 
 def _find_obstacle(query: CibQuery) -> str:
-    options = query.options()
+    options = query.options(newer_names=True)
     if not (is_fencing_enabled(query) and all(map(is_true, options.possible("stonith-enabled")))):
         return "fencing is disabled"
     if "ignore" in map(str.lower, options.possible("no-quorum-policy")):

@@ -20,7 +20,7 @@ from hashell.model.fencing_lease_policy.unsafe_states import (
     find_member_to_unfence,
     uses_unfencing,
 )
-from hashell.model.options.self_fencing import read_watchdog_option_ms
+from hashell.model.options.self_fencing import parse_option
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import WATCHDOG_AGENT, find_fence_devices, find_fence_primitives, is_fencing_enabled
 from hashell.model.ring_timing import compute_fencing_hold, compute_self_fencing_wait
@@ -169,7 +169,7 @@ def _read_delaying_tolerance(query: CibQuery) -> float:
     tolerance = read_hold_tolerance(query)
     if any(device.agent != WATCHDOG_AGENT for device in find_fence_devices(query)):
         return tolerance
-    option = read_watchdog_option_ms(query.options().sources()) / 1000
+    option = parse_option(query.option("stonith-watchdog-timeout")) / 1000
     return tolerance if tolerance > compute_self_fencing_wait(option, 0, 0) else 0.0
 
 

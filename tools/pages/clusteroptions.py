@@ -14,7 +14,13 @@ you configure [fencing](../operate/fencing.md).
 """
 _ALIASES = """## Aliases
 
-These names from newer Pacemaker releases are also accepted. If both names are set, the alias wins.
+Pacemaker 3.0.2 renamed these options. The shell, the APIs and the bundled `crm_attribute` accept either name. They
+write the value under every name that is already stored. Below feature set 3.20.5, they always write the older name,
+which every member understands.
+
+Other tools, such as `cibadmin`, can give the two names different values. Pacemaker before 3.0.2 then uses the older
+name, while later releases and hashell use the alias. `get_property` and `status` show the value that the DC uses.
+`configure verify` warns of the conflict, and setting the option again resolves it.
 """
 
 

@@ -69,22 +69,24 @@ class Pair:
     also: tuple[str, ...] = ()
 
     def read(self, element: Element) -> str:
-        found = self._find(element)
-        return found.get("value", "") if found is not None else ""
+        return next((pair.get("value", "") for pair in self._find(element)), "")
 
     def write(self, element: Element, value: str) -> None:
         found = self._find(element)
-        if found is not None and value:
-            found.set("value", value)
-        elif found is not None:
-            _remove_and_prune(found)
-        elif value:
+        for pair in found:
+            if value:
+                pair.set("value", value)
+            else:
+                _remove_and_prune(pair)
+        if value and not found:
             etree.SubElement(_set_for(element, self.tag), "nvpair", name=self.name, value=value)
 
-    def _find(self, element: Element) -> Element | None:
+    def _find(self, element: Element) -> list[Element]:
+        """Return the first nvpair of each name, in the order of their precedence."""
         sets = [element] if element.tag == self.tag else own_sets(element, self.tag)
         pairs = [pair for one in sets for pair in one.findall("nvpair") if pair.get("value") is not None]
-        return next((p for name in (self.name, *self.also) for p in pairs if p.get("name") == name), None)
+        by_name = {pair.get("name"): pair for pair in reversed(pairs)}
+        return [by_name[name] for name in dict.fromkeys((self.name, *self.also)) if name in by_name]
 
 
 def _remove_and_prune(part: Element) -> None:

@@ -15,7 +15,7 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.editable_cib import object_id
 from hashell.grammar.syntax_tree import DEFAULT_SET_IDS, SECTIONS, keyword_of
 from hashell.lightclass import dataclass
-from hashell.model.options.cluster import PROPERTIES, SET_BY_CLUSTER, newer_name
+from hashell.model.options.cluster import PROPERTIES, SET_BY_CLUSTER, ignores_newer_names, newer_name
 from hashell.model.options.resources import CLONE_OPTIONS, OPERATION_OPTIONS, RESOURCE_OPTIONS
 from hashell.model.query.fencing import find_fence_devices
 from hashell.model.values.scalars import integer
@@ -43,7 +43,7 @@ _ABOUT = {
 def options_form(config: Configuration, element: Element) -> ElementForm:
     """Return the form for a set of cluster options or defaults."""
     keyword = keyword_of(element)
-    slots = list(_option_slots(element, keyword))
+    slots = list(_option_slots(config, element, keyword))
     return ElementForm(config, element, keyword, slots, title=_title(element, keyword), about=_ABOUT[keyword])
 
 
@@ -58,7 +58,7 @@ def new_options_form(config: Configuration, keyword: str) -> ElementForm:
     if held:
         return options_form(config, next((one for one in held if one.get("id") == ident), held[-1]))
     element = etree.Element(tag, id=ident)
-    slots = list(_option_slots(element, keyword))
+    slots = list(_option_slots(config, element, keyword))
     return ElementForm(config, element, keyword, slots, title=_title(element, keyword), about=_ABOUT[keyword])
 
 
@@ -68,7 +68,7 @@ def _title(element: Element, keyword: str) -> str:
     return keyword if ident == DEFAULT_SET_IDS[keyword] else f"{keyword} {ident}"
 
 
-def _option_slots(element: Element, keyword: str) -> Iterator[Slot]:
+def _option_slots(config: Configuration, element: Element, keyword: str) -> Iterator[Slot]:
     tag = element.tag
     known = {
         "property": tuple(PROPERTIES.values()),
@@ -77,12 +77,14 @@ def _option_slots(element: Element, keyword: str) -> Iterator[Slot]:
     }[keyword]
     given = [pair.get("name", "") for pair in element.findall("nvpair") if pair.get("value") is not None]
     names: list[str] = []
+    prefers_older = ignores_newer_names(config.query.option("dc-version"))
     for option in sorted(known, key=lambda o: o.name not in _FIRST[keyword]):
         newer = newer_name(option.name) if keyword == "property" else option.name
         names += [option.name, newer]
         if option.name not in SET_BY_CLUSTER:
             first = option.name in _FIRST[keyword] or option.name in given or newer in given
-            yield Slot(option_field(option, "params", first=first), Pair(tag, option.name, (newer,)))
+            in_effect = newer if newer in given and not prefers_older else option.name
+            yield Slot(option_field(option, "params", first=first), Pair(tag, in_effect, (option.name, newer)))
     for name in given:
         if name not in names and name not in SET_BY_CLUSTER:
             yield Slot(Field(name, "an unknown option"), Pair(tag, name))

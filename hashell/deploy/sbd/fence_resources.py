@@ -11,6 +11,7 @@ from hashell.deploy.progress_events import ProgressCallback, warn
 from hashell.deploy.sbd.settings import RACE_SECONDS, Timeouts, stonith_timeout
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit import nvpairs, objects
+from hashell.grammar.edit.renamed_options import find_option_pairs
 from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import detach
 from hashell.model.query import CibQuery
@@ -116,7 +117,7 @@ def delete_devices(progress: ProgressCallback, running: LocalCluster) -> None:
         config = Configuration(cib.root)
         names = [e.get("id", "") for e in fencing_devices(config.configuration)]
         objects.delete(config, names)
-        for pair in config.configuration.findall(f"crm_config//nvpair[@name='{_TIMEOUT}']"):
+        for pair in find_option_pairs(config.root, _TIMEOUT):
             detach(pair)
         last[:] = [not has_fencing_method(config.query)]
         if last[0]:

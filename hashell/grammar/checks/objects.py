@@ -36,6 +36,7 @@ from hashell.grammar.checks.fencing import (
 from hashell.grammar.checks.ignored_id_refs import find_ignored_references
 from hashell.grammar.checks.order_cycles import find_order_cycles
 from hashell.grammar.checks.remote_nodes import check_remote_conflicts
+from hashell.grammar.checks.renamed_options import check_option_names
 from hashell.grammar.checks.settings import (
     META,
     OPERATION,
@@ -115,6 +116,8 @@ def check_objects(config: Configuration, elements: list[Element]) -> list[Diagno
     found += check_storage_order(config, elements)
     found += find_ignored_references(config, elements)
     found += check_unsafe_clones(config, elements)
+    if any(keyword_of(element) == "property" for element in elements):
+        found += check_option_names(config.root)
     found += check_start_alone(config, elements)
     found += check_contradictions(config, elements)
     found += find_order_cycles(config, elements)

@@ -8,8 +8,10 @@ from __future__ import annotations
 from lxml import etree
 from lxml.etree import _Element as Element
 
+from hashell.grammar.edit.renamed_options import spread_value
 from hashell.grammar.editable_cib import Cib, object_error
 from hashell.grammar.syntax_tree import DEFAULT_SET_IDS
+from hashell.model.options.cluster import NEWER_NAMES, is_renamed, list_names
 from hashell.model.secrets import HIDDEN, is_mask, is_redacted_value, is_secret
 from hashell.model.values.ids import sanitize_id
 from hashell.model.values.scores import score, score_text
@@ -103,12 +105,41 @@ def delete_parameter(
 
 def set_option(cib: Cib, name: str, value: str) -> None:
     """Set a cluster property."""
-    pair = cib.query.options().source(name)
+    pair = cib.query.options(newer_names=True).source(NEWER_NAMES.get(name, name))
     if pair is not None:
-        pair.set("value", value)
+        update_pair(cib, pair, value)
         return
     section = cib.section("crm_config")
     block = next((b for b in section.findall("cluster_property_set") if not b.get("id-ref")), None)
     if block is None:
         block = etree.SubElement(section, "cluster_property_set", id=DEFAULT_SET_IDS["property"])
-    add_pair(cib, block, name, value)
+    if is_renamed(name):
+        set_renamed_option(cib, block, name, value)
+    else:
+        add_pair(cib, block, name, value)
+
+
+def update_pair(cib: Cib, pair: Element, value: str) -> None:
+    """Change the value of an nvpair. If it is a renamed cluster option, also change the value of its other name."""
+    pair.set("value", value)
+    block, name = next(pair.iterancestors()), pair.get("name", "")
+    if block.tag != "cluster_property_set" or not is_renamed(name):
+        return
+    options = cib.query.options(newer_names=False)
+    winners = [setting for each in list_names(name) for setting in options.settings(each)[:1]]
+    in_effect = [setting.source for setting in winners if not setting.conditional]
+    if len(in_effect) > 1 and pair in in_effect:
+        for each in in_effect:
+            each.set("value", value)
+    else:
+        set_renamed_option(cib, block, name, value)
+
+
+def set_renamed_option(cib: Cib, block: Element, name: str, value: str) -> None:
+    """Set a renamed cluster option in one set, under all names that it needs to take effect."""
+    for needed in spread_value(cib.root, block, name, value):
+        pair = block.find(f"nvpair[@name='{needed}']")
+        if pair is None:
+            add_pair(cib, block, needed, value)
+        else:
+            pair.set("value", value)

@@ -6,8 +6,10 @@ from lxml import etree
 from lxml.etree import _Element as Element
 
 from hashell.grammar.agent_metadata import AgentDirectory
+from hashell.grammar.edit.nvpairs import update_pair
 from hashell.grammar.editable_cib import Cib, object_error
 from hashell.grammar.id_store import IdStore
+from hashell.model.options.cluster import list_names
 from hashell.model.values.durations import is_same_duration
 
 _ROLES = {name.lower(): name for name in ("Stopped", "Started", "Promoted", "Unpromoted", "Master", "Slave")}
@@ -59,10 +61,12 @@ def set_value(cib: Cib, path: str, value: str) -> None:
     if len(parts) == 2:
         element = cib.get(parts[0])
         found = [p for p in element.iter("nvpair") if p.get("name") == parts[1]]
+        if not found and element.tag == "cluster_property_set":
+            found = [p for p in element.iter("nvpair") if p.get("name") in list_names(parts[1])]
         if len(found) != 1:
             what = "Attribute not found" if not found else "More than one attribute"
             raise object_error(f"set: {what}: {path}", "" if found else f"`show {parts[0]}` lists its attributes")
-        found[0].set("value", value)
+        update_pair(cib, found[0], value)
         return
     if len(parts) not in (3, 4):
         raise object_error(f'set: invalid path "{path}"', 'valid: "id.[op_type.][interval.]name"')

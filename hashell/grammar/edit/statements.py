@@ -26,6 +26,7 @@ from hashell.grammar.edit.normalization import (
     statement_error,
 )
 from hashell.grammar.edit.operations import add_monitor
+from hashell.grammar.edit.renamed_options import adapt_names
 from hashell.grammar.editable_cib import object_id
 from hashell.grammar.id_store import assign
 from hashell.grammar.syntax_tree import (
@@ -42,9 +43,7 @@ from hashell.grammar.syntax_tree import (
     substitute,
     xml_safe,
 )
-from hashell.model.cib.feature_set import RENAMED, is_feature_set_at_least
 from hashell.model.diagnostics import HashellError
-from hashell.model.options.cluster import newer_name
 from hashell.model.text.decoding import encode_text
 
 _CREATION = ("node", "rsc_template", "primitive", "bundle", "group", "ms", "clone", "monitor", "tag", "location",
@@ -261,11 +260,6 @@ class _Applier:
     def _property(self, statement: Statement, element: Element) -> Element:
         section = self.config.section(SECTIONS[statement.keyword][1])
         existing = [e for e in section if e.tag == element.tag]
-        if statement.keyword == "property" and is_feature_set_at_least(
-            self.config.root.get("crm_feature_set", ""), RENAMED
-        ):
-            for pair in element.findall("nvpair"):
-                pair.set("name", newer_name(pair.get("name", "")))
         ident = element.get("id")
         if ident is None and element.get("id-ref") is None:
             ident = DEFAULT_SET_IDS[statement.keyword]
@@ -273,6 +267,8 @@ class _Applier:
                 ident = existing[-1].get("id", ident)
             element.set("id", ident)
         old = next((e for e in existing if ident is not None and e.get("id") == ident), None)
+        if statement.keyword == "property":
+            adapt_names(self.config.root, element, old, replaces=self.mode is Mode.EDIT)
         if old is None:
             self._claim(statement, ident)
             assign(element, self.store)

@@ -33,6 +33,11 @@ def is_feature_set_at_least(feature_set: str, since: str) -> bool:
     return compare_feature_sets(feature_set, since) >= 0
 
 
+def has_renamed_options(cib: etree._Element) -> bool:
+    """Return whether every node that can join a cluster knows the newer names of the cluster options."""
+    return is_feature_set_at_least(cib.get("crm_feature_set", ""), RENAMED)
+
+
 def pinned_feature_set(cib: etree._Element) -> str:
     """Return the older feature set that the cluster is pinned to so that older nodes can rejoin, or "" if none."""
     kept = effective_feature_set(cib.get("crm_feature_set"))

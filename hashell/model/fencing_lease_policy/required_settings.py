@@ -39,7 +39,7 @@ def find_forbidding_option(crm_config: _Element | None) -> str:
     """
     if crm_config is None:
         return ""
-    options = CibQuery(crm_config).options()
+    options = CibQuery(crm_config).options(newer_names=True)
     for name, forbids in _FORBIDDING.items():
         for value in filter(forbids, options.possible(name)):
             return f"{newer_name(name) if newer_name(name) in options else name}={value}"

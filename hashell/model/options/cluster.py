@@ -5,9 +5,11 @@ See docs/reference/scheduler-model.md 4.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 
 from hashell.lightclass import dataclass
+from hashell.model.release import HASHELL_MARKER
 from hashell.model.values.durations import milliseconds, parse_interval
 from hashell.model.values.scalars import boolean, scan_integer
 
@@ -153,6 +155,25 @@ NEWER_NAMES: Mapping[str, str] = {
 def newer_name(name: str) -> str:
     """Return an option's name in newer Pacemaker releases, or `name` if it was not renamed."""
     return next((newer for newer, known in NEWER_NAMES.items() if known == name), name)
+
+
+def list_names(name: str) -> tuple[str, ...]:
+    """Return all names of a cluster option, given any of them. The newer name comes first."""
+    older = NEWER_NAMES.get(name, name)
+    return tuple(dict.fromkeys((newer_name(older), older)))
+
+
+def is_renamed(name: str) -> bool:
+    """Return whether a name is one of the two names of a renamed cluster option."""
+    return len(list_names(name)) > 1
+
+
+def ignores_newer_names(dc_version: str) -> bool:
+    """Return whether a `dc-version` is that of a Pacemaker release that knows only the older option names."""
+    release = re.match(r"(\d{1,9})\.(\d{1,9})\.(\d{1,9})", dc_version)
+    if release is None or HASHELL_MARKER in dc_version:
+        return False
+    return tuple(map(int, release.groups())) < (3, 0, 2)
 
 
 def option_value(table: Mapping[str, str], name: str) -> str | None:

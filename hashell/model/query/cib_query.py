@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING
 
-from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
+from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES, ignores_newer_names
 from hashell.model.query.agent import Agent, read_agent
 from hashell.model.query.attribute_sets import SetReader
 from hashell.model.query.attributes import Attributes, Setting, Settings
@@ -191,11 +191,17 @@ class CibQuery:
 
     # -- cluster options -----------------------------------------------------------------------------------
 
-    def options(self) -> Attributes:
-        """Return the configured cluster options. A newer name, such as `fencing-enabled`, overrides the older one."""
+    def options(self, *, newer_names: bool | None = None) -> Attributes:
+        """Return the configured cluster options. Look up a renamed option by its older name.
+
+        With `newer_names`, a name such as `fencing-enabled` overrides the older one. That is the default, unless the DC
+        runs a Pacemaker release that ignores those names.
+        """
         settings = SetReader(self._references, "cluster_property_set", self._now).read(self._sections("crm_config"), {})
+        if newer_names is None:
+            newer_names = not ignores_newer_names(Attributes(settings).get("dc-version", ""))
         for newer, older in NEWER_NAMES.items():
-            if newer in settings:
+            if newer_names and newer in settings:
                 settings[older] = settings[newer] + settings.get(older, [])
         return Attributes(settings)
 

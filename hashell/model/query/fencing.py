@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass
-from hashell.model.options.self_fencing import read_watchdog_option_ms
+from hashell.model.options.self_fencing import parse_option, read_watchdog_option_ms
 from hashell.model.values.fence_parameters import parse_host_list
 
 if TYPE_CHECKING:
@@ -65,4 +65,4 @@ def find_watchdog_targets(query: CibQuery) -> frozenset[str] | None:
 
 def has_fencing_method(query: CibQuery) -> bool:
     """Return whether a fence device or watchdog fencing is configured."""
-    return has_watchdog_fencing(query) or has_fence_device(query)
+    return parse_option(query.option("stonith-watchdog-timeout")) > 0 or has_fence_device(query)

@@ -84,7 +84,7 @@ class Options:
         """Return the effective options of a `<crm_config>` element."""
         if crm_config is None:
             return cls()
-        texts = CibQuery(crm_config).options()
+        texts = CibQuery(crm_config).options(newer_names=True)
         given = [one for one in fields(cls) if one.metadata.get("name") in texts]
         values = {one.name: one.metadata["read"](texts[one.metadata["name"]]) for one in given}
         values["acls_enabled"] = acl.is_enabled(crm_config)

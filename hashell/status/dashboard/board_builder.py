@@ -17,6 +17,7 @@ from hashell.model.cib.feature_set import pinned_feature_set
 from hashell.model.cib.version import CibVersion
 from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.operation.unfinished import add_pending_entries, find_stops_delaying_join
+from hashell.model.options.cluster import NEWER_NAMES, ignores_newer_names
 from hashell.model.options.self_fencing import ATTRIBUTE, MISSING
 from hashell.model.query import CibQuery
 from hashell.model.query.agent import read_agent
@@ -73,6 +74,14 @@ if TYPE_CHECKING:
     from hashell.status.membership.start_alone import StartAloneView
 
 
+def _drop_ignored_options(cib: etree._Element) -> None:
+    """Remove the cluster options whose names the DC does not know, so that the status shows the values in effect."""
+    pairs = [pair for pair in cib.iterfind("configuration/crm_config/*/nvpair") if pair.get("name") in NEWER_NAMES]
+    if pairs and ignores_newer_names(CibQuery(cib).option("dc-version")):
+        for pair in pairs:
+            next(pair.iterancestors()).remove(pair)
+
+
 def read_status(
     cib: etree._Element, now: float, silent: Collection[int] = (), recalled: Collection[str] = ()
 ) -> WorkingSet:
@@ -93,6 +102,7 @@ def read_status(
     restore_start_records(upgraded, recalled)
     add_pending_entries(upgraded)
     upgrade(upgraded)
+    _drop_ignored_options(upgraded)
     working_set = new_working_set(upgraded, now=from_epoch(int(now), time.localtime(now).tm_gmtoff))
     unpack_cluster(working_set)
     for node in working_set.nodes:

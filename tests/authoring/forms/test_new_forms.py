@@ -93,6 +93,16 @@ def test_form_values_create_the_expected_object(what: str, values: dict[str, str
     assert shown.replace('"me"', "me") == text
 
 
+@pytest.mark.parametrize(("value", "stored"), [("77", ["77", "77"]), ("", [])])
+def test_property_form_changes_both_names_of_a_renamed_option(value: str, stored: list[str]) -> None:
+    config = configured()
+    put_statements(config, PARSER.parse_text("property stonith-timeout=11 fencing-timeout=22").check(), "")
+    form = new_form(config, DESK, "property")
+    assert form.values["stonith-timeout"] == "22"
+    put_statements(config, PARSER.parse_text(form.statement({"stonith-timeout": value})).check(), form.subject)
+    assert config.get(form.subject).xpath("nvpair[contains(@name, '-timeout')]/@value") == stored
+
+
 def test_property_form_edits_the_existing_cluster_options() -> None:
     config = configured()
     form = new_form(config, DESK, "property")

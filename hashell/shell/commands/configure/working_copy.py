@@ -68,7 +68,7 @@ def verify(session: Session, words: list[str]) -> ExitCode:
 
 
 def get_property(session: Session, words: Arguments) -> None:
-    from hashell.model.options.cluster import PROPERTIES
+    from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
 
     truth = words.has("--true")
     if not words:
@@ -76,8 +76,9 @@ def get_property(session: Session, words: Arguments) -> None:
 
         print_property_names(session)
     for name in words:
-        value = session.workspace.config.query.options().get(name)
-        option = PROPERTIES.get(name)
+        known_as = NEWER_NAMES.get(name, name)
+        value = session.workspace.config.query.options().get(known_as)
+        option = PROPERTIES.get(known_as)
         if value is None and option is not None:
             value = option.default
         if value is None and not truth:

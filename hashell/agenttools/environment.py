@@ -29,7 +29,7 @@ def check_environment(settings: NodeSettings, tool: ModuleType | None, words: li
                 f"nothing was changed: {name} selects a copy of the CIB, but this command acts only on a live "
                 f"cluster; unset {name} to run it there"
             )
-    if ignored and asyncio.run(_is_user_restricted(settings)):
+    if "CIB_user" in ignored and asyncio.run(_is_user_restricted(settings)):
         raise ToolError(
             "nothing was changed: this command cannot apply the ACLs of CIB_user; "
             "unset CIB_user to run it with your own permissions",

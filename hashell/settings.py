@@ -55,7 +55,7 @@ _VALIDATORS: Mapping[str, Callable[[Any], bool]] = {
     ),
 }
 # Fields that differ per daemon process and are not saved.
-_PER_PROCESS = frozenset({"refused", "listeners", "resumes", "respawned", "leaves"})
+_PER_PROCESS = frozenset({"refused", "listeners", "resumes", "respawned", "leaves", "boot"})
 
 
 @dataclass(frozen=True)
@@ -87,6 +87,8 @@ class NodeSettings:
     respawned: bool = False
     # Per process: the daemon was started in order to shut its node down.
     leaves: bool = False
+    # Per process: the id of the node's boot, as the supervisor has chosen it.
+    boot: str = ""
 
     def ipc_name(self, service: str) -> str:
         """Return the abstract socket name of an IPC service such as `cib_rw`, without the leading NUL."""

@@ -86,6 +86,11 @@ class Node:
 
     # -- power -----------------------------------------------------------------------------------------------
 
+    @property
+    def boot_id(self) -> str:
+        """An id that changes with each power cycle, but not when the cluster services restart."""
+        return f"{self.name}-{self._losses}"
+
     def boot(self) -> None:
         if self.up:
             return

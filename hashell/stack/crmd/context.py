@@ -20,7 +20,7 @@ from hashell.model.events import Event
 from hashell.model.faults import Fault
 from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.ring_timing import RingTiming
-from hashell.stack.crmd.membership.peers import MAKE, MARK, MARKED, OURS, PeerTable
+from hashell.stack.crmd.membership.peers import BOOT, MAKE, MARK, MARKED, OURS, PeerTable
 from hashell.stack.crmd.membership.quorum_grace import QuorumGrace
 from hashell.stack.crmd.membership.remote_nodes import RemoteNode, RemoteNodes
 from hashell.stack.crmd.membership.unwritten_attributes import UnwrittenAttributes
@@ -67,6 +67,7 @@ class Context:
         self.led_by = ""  # implementation of the last DC (hashell or Pacemaker)
         self.now = self.epoch = 0.0
         self.mark = ""  # distinguishes this process from the node's earlier controllers
+        self.boot = ""  # the id of this node's boot
         self.out: list[Effect] = []
         self.inputs: deque[tuple[str, Any]] = deque()
         self.state = State.STA
@@ -252,7 +253,7 @@ class Context:
         docs/reference/daemons.md 1.4.
         """
         if sys_from in ("crmd", "dc"):
-            extra = {**(extra or {}), MAKE: OURS, **({MARK: self.mark} if task in MARKED else {})}
+            extra = {**(extra or {}), MAKE: OURS, **({MARK: self.mark, BOOT: self.boot} if task in MARKED else {})}
         return Envelope(
             task=task,
             reference=self.reference(task, sys_from),

@@ -30,6 +30,7 @@ from hashell.model.operation.failure_records import find_new_failures, read_fail
 from hashell.model.ring_timing import RingTiming
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent_types import AgentId
+from hashell.stack.boots import FencingTiming
 from hashell.stack.crmd.compat.inherited_resources import INHERITANCE_TIMER
 from hashell.stack.crmd.compat.rejoin import REJOIN_TIMER
 from hashell.stack.crmd.context import CIB_TIMER, CibCallback
@@ -44,7 +45,6 @@ from hashell.stack.crmd.failover.lease_recovery import TIMER as LEASE_RECOVERY_T
 from hashell.stack.crmd.failover.lease_request import TIMER as LEASE_REQUEST_TIMER
 from hashell.stack.crmd.failover.planner import QUIET_TIMER
 from hashell.stack.crmd.failover.resumption import MONITOR_TIMER, REPLY_TIMER
-from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.crmd.fencing.requests import RECORD_TIMER
 from hashell.stack.crmd.join.client import ANNOUNCE_TIMER
 from hashell.stack.crmd.join.dc_side import HISTORY_REPLACED, JOIN_RETRY_TIMER
@@ -344,9 +344,11 @@ class Controller(StateMachine):
     ) -> list[Effect]:
         """Handle the fencer's notification that `target` was fenced at the request of `origin`."""
         self._turn(now)
-        if ok and action != "on":
+        if ok and action == "on":
+            self.fencing.handle_unfencing(target)
+        elif ok:
             late = late or FencingTiming()
-            if late.is_outdated(self.ctx.peers.get(target) or self.ctx.remote(target), self.fencing.began):
+            if self.fencing.is_outdated(target, late):
                 self.ctx.log("info", f"ignoring late fencing result for {target}: the node may have rejoined since")
             else:
                 self.hosting.fenced(target)

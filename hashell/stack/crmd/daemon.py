@@ -23,6 +23,7 @@ from hashell.model.cib.version import FEATURE_SET
 from hashell.model.exit_codes import ExitCode
 from hashell.model.release import HASHELL_MARKER
 from hashell.settings import NodeSettings
+from hashell.stack.boots import FencingTiming
 from hashell.stack.core_inbox import Input, Started
 from hashell.stack.crmd import effects as fx
 from hashell.stack.crmd.connections.attributes import AttributesConnection
@@ -36,7 +37,6 @@ from hashell.stack.crmd.connections.scheduler import SchedulerConnection
 from hashell.stack.crmd.connections.start_sequence import connect_and_start
 from hashell.stack.crmd.connections.survivor import SurvivorConnection
 from hashell.stack.crmd.controller import Controller
-from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.crmd.pause_detector import PauseDetector
 from hashell.stack.crmd.transition.throttle import load_mode
 from hashell.stack.daemon_base import Daemon, cpu_time
@@ -179,6 +179,7 @@ class ControllerDaemon(Daemon[Controller]):
             properties=properties,
             job_limit=2 * (os.cpu_count() or 1),
             node_list=list(self.link.nodes.items()),
+            boot=self.settings.boot,
         )
         self._update_timing(core)
         return core

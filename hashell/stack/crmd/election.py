@@ -114,7 +114,7 @@ class Membership:
         """Start counting `dropout-tolerance` for the nodes that have left, from the time they were last seen."""
         ctx = self.ctx
         for peer in changed:
-            if not peer.member and peer.came:
+            if not peer.member and peer.appeared:
                 peer.away.begin(ctx.now - ctx.ring.exclusion, ctx.options.dropout_tolerance, quorate=quorate)
         for peer in ctx.peers.all():
             if quorate and not peer.member:

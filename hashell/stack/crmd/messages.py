@@ -20,7 +20,6 @@ from hashell.stack.crmd.failover import clearance
 from hashell.stack.crmd.failover.lease_recovery import LeaseRecovery
 from hashell.stack.crmd.failover.planner import TASK
 from hashell.stack.crmd.failover.runner import FailoverRunner
-from hashell.stack.crmd.fencing.requests import Fencing
 from hashell.stack.crmd.membership.peers import MAKE, OURS, update_peer_from_message
 from hashell.stack.crmd.membership.remote_nodes import LOST, MEMBER
 from hashell.stack.crmd.membership.remote_nodes import TASK as REMOTE_STATE
@@ -60,7 +59,6 @@ class Router:
         context: Context,
         hosting: RemoteNodeManager,
         results: Results,
-        fencing: Fencing,
         vote: Callable[[str, etree._Element], None],
         standing: FailoverRunner,
         lease_recovery: LeaseRecovery,
@@ -69,7 +67,6 @@ class Router:
         self.ctx = context
         self.hosting = hosting
         self.results = results
-        self.fencing = fencing
         self.te = results.te
         self.standing = standing
         self.lease_recovery = lease_recovery
@@ -338,7 +335,7 @@ class Router:
             return
         self.ctx.log("notice", f"removing node {peer.name} from the peer cache")
         self.ctx.peers.forget(peer.name)
-        self.fencing.failures.pop(peer.name, None)
+        self.te.fencing_failures.pop(peer.name, None)
 
 
 def _ignore_message(_message: etree._Element) -> None:

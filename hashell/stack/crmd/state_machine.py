@@ -68,8 +68,10 @@ class StateMachine:
         properties: dict[str, str] | None = None,
         job_limit: int = 4,
         node_list: Sequence[Member] = (),
+        boot: str = "",
     ) -> None:
         self.ctx = Context(node_id, name)
+        self.ctx.boot = boot
         self.ctx.peers.set_node_list(node_list)
         self.election = Election(str(node_id), name, "crmd", lambda task, now: self.ctx.reference(task, "crmd"))
         self.lrm = LocalExecutor(self.ctx, lambda effect: self.hosting.do(effect))
@@ -94,14 +96,7 @@ class StateMachine:
         self.unguarded = MissingWatchdogReporter(self.ctx)
         self.members = Membership(self.ctx, self.election, self.join, self.states, self.fencing, cpu)
         self.router = Router(
-            self.ctx,
-            self.hosting,
-            self.results,
-            self.fencing,
-            self.members.vote,
-            self.standing,
-            self.lease_recovery,
-            self.waits,
+            self.ctx, self.hosting, self.results, self.members.vote, self.standing, self.lease_recovery, self.waits
         )
         self.exited = False
         self._vain = 0  # DC timeouts since the last successful join

@@ -10,7 +10,6 @@ import sys
 import time
 import uuid
 from collections.abc import Mapping
-from pathlib import Path
 from types import MappingProxyType
 from typing import ClassVar
 
@@ -30,6 +29,7 @@ from hashell.ra.orphans import AgentRecord
 from hashell.ra.registry import AGENT_WORKING_DIRECTORY
 from hashell.ra.secrets import SecretMissing, resolve, secrets_folder
 from hashell.settings import NodeSettings
+from hashell.stack.boot_id import read_host_boot
 from hashell.stack.core_inbox import Started
 from hashell.stack.daemon_base import Daemon
 from hashell.stack.effects import FetchMetadata, KillRun, ReplyClient, RunAgent
@@ -72,15 +72,6 @@ def _make_input_context() -> InputContext:
     return InputContext(time.monotonic(), time.time(), str(uuid.uuid4()), random.getrandbits(30))
 
 
-def _identify_boot() -> str:
-    """Return a value that changes when this host or container boots, but not when hashelld restarts; "" if unknown."""
-    try:
-        init_started = Path("/proc/1/stat").read_text().rpartition(")")[2].split()[19]
-        return f"{Path('/proc/sys/kernel/random/boot_id').read_text().strip()}-{init_started}"
-    except OSError:
-        return ""
-
-
 class FencerDaemon(Daemon[Fencer]):
     acknowledgement = MappingProxyType({"function": "handle_notify_request"})
 
@@ -109,8 +100,9 @@ class FencerDaemon(Daemon[Fencer]):
     async def start_core(self) -> Started[Fencer]:
         await self._record.kill_orphans()
         await self.link.connect()
-        mark = f"{uuid.uuid4()}@{'' if self.settings.embedded else _identify_boot()}"
-        return Fencer(self.link.name, self._load_watchdog_timeouts(), Process(mark, self.settings.respawned)), []
+        mark = f"{uuid.uuid4()}@{read_host_boot(self.settings)}"
+        process = Process(mark, self.settings.respawned, self.settings.boot)
+        return Fencer(self.link.name, self._load_watchdog_timeouts(), process), []
 
     async def start_serving(self) -> None:
         await self.listen()

@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import itertools
+from collections import defaultdict
 from collections.abc import Iterable
 
+from hashell.stack.boots import Boot
+from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.wire.stonithd.operation import FenceOp
 
 
@@ -18,6 +21,8 @@ class MembershipView:
         self._left: dict[str, int] = {}  # each node's arrival number when its fencer left
         self._parted: set[str] = set()  # nodes whose fencer has ever been separated from this one
         self._resumed: set[str] = set()  # resumed in the process group ahead of the membership update
+        self._boots: defaultdict[str, Boot] = defaultdict(Boot)  # their clock is `_numbers`
+        self._fencers: dict[str, Process] = {}
 
     def update_members(self, nodes: Iterable[str]) -> None:
         """Record the current cluster members, including those without a running fencer.
@@ -35,7 +40,33 @@ class MembershipView:
         self._left[node.lower()] = self.arrival(node)
         self._parted.add(node.lower())
 
-    def resumed(self, node: str) -> None:
+    def fencer_joined(self, node: str, *, resumed: bool) -> None:
+        """Record that a node's fencer has joined. `resumed` means that it seems to be the same process as before."""
+        if resumed:
+            self._restore_arrival(node)
+        else:
+            self._boots[node.lower()].appear(next(self._numbers))
+
+    def identify(self, node: str, fencer: Process) -> bool:
+        """Record a fencer's greeting, and return whether it reveals a reboot that the membership did not."""
+        self._fencers[node.lower()] = fencer
+        boot = self._boots[node.lower()]
+        appeared = boot.since
+        is_unnoticed = boot.identify(fencer.boot or fencer.mark, next(self._numbers))
+        if boot.predates(appeared):
+            self._restore_arrival(node)
+        return is_unnoticed
+
+    def get_fencer(self, node: str) -> Process:
+        """Return a node's fencer as last announced. Its `mark` is empty if the node is unknown or runs Pacemaker."""
+        return self._fencers.get(node.lower(), Process(respawned=True))
+
+    def unfence(self, op: FenceOp) -> None:
+        """Record that the target of a pending fencing is being unfenced, which may undo that fencing."""
+        op.boot = ""
+        self._boots[op.target.lower()].unfence(next(self._numbers))
+
+    def _restore_arrival(self, node: str) -> None:
         """Record that a node has rejoined after losing contact, without having restarted.
 
         Its earlier join record is restored, so that the fencer does not mistake the rejoin for a reboot.
@@ -49,6 +80,8 @@ class MembershipView:
     def note(self, op: FenceOp) -> FenceOp:
         """Record the target node's membership state in a fencing operation, to detect later whether it restarted."""
         op.arrival, op.lost = self.arrival(op.target), self._here is not None and op.target not in self
+        op.sequence = next(self._numbers)
+        op.boot = self.get_fencer(op.target).boot
         return op
 
     def __contains__(self, node: str) -> bool:
@@ -57,18 +90,21 @@ class MembershipView:
     def may_have_restarted(self, op: FenceOp) -> bool:
         """Return whether a fencing operation's target node may have restarted since fencing was requested.
 
-        The result is True if the node has rejoined the cluster since then. It is also True if only the node's fencer
-        has rejoined its process group, because a very fast restart causes no membership change. If this fencer never
-        saw the original request, it cannot know and returns True.
+        A return to the membership counts until the node's fencer announces the same boot. A fencer that never saw the
+        request cannot know, and returns True.
         """
-        return bool(op.rejoins) or op.arrival != self.arrival(op.target)
+        return self.has_new_boot(op) or op.arrival != self.arrival(op.target)
 
-    def life(self, op: FenceOp) -> tuple[int, int]:
-        """Return a token for detecting restarts of a fencing operation's target node.
+    def has_new_boot(self, op: FenceOp) -> bool:
+        """Return whether the target's fencer may belong to a later boot than the one that `op` ends."""
+        return not self._get_boot(op).predates(op.sequence)
 
-        It changes whenever the node rejoins the cluster or the fencers' CPG group.
-        """
-        return self.arrival(op.target), op.rejoins
+    def _get_boot(self, op: FenceOp) -> Boot:
+        return self._boots.get(op.target.lower(), Boot())
+
+    def life(self, op: FenceOp) -> tuple[int, float]:
+        """Return a token that changes whenever a fencing operation's target may have restarted."""
+        return self.arrival(op.target), self._get_boot(op).since
 
     def predates_this_fencer(self, op: FenceOp) -> bool:
         """Return whether a fencing operation was requested before this fencer and the requesting node first met.

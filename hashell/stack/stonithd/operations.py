@@ -24,23 +24,23 @@ from hashell.stack.stonithd.history import History
 from hashell.stack.stonithd.membership_view import MembershipView
 from hashell.stack.stonithd.node_ids import NodeIds
 from hashell.stack.stonithd.owned_operation import TIMEOUT_SHARE, TIMERS, OwnedOperation, end
-from hashell.stack.stonithd.reboot_detection import PeerIdentities
+from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED, TARGET_REJOINED, RedundancyTracker
 from hashell.stack.stonithd.self_fencing import SelfFencing
 from hashell.stack.stonithd.topology import Topology
 from hashell.stack.wire.stonithd import messages
-from hashell.stack.wire.stonithd.messages import ASKED_SINCE, BACK_SINCE, CAME_SINCE, CallOption, find_data
+from hashell.stack.wire.stonithd.messages import ASKED_SINCE, BACK_SINCE, BOOT, CAME_SINCE, CallOption, find_data
 from hashell.stack.wire.stonithd.operation import A_HUMAN, NO_DEVICE, FenceOp, Outcome, State
 
 
 class Operations:
     """The fencer's base class, which tracks fencing operations from a client's request to the reply."""
 
-    def __init__(self, local: str, told: Mapping[str, int | None]) -> None:
+    def __init__(self, local: str, told: Mapping[str, int | None], process: Process) -> None:
         self.local = local
+        self._process = process
         self.history = History()
         self._ring = MembershipView()
-        self._marks = PeerIdentities()
         self._needless = RedundancyTracker(self._ring, self.history)
         self.runs = RunQueue()
         self.table = DeviceTable(local, self.runs)
@@ -110,7 +110,7 @@ class Operations:
         """
         if op.origin == self.local:
             return not op.outvoted
-        return op.arrival is not None and bool(self._marks.of(op.origin).mark)
+        return op.arrival is not None and bool(self._ring.get_fencer(op.origin).mark)
 
     def _start_coordinating(
         self, op: FenceOp, command: etree._Element, data: etree._Element, relay: str
@@ -130,7 +130,7 @@ class Operations:
         member = self._execution.is_member(op.target)
         drive.fences_itself, drive.last = self._selves.check_watchdog(op.target, member=member)
         drive.reset_seconds = self._selves.compute_remaining_wait(op.target, op.heard_at)
-        drive.mark = self._marks.of(op.target).mark
+        drive.mark = self._ring.get_fencer(op.target).mark
         self._drives[op.id] = drive
         if not self._members:
             return [
@@ -222,14 +222,17 @@ class Operations:
         told, remote = messages.describe_fence(op, result=False), not self._execution.is_member(op.target)
         if op.target.lower() == self.local.lower():
             reset = op.action == "reboot" or op.delegate.lower() == op.target.lower()  # as by its watchdog
-            if op.arrival is not None:
+            is_this_boot = op.boot == self._process.boot != "" and op.delegate != A_HUMAN
+            if op.arrival is not None or is_this_boot:
                 told.set(ASKED_SINCE, "true")
             elif reset and self._ring.predates_this_fencer(op):
                 told.set(CAME_SINCE, "true")
         elif op.delegate != A_HUMAN and (remote or self._ring.may_have_restarted(op)):
             # If the whole node restarted, omit the time, because we may have read the request late.
-            whole = op.rejoins and not self._marks.of(op.target).respawned
+            whole = self._ring.has_new_boot(op) and not self._ring.get_fencer(op.target).respawned
             told.set(BACK_SINCE, "0" if whole else str(int(op.heard_at)))
+        elif op.delegate != A_HUMAN and op.boot:
+            told.set(BOOT, op.boot)
         return told
 
     def _end_duplicates(self, op: FenceOp) -> list[Effect]:

@@ -67,7 +67,7 @@ class OwnedOperation:
     refusals: int = 0  # times the target reported having no watchdog device
     mark: str = ""  # process mark of the target's fencer at the time of the request
     returns: int = 0  # times that fencer returned as a new process since the reset request
-    life: tuple[int, int] = (0, 0)  # the target's incarnation at the last delegation; set by the caller
+    life: tuple[int, float] = (0, 0)  # the target's incarnation at the last delegation; set by the caller
 
     @property
     def steps(self) -> list[str]:

@@ -7,13 +7,12 @@ fencer. From that id, the node can tell whether it has already rebooted. See doc
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from typing import NamedTuple
 
 from lxml import etree
 
 from hashell.model.result_codes import ExecStatus
-from hashell.stack.wire.stonithd.messages import FIRST, MARK
+from hashell.stack.wire.stonithd.messages import BOOT, FIRST, MARK
 from hashell.stack.wire.stonithd.operation import Outcome
 
 # The reply to a self-fencing request that predates the node's reboot.
@@ -25,11 +24,18 @@ class Process(NamedTuple):
 
     mark: str = ""
     respawned: bool = False
+    boot: str = ""  #: equal ids prove the same boot, but only `mark` can prove a reset
+
+    @classmethod
+    def from_greeting(cls, greeting: etree._Element) -> Process:
+        return cls(greeting.get(MARK, ""), greeting.get(FIRST) != "true", greeting.get(BOOT, ""))
 
     def add_identity(self, greeting: etree._Element) -> etree._Element:
         if self.mark:
             greeting.set(MARK, self.mark)
             greeting.set(FIRST, "false" if self.respawned else "true")
+        if self.boot:
+            greeting.set(BOOT, self.boot)
         return greeting
 
     def has_rebooted_since(self, mark: str | None) -> bool:
@@ -43,40 +49,3 @@ class Process(NamedTuple):
             return False
         boot = self.mark.partition("@")[2]
         return not boot or boot != mark.partition("@")[2]
-
-
-class PeerIdentities:
-    """Remembers the unique id that each peer's fencer process announced, in order to detect restarts.
-
-    Node names are case-insensitive.
-    """
-
-    def __init__(self) -> None:
-        self._known: dict[str, Process] = {}
-        self._believed: set[str] = set()  # assumed not to have restarted, until they announce themselves
-
-    def of(self, node: str) -> Process:
-        """Return the record that distinguishes a node's fencer process from earlier ones, as last announced.
-
-        The record's unique id (`mark`) is empty if the node is unknown or runs Pacemaker.
-        """
-        return self._known.get(node.lower(), Process(respawned=True))
-
-    def resumed(self, nodes: Iterable[str]) -> None:
-        self._believed.update(node.lower() for node in nodes)
-
-    def is_same(self, sender: str, greeting: etree._Element) -> bool:
-        """Return whether a greeting comes from the process that sent the node's previous one."""
-        return greeting.get(MARK, "") == self.of(sender).mark != ""
-
-    def detect_restart(self, sender: str, greeting: etree._Element) -> bool:
-        """Record a peer fencer's unique process id, and return whether it reveals a restart that this node missed.
-
-        That is the case if the peer was assumed not to have restarted, but its `greeting` identifies a different
-        process.
-        """
-        name, process = sender.lower(), Process(greeting.get(MARK, ""), greeting.get(FIRST) != "true")
-        mistaken = name in self._believed and self._known.get(name, process) != process
-        self._believed.discard(name)
-        self._known[name] = process
-        return mistaken

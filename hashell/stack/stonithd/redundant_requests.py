@@ -17,7 +17,7 @@ was lost, or if the node's joins were not tracked.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass
 
 from hashell.model.result_codes import ExecStatus
@@ -54,7 +54,6 @@ class RedundancyTracker:
         self._history = history
         self._fenced: dict[str, _LastFencing] = {}
         self._quorate = True
-        self._doubted: dict[str, list[FenceOp]] = {}  # by node, the operations that took its last join for a restart
 
     def note(self, op: FenceOp, now: float) -> FenceOp:
         """Store the target's current state in a new fencing operation, and return the operation.
@@ -65,6 +64,9 @@ class RedundancyTracker:
         op.heard_at = now
         if op.action == "on":
             self._fenced.pop(op.target.lower(), None)
+            for other in self._open():
+                if other.action != "on" and other.target.lower() == op.target.lower():
+                    self._ring.unfence(other)
         return self._ring.note(op)
 
     def fenced(self, op: FenceOp, now: float, *, member: bool) -> None:
@@ -75,32 +77,15 @@ class RedundancyTracker:
         name = op.target.lower()
         self._fenced.pop(name, None)
         pending = [other for other in self._history.ops.values() if other.pending and other.target.lower() == name]
-        known = self._quorate and not op.target_may_have_restarted and op.arrival == self._ring.arrival(op.target)
+        known = self._quorate and not op.outvoted and not self._ring.may_have_restarted(op)
         if not known or any(each.action == "on" for each in (op, *pending)):
             return
         asked = frozenset(other.id for other in pending if other.client_id != op.client_id)
         self._fenced[name] = _LastFencing(op, now, _OF_A_MEMBER if member else _OF_A_REMOTE_NODE, asked)
 
-    def heard(self, nodes: Iterable[str], resumed: Collection[str]) -> None:
-        """Record that nodes have rejoined the cluster, so that they no longer count as fenced.
-
-        `resumed` names those that had only lost contact. The others have restarted, which is noted in any pending
-        operation to fence them.
-        """
-        names = {node.lower() for node in nodes}
-        for name in names:
-            self._fenced.pop(name, None)
-            self._doubted.pop(name, None)
-        restarted = names.difference(node.lower() for node in resumed)
-        for op in self._open():
-            if op.target.lower() in restarted:
-                op.rejoins += 1
-                self._doubted.setdefault(op.target.lower(), []).append(op)
-
-    def rule_out_restart(self, node: str) -> None:
-        """Record that a node's last join was no restart, so that a fencing in progress still counts for it."""
-        for op in self._doubted.pop(node.lower(), ()):
-            op.rejoins -= 1
+    def heard(self, node: str) -> None:
+        """Record that a node has rejoined the cluster, so that it no longer counts as fenced."""
+        self._fenced.pop(node.lower(), None)
 
     def _open(self) -> Iterator[FenceOp]:
         """Yield the fencing operations that this fencer has not yet recorded as completed.

@@ -63,13 +63,10 @@ class Fencer(Operations):
     def __init__(
         self, local: str, told: Mapping[str, int | None] = MappingProxyType({}), process: Process | None = None
     ) -> None:
-        super().__init__(local, told)
-        self._process = process or Process()
+        super().__init__(local, told, process or Process())
         self._configured: list[DeviceSpec] = []
         self._telling = history_sync.HistoryBroadcaster(local, self.history)
         self._quorate = True  #: as far as we know
-        # Fencers that count as restarted, because they were away for long, until their greeting shows otherwise.
-        self._unidentified: set[str] = set()
         self._announced: dict[str, None] = {}
         self._handlers: dict[str, Callable[[Caller, Call, InputContext], list[Effect]]] = {
             "st_query": self._query,
@@ -294,11 +291,9 @@ class Fencer(Operations):
         before, self._members = self._members, list(members)
         for name in left:
             self._ring.fencer_left(name)
-        for name in resumed:
-            self._ring.resumed(name)
-        self._needless.heard(joined, resumed)
-        self._marks.resumed(resumed)
-        self._unidentified.update(name for name in joined if name not in resumed)
+        for name in joined:
+            self._ring.fencer_joined(name, resumed=name in resumed)
+            self._needless.heard(name)
         effects: list[Effect] = []
         if any(name != self.local for name in joined):
             self._announced.clear()
@@ -346,16 +341,12 @@ class Fencer(Operations):
         return SendPeer(self._process.add_identity(self._selves.greeting()))
 
     def _peer_greeting(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
-        if sender in self._unidentified:
-            self._unidentified.remove(sender)
-            if self._marks.is_same(sender, element):
-                self._ring.resumed(sender)
-                self._needless.rule_out_restart(sender)
-        if self._marks.detect_restart(sender, element):
-            self._needless.heard([sender], ())
+        fencer = Process.from_greeting(element)
+        if self._ring.identify(sender, fencer):
+            self._needless.heard(sender)
         effects = self._selves.record_greeting(sender, element)
         for drive in self._find_owned_operations(sender):
-            effects += watchdog_fencing.handle_target_greeting(drive, self._marks.of(sender))
+            effects += watchdog_fencing.handle_target_greeting(drive, fencer)
         return effects
 
     def _peer_query(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
@@ -428,6 +419,7 @@ class Fencer(Operations):
         elif op.completed and not op.given_up:
             return []
         op.outcome = messages.read_outcome(data)
+        op.boot = op.boot or data.get(messages.BOOT, "")
         by_hand = data.get("st_delegate") == A_HUMAN
         if by_hand and op.target.lower() != self.local.lower() and self._is_member(op.target):
             # Pacemaker accepts such a confirmation. Cluster membership is not checked, because its updates arrive

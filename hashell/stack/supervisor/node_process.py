@@ -28,6 +28,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.faults import RECURRING, format_faults
 from hashell.settings import NodeSettings
+from hashell.stack.boot_id import choose_boot_id
 from hashell.stack.effects import CancelTimer, Effect, Exit, LogLine, SetTimer
 from hashell.stack.fault_reports import FaultSender, receive_reports
 from hashell.stack.internal_errors import CrashingInputs
@@ -81,7 +82,7 @@ class NodeProcess:
         on_ready: Callable[[], None],
         lock: NodeLock | None = None,
     ) -> None:
-        self._settings = settings
+        self._settings = replace(settings, boot=choose_boot_id(settings))
         self._lock = lock
         self._core = state_machine.Supervisor(specs)
         self._specs = {spec.name: spec for spec in specs}

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.model.values.scalars import integer_of
+from hashell.stack.boots import FencingTiming
 from hashell.stack.crmd import effects as fx
-from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.effects import Effect
 from hashell.stack.wire.attrd import messages as attrd_messages
 from hashell.stack.wire.pacemaker import envelope

@@ -104,6 +104,7 @@ class ControllerProcess(Process):
             epoch=lambda: node.epoch,
             properties={"dc-version": "3.0.0-sim", "cluster-infrastructure": "corosync"},
             node_list=[(other.id, other.name) for other in world.nodes.values()],
+            boot=node.boot_id,
         )
 
     def now(self) -> float:

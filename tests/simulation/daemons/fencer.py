@@ -35,7 +35,8 @@ class FencerProcess(Process):
 
     def __init__(self, node) -> None:  # type: ignore[no-untyped-def]
         super().__init__(node)
-        self._process = reboot_detection.Process(str(self.number), node.supervisor.children[self.name].ended)
+        respawned = node.supervisor.children[self.name].ended
+        self._process = reboot_detection.Process(str(self.number), respawned, node.boot_id)
 
     def start(self) -> None:
         self.core = Fencer(self.node.name, self.node.machine.watchdogs, self._process)

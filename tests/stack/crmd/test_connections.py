@@ -13,13 +13,13 @@ from lxml import etree
 from hashell.model.cib.alerts import AlertEvent
 from hashell.model.cib.version import CibVersion
 from hashell.settings import NodeSettings
+from hashell.stack.boots import FencingTiming
 from hashell.stack.crmd import effects as fx
 from hashell.stack.crmd.connections import attributes
 from hashell.stack.crmd.connections.attributes import AttributesConnection
 from hashell.stack.crmd.connections.cib import CibConnection
 from hashell.stack.crmd.connections.fencer import FencerConnection
 from hashell.stack.crmd.connections.scheduler import SchedulerConnection
-from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.effects import AskCib
 from hashell.stack.wire.cib import messages
 from hashell.stack.wire.cib.client import CibClient

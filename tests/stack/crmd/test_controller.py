@@ -11,9 +11,9 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption
 from hashell.model.ring_timing import RingTiming
+from hashell.stack.boots import FencingTiming
 from hashell.stack.crmd.controller import Controller
 from hashell.stack.crmd.effects import AttrdUpdate
-from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.crmd.membership.peers import OURS, THEIRS
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.effects import AskCib

@@ -117,7 +117,6 @@ DECLARATIONS: dict[str, dict[str, Status | Health | FaultId | LogOnly]] = {
     "crmd/failover/lease_recovery.py": {"cannot determine which resources": Status("problem_detection._lease")},
     "crmd/failover/planner.py": {"cannot precompute a failover plan": FALLBACK},
     "crmd/fencing/requests.py": {
-        "not recording the fencing": UNCLEAN,
         "failed (attempt": UNCLEAN,
         "this node was fenced": STOPPING,
         "not in this cluster's configuration": LogOnly("a user fenced a host outside the cluster, successfully"),

@@ -14,9 +14,9 @@ from hashell.model.result_codes import describe_agent_result
 from hashell.model.values.scalars import integer_of
 from hashell.settings import NodeSettings
 from hashell.stack.background_tasks import BackgroundTasks
+from hashell.stack.boots import FencingTiming
 from hashell.stack.crmd import effects as fx
 from hashell.stack.crmd.connections.request_queue import CLIENT_NAME, FAILURES, RECONNECT
-from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.wire.stonithd.client import FencerClient
 
 log = logging.getLogger(__name__)

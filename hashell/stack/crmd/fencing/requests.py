@@ -1,7 +1,6 @@
 """Requesting fencing, recording its result in the CIB, and reacting when this node is the target.
 
-See docs/reference/daemons.md 5.4. A rebooted node can rejoin before its fencing is reported, and must then not be
-recorded as down.
+See docs/reference/daemons.md 5.4. A result counts only for the boot that it ended (`hashell.stack.boots`).
 """
 
 from __future__ import annotations
@@ -17,10 +16,10 @@ from hashell.model.faults import RECURRING
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scalars import integer
 from hashell.model.values.scores import INFINITY
+from hashell.stack.boots import FencingTiming
 from hashell.stack.crmd.context import Context, Period
 from hashell.stack.crmd.effects import AttrdPurge, AttrdUpdate, BlockVirtualIps, RequestFencing
 from hashell.stack.crmd.fencing.absent_peer import AbsentPeer
-from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.crmd.membership.peers import OURS, Peer
 from hashell.stack.crmd.membership.remote_nodes import FENCING_NOTICE_DELAY
 from hashell.stack.crmd.membership.remote_nodes import TASK as REMOTE_STATE
@@ -35,6 +34,8 @@ RECORD_TIMER = "fencing-record"
 _ORIGIN = "send_stonith_update"
 # Seconds between attempts to write a fenced node's state to the CIB.
 _RETRY_DELAY = 1.0
+# Seconds by which the fencer may see a request later than the controller sees a node, and by which it rounds that time.
+_SKEW, _ROUNDING = 2.0, 1.0
 
 
 class Fencing:
@@ -45,10 +46,9 @@ class Fencing:
         self.te = te
         self.began = 0.0
         self.absent_peer = AbsentPeer(context)
-        self.failures: dict[str, int] = {}  #: failed attempts in a row, by node
         # Retry callbacks for fenced nodes whose state could not be written.
         self.unwritten: dict[str, Callable[[], None]] = {}
-        # Nodes fenced while there was no DC to record it, with the time of the request.
+        # Nodes fenced while there was no DC to record it, with the time of the result.
         self._unrecorded: dict[str, float] = {}
         self._active = active
         self._requests = te.in_flight[FencingRequest]
@@ -61,7 +61,7 @@ class Fencing:
         """Request fencing of the action's target node.
 
         A pending request from an earlier transition is reused, because a second request would reboot the node again
-        just as it comes up. The request is not reused if the node has rejoined since.
+        just as it comes up. The request is not reused if the node has booted since.
 
         In three cases the node is recorded as fenced without using a fence device. A guest node needs none, because its
         container has been stopped or was fenced with its host. A remote node that has another node's address is
@@ -84,6 +84,8 @@ class Fencing:
             return
         if action.removes_node:
             self.te.fencing_hold.handle_fencing(action.node)
+        else:
+            self.handle_unfencing(action.node)
         if earlier := self._find_pending_request(action):
             earlier.action = action
             self.ctx.log("info", f"fencing of {action.node} is already in progress from an earlier transition")
@@ -115,7 +117,7 @@ class Fencing:
     def is_wanted(self, token: int) -> bool:
         """Return whether a delayed fencing request should still be sent, as the node may have rejoined."""
         request = self._requests.get(token)
-        return request is not None and not self._is_back(request.node, request.period.since)
+        return request is not None and not self._has_returned(request.node, request.period.since)
 
     def _list_requests(self, node: str, *, current: bool) -> list[FencingRequest]:
         """Return the pending requests to fence a node.
@@ -128,9 +130,8 @@ class Fencing:
 
     def _find_pending_request(self, action: Action) -> FencingRequest | None:
         """Return an earlier transition's pending request that also covers this action, or None."""
-        peer = self.ctx.peers.get(action.node)
         for request in self._list_requests(action.node, current=False):
-            if request.task == action.fencing != "on" and (peer is None or peer.came < request.period.since):
+            if request.task == action.fencing != "on" and self._covers(action.node, request.period.since):
                 return request
         return None
 
@@ -140,68 +141,67 @@ class Fencing:
         Every controller does so, because any may be the DC when the node is lost again.
         """
         self.te.handle_node_returned(peer.name)
-        self.failures.pop(peer.name, None)
-        self._unrecorded = {name: at for name, at in self._unrecorded.items() if name.lower() != peer.name.lower()}
+        self._unrecorded.pop(peer.name, None)
+
+    def handle_unfencing(self, node: str) -> None:
+        """Stop trusting the earlier requests to fence a node, because its unfencing may undo them."""
+        if peer := self.ctx.peers.get(node):
+            peer.boot.unfence(self.ctx.now)
 
     def result(self, token: int, ok: bool, has_device: bool) -> None:
         """Handle the result of a fencing request made by this controller."""
         request = self._requests.pop(token, None)
         if request is None and ok:
             self.ctx.run_when_confirmed(partial(self._handle_former_result, token))
-        else:
-            self._unanswered.pop(token, None)
-        if request is None or not self._answered(request.action, ok, has_device):
             return
-        action, since = request.action, request.period.since
-        if action.removes_node and action.node.lower() == self.ctx.name.lower():
-            self._handle_own_fencing(action.fencing, self.ctx.name, younger=self.began >= since)
+        self._unanswered.pop(token, None)
+        if request is None or request.action.confirmed:
             return
-        if request.task == "reboot" and (peer := self.ctx.peers.get(action.node)) and since > peer.reboot_requested:
+        if ok and request.action.removes_node:
+            self._handle_success(request.action, request.period.since)
+        elif ok and self.te.owns(request.action):
+            self._record_unfencing(request.action)
+        elif self.te.owns(request.action):
+            self._handle_failure(request.action, has_device)
+
+    def _handle_success(self, action: Action, since: float) -> None:
+        """Record a fencing that this DC requested at `since`, and let the actions that waited for it proceed."""
+        node, peer = action.node, self.ctx.peers.get(action.node)
+        if node.lower() == self.ctx.name.lower():
+            self._handle_own_fencing(action.fencing, self.ctx.name, FencingTiming(asked_since=True))
+            return
+        if action.fencing == "reboot" and peer and since > peer.reboot_requested:
             peer.reboot_requested, peer.reboot_confirmed = since, self.ctx.now
-        if action.removes_node and self._lost_again(action.node, since):
-            self.ctx.log(
-                "warning",
-                f"not recording the fencing of {action.node}: the node has since rejoined and been lost again, "
-                f"so the earlier fencing does not prove that the node is down",
-            )
-        elif action.removes_node:
-            self._record(action.node, since, action.node_id)
-            self.absent_peer.handle_result(action.node, since)
+        if self._covers(node, since):
+            self._record(node, action.node_id)
+            self.absent_peer.handle_result(node, since)
+        else:
+            self.ctx.log("notice", f"not recording the fencing of {node}: the node may have booted since the request")
         if self.te.owns(action):
             self._confirm(action)
-        elif not self._list_requests(action.node, current=True):
+        elif not self._list_requests(node, current=True):
             self.te.restart("Fencing of an earlier transition")
 
     def _handle_former_result(self, token: int) -> None:
         """Handle the success of a fencing that this node requested in an earlier term as DC.
 
         The fencer notifies only the other controllers. This one may be the next DC, and would fence the node again.
-        The result proves nothing about a controller that has started since the request.
         """
         if (request := self._unanswered.pop(token, None)) is None:
             return
         node, since = request.node, request.period.since
         peer = self.ctx.peers.get(node)
-        if peer is not None and peer.name != self.ctx.name and peer.came < since:
-            self._handle_fenced(node, self.ctx.name, since)
+        if peer is not None and peer.name != self.ctx.name and peer.boot.predates(since):
+            self._handle_fenced(node, self.ctx.name)
             self.absent_peer.handle_result(node, since)
 
     def handle_quorum_loss(self) -> None:
         """Stop trusting late results of earlier terms, because their targets can now rejoin the others unseen."""
         self._unanswered.clear()
 
-    def _answered(self, action: Action, ok: bool, has_device: bool) -> bool:
-        """Process a fencing result, and return whether it is a success that must be recorded in the CIB.
-
-        A failure is counted and aborts the transition.
-        """
-        if action.confirmed or not self.te.active or not (self.te.owns(action) or (ok and action.removes_node)):
-            return False
-        if ok:
-            self.failures.pop(action.node, None)
-            self._note_unfencing(action)
-            return True
-        count = self.failures[action.node] = self.failures.get(action.node, 0) + 1
+    def _handle_failure(self, action: Action, has_device: bool) -> None:
+        """Count a failed fencing or unfencing, and abort the transition."""
+        count = self.te.fencing_failures[action.node] = self.te.fencing_failures.get(action.node, 0) + 1
         hopeless = not has_device or count >= self.ctx.options.stonith_max_attempts
         outlook = ", giving up" if hopeless else ""
         self.ctx.log("error", f"fencing of {action.node} failed (attempt {count}){outlook}")
@@ -212,14 +212,16 @@ class Fencing:
         # If the lease has expired, actions that need no fencing continue: the node's resources are failing over.
         self.te.graph.abort(0 if self.ctx.is_lease_expired(action.node) else INFINITY, wish, "Stonith failed")
         self.te.advance()
-        return False
 
-    def _note_unfencing(self, action: Action) -> None:
+    def _record_unfencing(self, action: Action) -> None:
         """Record an unfencing's time and device digests, without which the scheduler starts nothing on the node."""
-        if action.fencing == "on":
-            digests = [(kind, action.attributes.get(f"CRM_meta_digests_{kind}")) for kind in ("all", "secure")]
-            values = (("#node-unfenced", str(int(self.ctx.epoch))), *((f"#digests-{k}", text) for k, text in digests))
-            self.ctx.emit(AttrdUpdate(action.node, values))
+        digests = [(kind, action.attributes.get(f"CRM_meta_digests_{kind}")) for kind in ("all", "secure")]
+        values = (("#node-unfenced", str(int(self.ctx.epoch))), *((f"#digests-{k}", text) for k, text in digests))
+        self.ctx.emit(AttrdUpdate(action.node, values))
+        self.te.fencing_failures.pop(action.node, None)
+        if (peer := self.ctx.peers.get(action.node)) and peer.active and not peer.leaving:
+            self.handle_peer_rejoined(peer)  # it may have outlived a fabric fencing
+        self._confirm(action)
 
     def _confirm(self, action: Action) -> None:
         """Mark a fencing action of the transition graph as complete, and start the actions that waited for it.
@@ -232,45 +234,56 @@ class Fencing:
             self.te.confirm(action)
             self.te.advance()
 
-    def notice(self, target: str, action: str, origin: str, late: FencingTiming) -> None:
-        """Handle a notification that `target` was fenced at the request of `origin`."""
-        # A cluster node may have rejoined at any time since the request. A remote node that reconnected before the
-        # result is filtered out earlier (`FencingTiming.is_outdated`), so only the notification delay matters for it.
-        since = self.ctx.now - (FENCING_NOTICE_DELAY if self.ctx.remote(target) else self.ctx.options.stonith_timeout)
-        if target.lower() == self.ctx.name.lower():
-            younger = self.began >= since and not late.asked_since
-            self._handle_own_fencing(action, origin, younger=younger, came_since=late.came_since)
-        else:
-            self._handle_fenced(target, origin, since)
-            if late.back_since is None:
-                self.absent_peer.handle_notice(target, since)
+    def is_outdated(self, target: str, late: FencingTiming) -> bool:
+        """Return whether another client's fencing may have preceded the target's current boot or connection.
 
-    def _handle_fenced(self, target: str, origin: str, since: float) -> None:
-        """Record another node as down, unless it has rejoined since its fencing was requested at `since`."""
-        back = self._is_back(target, since)
-        if not back:
-            self.te.fenced(target)
-            self._expect_down(target)
+        Without a boot id, times decide. This controller's start counts as a return, because it saw no earlier ones.
+        """
+        peer, now = self.ctx.peers.get(target), self.ctx.now
+        if remote := self.ctx.remote(target):
+            is_back = self._has_returned(target, now - FENCING_NOTICE_DELAY)
+            return is_back or late.may_precede(max(self.began, remote.came) - _ROUNDING)
+        if peer is None or peer.name == self.ctx.name:
+            return late.may_precede(self.began + _SKEW)
+        if late.boot and peer.boot.id:
+            return late.boot != peer.boot.id
+        arrival = peer.appeared if late.is_manual else peer.boot.since  # a confirmation ends no boot
+        is_back = peer.active and arrival >= now - self.ctx.options.stonith_timeout
+        return is_back or late.may_precede(max(self.began, arrival) + _SKEW)
+
+    def notice(self, target: str, action: str, origin: str, late: FencingTiming) -> None:
+        """Handle a notification, which is not outdated, that `target` was fenced at the request of `origin`."""
+        if target.lower() == self.ctx.name.lower():
+            self._handle_own_fencing(action, origin, late)
+            return
+        peer = self.ctx.peers.get(target)
+        self._handle_fenced(peer.name if peer else target, origin)
+        if late.back_since is None:
+            self.absent_peer.handle_notice(target, self.ctx.now - self.ctx.options.stonith_timeout)
+
+    def _handle_fenced(self, target: str, origin: str) -> None:
+        """Treat another node as down after a fencing that no transition of this DC has requested."""
+        self._expect_down(target)
         if self.ctx.is_dc:
             # A manual confirmation usually means that our own request hangs, so stop waiting for it.
-            self.failures.pop(target, None)
             asked = [request for request in self._list_requests(target, current=True) if request.action.removes_node]
-            self._record(target, asked[0].period.since if asked else since)
+            self._record(target)
             for request in asked:
                 del self._requests[request.token]
                 self._unanswered.pop(request.token, None)
                 self._confirm(request.action)
             if not asked:
                 self.te.restart("External Fencing Operation")
-        elif not back and (self.ctx.dc is None or self.ctx.dc.lower() == target.lower()):
-            self._unrecorded[target] = since
+        elif self.ctx.dc is None or self.ctx.dc.lower() == target.lower():
+            self._unrecorded[target] = self.ctx.now
             if origin.lower() == self.ctx.name.lower():
-                self._record(target, since)
+                self._record(target)
 
     def take_over(self) -> None:
         """On becoming DC, record the fencing that completed while there was no DC."""
         for target, since in self._unrecorded.items():
-            self._record(target, since)
+            if self._covers(target, since):
+                self._record(target)
         self._unrecorded.clear()
 
     def is_recording(self, peer: Peer) -> bool:
@@ -283,31 +296,23 @@ class Fencing:
         The update is dropped for a node that has rejoined in the meantime.
         """
         for name, write in list(self.unwritten.items()):
-            peer, remote = self.ctx.peers.get(name), self.ctx.remote(name)
-            if (peer is not None and peer.active) or (remote is not None and remote.here):
+            if self._has_returned(name, 0.0):
                 del self.unwritten[name]
             else:
                 write()
 
-    def _handle_own_fencing(self, action: str, origin: str, *, younger: bool, came_since: bool = False) -> None:
+    def _handle_own_fencing(self, action: str, origin: str, late: FencingTiming) -> None:
         """Handle a report that this node was fenced: block its virtual IPs and exit, unless the report is outdated.
 
-        `younger` means that this controller may have started after the fencing request. The report is then ignored if
-        no resources are active here.
-
-        `came_since` means that this node certainly joined after the request. The report is then ignored in two cases.
-
-        In the first case, all peers run hashell. They know that the node is back, and exiting would cause a fencing
-        loop.
-
-        In the second case, this node has joined another node's DC and `fence-reaction` is not `panic`. The node joins
-        again (`compat/rejoin.py`), and a Pacemaker DC delays starts until then. Exiting would leave
-        resources running here while they start elsewhere.
+        A node that joined after the request stays if all peers run hashell, because they know that it is back. It also
+        stays if it can join a Pacemaker DC again (`compat/rejoin.py`): exiting would leave resources running here while
+        they start elsewhere. If the order is unknown, a new controller stays only if it has no active resources.
         """
         others = (peer for peer in self.ctx.peers.active() if peer.name != self.ctx.name)
         panics = self.ctx.options.fence_reaction == "panic"
         rejoins = self.ctx.state is State.NDC and not panics
-        taken_back = came_since and (rejoins or all(peer.make == OURS for peer in others))
+        younger = self.began >= self.ctx.now - self.ctx.options.stonith_timeout and not late.asked_since
+        taken_back = late.came_since and (rejoins or all(peer.make == OURS for peer in others))
         if taken_back or (younger and not self._active()):
             self.ctx.log(
                 "info",
@@ -319,39 +324,33 @@ class Fencing:
         self.ctx.emit(BlockVirtualIps())
         self.ctx.emit(Exit(101 if panics else 100))
 
-    def _is_back(self, target: str, since: float) -> bool:
-        """Return whether a fencing target is online and has rejoined since its fencing was requested."""
+    def _has_returned(self, target: str, since: float) -> bool:
+        """Return whether a node is online and came online at or after `since`, in whichever boot."""
         peer, remote = self.ctx.peers.get(target), self.ctx.remote(target)
         if remote is not None:
             return remote.here and remote.came >= since
-        return peer is not None and peer.active and peer.came >= since
+        return peer is not None and peer.active and peer.appeared >= since
 
-    def _lost_again(self, target: str, since: float) -> bool:
-        """Return whether a node has rejoined and left again since its fencing was requested at time `since`.
-
-        Such a node may have started resources after it was fenced.
-        """
-        peer = self.ctx.peers.get(target)
-        return peer is not None and not peer.active and peer.came >= since > 0
+    def _covers(self, target: str, since: float) -> bool:
+        """Return whether a fencing requested at `since` ends a node's current boot, or a remote node's connection."""
+        if peer := self.ctx.peers.get(target):
+            return peer.boot.predates(since)
+        remote = self.ctx.remote(target)
+        return remote is None or remote.came < since
 
     def _expect_down(self, target: str) -> None:
-        peer = self.ctx.peers.get(target)
-        if peer is not None:
+        self.te.fenced(target)
+        if peer := self.ctx.peers.get(target):
             peer.expected = "down"
 
-    def _record(self, target: str, since: float, node_id: str = "") -> None:
-        """Record a fenced node as down in the CIB and erase its state, unless the node has already rejoined.
+    def _record(self, target: str, node_id: str = "") -> None:
+        """Record a fenced node as down in the CIB, and erase its state.
 
         A node that this controller has never seen is recorded too, or the scheduler would fence it repeatedly. Its id
         is looked up in the CIB if `node_id` is empty.
         """
-        peer = self.ctx.peers.get(target)
-        if self._is_back(target, since):
-            self.ctx.log("info", f"node {target} has already rejoined after being fenced, so it is not marked as down")
-            return
-        self.te.fenced(target)
         self._expect_down(target)
-        if peer is not None:
+        if peer := self.ctx.peers.get(target):
             self._write(peer)
         elif node_id:
             self._write_unseen(target, node_id)

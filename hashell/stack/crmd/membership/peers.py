@@ -13,6 +13,7 @@ from enum import IntEnum
 from lxml import etree
 
 from hashell.model.release import HASHELL_MARKER
+from hashell.stack.boots import Boot
 from hashell.stack.crmd.membership.absence import Absence
 
 # Message attribute that identifies the sender's implementation, and its values.
@@ -21,7 +22,9 @@ MAKE, OURS, THEIRS = "make", HASHELL_MARKER, "pacemaker"
 MARK = "mark"
 # Attribute of a transition action: the `MARK` of the controller process that it was planned for.
 TARGET_MARK = "target-mark"
-# The messages that carry `MARK`.
+# Message attribute: the id of the sender's boot.
+BOOT = "boot"
+# The messages that carry `MARK` and `BOOT`.
 MARKED = frozenset({"hello", "join_announce", "join_offer", "join_request", "join_confirm"})
 # Messages that always originate from the controller itself, never from a client.
 _IDENTIFYING_TASKS = MARKED | {"noop"}
@@ -51,15 +54,13 @@ class Peer:
     online: bool = False
     when_member: int = 0
     when_online: int = 0
-    came: float = 0.0  # when its controller last appeared as a new process, even if it has left since
-    former_came: float = 0.0  # the previous value, which applies again if the process turns out to be the same
+    boot: Boot = field(default_factory=Boot)
+    appeared: float = 0.0  # when its controller last came online, whether as a new process or after a partition
     left: float = 0.0  # when its controller last left
     absence: float = 0.0  # seconds for which its controller was gone before it last returned
     reboot_requested: float = 0.0  # when this controller requested the node's last successful reboot
     reboot_confirmed: float = 0.0  # when the fencer reported that reboot
     fencing_record: int = 0  # the call id of the CIB update that last recorded the node as fenced
-    mark: str = ""  # the identifier that this process sent
-    former_mark: str = ""  # the identifier before `came`; unchanged if the node was only frozen or isolated
     joined_mark: str = ""  # the identifier of the process whose history this controller last accepted as DC
     vanished: float = 0.0  # when its controller left while the node stayed a member, or 0
     fell: bool = False  # a quorate partition continued without it, and its controller has not returned
@@ -80,11 +81,6 @@ class Peer:
     def has_deferred_join(self) -> bool:
         """Whether it has sent this DC its history, but joins only after stopping what its lease covers."""
         return self.phase is JoinPhase.NONE and self.expected == "pending"
-
-    @property
-    def appeared(self) -> float:
-        """When its controller last came online, whether as a new process or after a partition."""
-        return max(self.came, self.left + self.absence)
 
     @property
     def is_state_unknown(self) -> bool:
@@ -205,8 +201,7 @@ class PeerTable:
     ) -> list[Peer]:
         """Update which controllers are online from the CPG member list, and return the nodes that joined or left.
 
-        `resumed` holds the ids of the nodes whose controller rejoined without restarting. They keep their original join
-        time. A newer time would make pending requests to fence them look obsolete.
+        `resumed` holds the ids of the nodes whose controller rejoined without restarting.
         """
         present = {node_id for node_id, _ in members}
         for node_id, name in members:
@@ -221,11 +216,11 @@ class PeerTable:
                     peer.make = peer.feature_set = ""
                     peer.fell = False
                     peer.absence = now - peer.left if peer.left else 0.0
+                    if not (peer.appeared and peer.node_id in resumed):
+                        peer.boot.appear(now)
+                    peer.appeared = now
                 else:
                     peer.left = now
-                if online and not (peer.came and peer.node_id in resumed):
-                    peer.former_came, peer.former_mark = peer.came, peer.mark
-                    peer.came, peer.mark = now, ""
                 peer.takes_orders = False
                 peer.leaving = False
                 peer.vanished = 0.0 if online or not peer.member else now
@@ -236,20 +231,12 @@ class PeerTable:
 
 
 def update_peer_from_message(peer: Peer, message: etree._Element, now: float) -> None:
-    """Learn from a peer controller's message whether it runs hashell or Pacemaker, and its CRM feature set.
-
-    If the message shows that the peer's controller has restarted, `now` becomes the peer's join time. If it shows
-    that a returning controller has kept running, the earlier join time is restored: a pending fencing then still
-    applies to it, however long the node was away.
-    """
+    """Learn from a peer controller's message whether it runs hashell or Pacemaker, its feature set and its boot."""
     if message.get("crm_task") in _IDENTIFYING_TASKS:
         peer.make, peer.feature_set = message.get(MAKE) or THEIRS, message.get("version", "")
-    if message.get("crm_task") in MARKED and (mark := message.get(MARK)):
-        if peer.mark not in ("", mark):
-            peer.came, peer.absence = now, 0.0
-        elif not peer.mark and mark == peer.former_mark:
-            peer.came = peer.former_came or peer.came
-        peer.mark = mark
+    boot = message.get(BOOT) or message.get(MARK)
+    if message.get("crm_task") in MARKED and boot and peer.boot.identify(boot, now):
+        peer.appeared, peer.absence = now, 0.0
 
 
 def set_phase(peer: Peer, phase: JoinPhase) -> bool:

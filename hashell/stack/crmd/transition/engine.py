@@ -62,6 +62,7 @@ class TransitionEngine:
         self.backoff = Backoff()
         self.counts = PendingFailCounts()
         self.failing: set[str] = set()  #: resources whose last change failed
+        self.fencing_failures: dict[str, int] = {}  #: failed attempts in a row, by node
         self._local, self._fence = local, fence
         self._dismissed: dict[str, None] = {}
         self._remote_batch = RemoteBatch(context)
@@ -428,11 +429,13 @@ class TransitionEngine:
     def fenced(self, target: str) -> None:
         """Record that a node was fenced, so that its departure from the cluster counts as expected."""
         self._dismissed[target.lower()] = None
+        self.fencing_failures.pop(target, None)
         self.fencing_hold.handle_fencing(target)
 
     def handle_node_returned(self, node: str) -> None:
         """Clear the record that a node was fenced or shut down, because it has returned to the cluster."""
         self._dismissed.pop(node.lower(), None)
+        self.fencing_failures.pop(node, None)
 
     def handle_remote_connected(self, node: str, was_offline: bool) -> None:
         """Request a transition that probes a remote node, if an announced connection brings it back online.

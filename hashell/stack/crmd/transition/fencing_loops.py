@@ -28,13 +28,12 @@ def estimate_return(peer: Peer, pending: Iterable[float], detection: float) -> f
     `detection` is the time that the membership needs to report a loss.
     """
     is_recent = peer.left < peer.reboot_confirmed + _DEVICE_LAG + detection
-    confirmed = peer.reboot_requested if is_recent and peer.came < peer.reboot_confirmed else 0.0
+    confirmed = peer.reboot_requested if is_recent and peer.boot.predates(peer.reboot_confirmed) else 0.0
     requested = max((confirmed, *pending))
-    has_booted = 0 < requested <= peer.came and (not peer.mark or peer.mark != peer.former_mark)
-    if peer.online or not has_booted:
+    if peer.online or not requested or peer.boot.predates(requested):
         return 0.0
     # The boot began before the request if that was itself held back, or followed a failed attempt.
-    boot = max(peer.came - requested, min(peer.absence, _LONGEST_BOOT))
+    boot = max(peer.boot.since - requested, min(peer.absence, _LONGEST_BOOT))
     return peer.left + boot + _BOOT_MARGIN
 
 

@@ -22,8 +22,10 @@ TYPE = "stonith-ng"
 BACK_SINCE = "hashell-back-since"
 # On the target itself: the reboot was requested before this fencer joined its peers, which all report `BACK_SINCE`.
 CAME_SINCE = "hashell-came-since"
-# On the target itself: this fencer received the request, so it applies to the node's current boot.
+# On the target itself: the request applies to the node's current boot.
 ASKED_SINCE = "hashell-asked-since"
+# In a greeting: the id of this node's boot. In a result or notification: the id of the boot that was to be fenced.
+BOOT = "hashell-boot"
 # In a greeting: this fencer instance's unique id. In a self-fencing order: the id of the intended instance.
 MARK = "hashell-mark"
 #: In a greeting: this fencer was started together with its node.
@@ -180,6 +182,8 @@ def describe_fence(op: FenceOp, *, result: bool) -> etree._Element:
     if result and op.outcome is not None:
         set_outcome(element, op.outcome)
         element.set("st_rc", str(op.outcome.legacy))
+    if result and op.boot:
+        element.set(BOOT, op.boot)
     return element
 
 

@@ -99,7 +99,8 @@ class FenceOp:
     lost: bool = False  # the target was not a member at request time
     heard_at: float = 0.0  # monotonic time at which this fencer learned of the operation
     outvoted: bool = False  # this node has been without quorum since then
-    rejoins: int = 0  #: how often a new fencer of the target has joined since
+    sequence: int = 0  # orders the request among the joins that this fencer has seen; 0 if not tracked
+    boot: str = ""  # the target's last announced boot id at request time; empty once it has been unfenced
 
     @staticmethod
     def from_request(
@@ -115,15 +116,6 @@ class FenceOp:
     @property
     def pending(self) -> bool:
         return self.state in (State.QUERY, State.EXECUTING, State.DUPLICATE)
-
-    @property
-    def target_may_have_restarted(self) -> bool:
-        """Whether the node to be fenced may have restarted since its fencing was requested.
-
-        This is true if a new fencer process on that node has joined since then. It is also true if the local node lost
-        quorum meanwhile, and so could have missed the restart.
-        """
-        return self.outvoted or self.rejoins > 0
 
     @property
     def given_up(self) -> bool:

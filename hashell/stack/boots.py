@@ -1,0 +1,82 @@
+"""Decides whether a fencing has ended a node's current boot, for the controller and the fencer. No I/O.
+
+A fence device acts after the request, so it ends the boot that was known at the request, with all its processes. It
+proves nothing about a later boot. See rule R3 in docs/internals/controller.md.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from lxml import etree
+
+from hashell.model.values.scalars import integer_of
+from hashell.stack.wire.stonithd.messages import ASKED_SINCE, BACK_SINCE, BOOT, CAME_SINCE
+from hashell.stack.wire.stonithd.operation import A_HUMAN
+
+
+@dataclass(slots=True)
+class Boot:
+    """A peer's current boot, as one daemon has observed it. Times are on any clock that never goes back.
+
+    A new process counts as a new boot until it announces the known id. Older releases announce the id of the process
+    instead, and Pacemaker announces none.
+    """
+
+    id: str = ""  #: empty until the latest process has announced it
+    since: float = 0.0  #: when it first appeared
+    _known: tuple[str, float] = ("", 0.0)  # `id` and `since` at the last announcement
+
+    def appear(self, now: float) -> None:
+        """Record that a process has appeared which may be a new one."""
+        self.id, self.since = "", now
+
+    def identify(self, id: str, now: float) -> bool:
+        """Record an announced id, and return whether it reveals a reboot that the membership did not."""
+        is_unnoticed = self.id not in ("", id)
+        known_id, known_since = self._known
+        if is_unnoticed:
+            self.since = now
+        elif id and id == known_id:
+            self.since = known_since
+        self.id = id
+        self._known = (id, self.since)
+        return is_unnoticed
+
+    def unfence(self, now: float) -> None:
+        """Record an unfencing, which undoes earlier fabric fencing as a new boot undoes power fencing."""
+        self.since = now
+        self._known = (self._known[0], now)
+
+    def predates(self, requested_at: float) -> bool:
+        """Return whether a fencing that was requested at the given time ends this boot."""
+        return self.since < requested_at
+
+
+class FencingTiming(NamedTuple):
+    """The evidence in a fencer's notification about which boot of the target was fenced."""
+
+    came_since: bool = False  #: this node is the target and joined after the request
+    back_since: float | None = None  #: another node is the target and may have been back since this time
+    asked_since: bool = False  #: this node is the target, and the request was for its current boot
+    boot: str = ""  #: the id of the boot that was ended, if the fencer knows it and has seen no later one
+    is_manual: bool = False  #: a user has confirmed that the target was down
+
+    @classmethod
+    def of(cls, notification: etree._Element, fencers: int) -> FencingTiming:
+        """Parse a notification. `fencers` counts the client's connections to the fencer so far.
+
+        A restarted fencer has forgotten when this node joined, so only the first can report `came_since`.
+        """
+        return cls(
+            came_since=CAME_SINCE in notification.attrib and fencers <= 1,
+            back_since=integer_of(notification, BACK_SINCE) if BACK_SINCE in notification.attrib else None,
+            asked_since=ASKED_SINCE in notification.attrib,
+            boot=notification.get(BOOT, ""),
+            is_manual=notification.get("st_delegate") == A_HUMAN,
+        )
+
+    def may_precede(self, arrival: float) -> bool:
+        """Return whether the fencer suspects a return of the target, and the request is no later than `arrival`."""
+        return self.back_since is not None and self.back_since <= arrival

@@ -26,6 +26,7 @@ class WaitReason(StrEnum):
     FAIL_COUNTS = "fail-counts"
     FENCING = "fencing"
     FENCING_HOLD = "fencing-hold"
+    FENCING_RETRY = "fencing-retry"
     INHERITED_ACTION = "inherited-action"
     JOIN = "join"
     LEASE = "lease"

@@ -15,7 +15,7 @@ _POSTPONEMENTS: Final[Mapping[str, str]] = {
     WaitReason.FENCING_HOLD: "it may only have stalled",
     WaitReason.REBOOT: "it is probably booting",
 }
-_ABNORMAL = (WaitReason.DROPOUT, WaitReason.QUORUM_GRACE, *_POSTPONEMENTS)
+_ABNORMAL = (WaitReason.DROPOUT, WaitReason.FENCING_RETRY, WaitReason.QUORUM_GRACE, *_POSTPONEMENTS)
 
 _EVENTS: Final[Mapping[str, str]] = {
     WaitReason.ACTION: "{operation} to finish on {nodes}",
@@ -27,6 +27,7 @@ _EVENTS: Final[Mapping[str, str]] = {
     WaitReason.FAIL_COUNTS: "fail counts to be updated",
     WaitReason.FENCING: "the fencing of {nodes}",
     WaitReason.FENCING_HOLD: "{nodes} to return within dropout-tolerance",
+    WaitReason.FENCING_RETRY: "a working fence device, because {operation} failed for {nodes}",
     WaitReason.INHERITED_ACTION: "{operation}, which began before the last join, to finish on {nodes}",
     WaitReason.JOIN: "{nodes} to complete the join",
     WaitReason.LEASE: "the state of a lost node's fencing lease",
@@ -80,6 +81,12 @@ def find_postponed_fencing(waits: Iterable[Wait]) -> dict[str, Wait]:
 def describe_postponement(wait: Wait) -> str:
     """Describe why a lost node is not fenced yet, and when it will be, given a wait from `find_postponed_fencing`."""
     return f"{_POSTPONEMENTS[wait.reason]}, and is fenced in {_format_remainder(wait)} unless it rejoins"
+
+
+def describe_fencing_retries(waits: Iterable[Wait]) -> dict[str, str]:
+    """Map each node whose fencing the DC retries slowly to a description of the next attempt."""
+    retries = (wait for wait in waits if wait.reason == WaitReason.FENCING_RETRY)
+    return {node: f"the DC retries in {_format_remainder(wait)}" for wait in retries for node in wait.nodes}
 
 
 def describe_hold_end(reason: str) -> str:

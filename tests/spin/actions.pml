@@ -1,7 +1,7 @@
 /* Actions and fencing (hashell.stack.crmd.transition and hashell.stack.crmd.fencing; rules R3 and R4).
  *
  * Properties: at most one node is promoted or changing its role, and a node recorded as down is neither. At most one
- * node transmits from the virtual IP.
+ * node transmits from the virtual IP. The DC discards a fencing result only if the target has booted or been unfenced since.
  *
  * Two nodes can host a promotable resource and a virtual IP. The DC runs on other nodes, always has quorum, and may
  * move either at any time. docs/internals/models.md explains the WITHOUT_ switches.
@@ -21,13 +21,15 @@ mtype = { idle, requested, executed };
 /* The nodes. */
 mtype role[NODES] = unpromoted, operation[NODES] = none, address[NODES] = stopped;
 bool is_connected[NODES] = true, has_history[NODES] = true;
+bool has_new_boot[NODES], needs_unfencing[NODES];  /* until the node returns */
+bool has_outlived_fencing[NODES];                  /* it has booted or been unfenced since the request */
 
 /* Messages in flight. A token is reduced to whether it still matches. */
 mtype action[NODES] = none;
 bool has_stale_promotion[NODES];  /* from a DC that has been replaced */
 bool may_resume[NODES];           /* the DC has allowed the blocked address to transmit */
 mtype fencing[NODES] = idle;
-bool is_fencing_stale[NODES];     /* the DC has since met a later incarnation of the target */
+bool is_fencing_stale[NODES];     /* the DC has since met a later boot of the target, or unfenced it */
 
 /* The DC. */
 mtype state[NODES] = joined, known_role[NODES] = unpromoted;
@@ -69,6 +71,13 @@ byte faults;
 #define IS_FENCING_VALID(n) (IS_UNCLEAN(n) && !is_fencing_stale[n])
 #endif
 
+#define WAS_FENCED(n) (has_new_boot[n] || needs_unfencing[n])
+#ifdef WITHOUT_UNFENCING_AS_BOOT
+#define IS_NEW_BOOT(n) has_new_boot[n]
+#else
+#define IS_NEW_BOOT(n) WAS_FENCED(n)
+#endif
+
 #ifdef WITHOUT_RESUME_CHECK
 #define CAN_RESUME(n) true
 #else
@@ -86,6 +95,13 @@ inline send_action(task) {
     action[self] = task;
     is_in_flight[self] = true;
     printf("the DC sends %e to node %d\n", task, self)
+}
+
+inline fence() {
+    fencing[self] = executed;
+    role[self] = unpromoted; operation[self] = none;
+    address[self] = stopped; may_resume[self] = false;
+    is_connected[self] = false; has_history[self] = false
 }
 
 inline restart_join(n) {
@@ -186,7 +202,9 @@ active [NODES] proctype node() {
     :: d_step {  /* Unless it was reset, it still has its role, its running operation and its history. */
         IS_AWAY(self) ->
         is_connected[self] = true;
-        is_fencing_stale[self] = fencing[self] == executed;
+        is_fencing_stale[self] = is_fencing_stale[self] || (fencing[self] != idle && IS_NEW_BOOT(self));
+        has_outlived_fencing[self] = has_outlived_fencing[self] || (fencing[self] != idle && WAS_FENCED(self));
+        has_new_boot[self] = false; needs_unfencing[self] = false;
         set_state(self, pending);
         printf("node %d returns\n", self)
     }
@@ -203,20 +221,23 @@ active [NODES] proctype node() {
         printf("the fence device reports, rightly or not, that node %d is off\n", self)
     }
 
-    /* Fencing. A device takes no token: it resets whichever incarnation is running. */
+    /* Fencing. A device takes no token: it resets whichever boot is running. */
     :: d_step { state[self] == lost && fencing[self] == idle -> fencing[self] = requested }
     :: d_step {
         fencing[self] == requested ->
-        fencing[self] = executed;
-        role[self] = unpromoted; operation[self] = none;
-        address[self] = stopped; may_resume[self] = false;
-        is_connected[self] = false; has_history[self] = false;
+        fence(); has_new_boot[self] = true; needs_unfencing[self] = false;
         printf("the fence device resets node %d\n", self)
+    }
+    :: d_step {  /* The node keeps its boot id. What it ran is harmless without the fabric. */
+        fencing[self] == requested ->
+        fence(); needs_unfencing[self] = !has_new_boot[self];
+        printf("the fence device cuts node %d off the fabric\n", self)
     }
     :: d_step {
         fencing[self] == executed ->
         state[self] = (IS_FENCING_VALID(self) -> down : state[self]);
-        fencing[self] = idle; is_fencing_stale[self] = false;
+        assert(!is_fencing_stale[self] || has_outlived_fencing[self]);
+        fencing[self] = idle; is_fencing_stale[self] = false; has_outlived_fencing[self] = false;
         printf("the DC gets the fencing result of node %d\n", self)
     }
 
@@ -229,6 +250,9 @@ active [NODES] proctype node() {
     :: d_step {
         faults < FAULTS && IS_SERVING(self) ->
         faults++; has_history[self] = false; set_state(self, pending);
+#ifdef WITHOUT_BOOT_ID
+        is_fencing_stale[self] = fencing[self] != idle;
+#endif
         printf("the controller of node %d restarts\n", self)
     }
     :: d_step {

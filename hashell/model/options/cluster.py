@@ -118,7 +118,7 @@ _OF_DAEMONS = (
     ),
     _option("start-alone-delay", "interval", "2min", "how long a starting node waits for its peer before it does so"),
     _option("transition-delay", "interval", "0s", "delay before each transition"),
-    _option("stonith-max-attempts", "score", "10", "fencing failures after which immediate retries stop"),
+    _option("stonith-max-attempts", "score", "10", "fencing failures after which it is retried once a minute"),
     Option(
         "fencing-lease",
         "choice",

@@ -72,7 +72,11 @@ def _pipeline_waits(ctx: Context, scheduling: Scheduling) -> Iterator[Wait]:
 
 
 def _action_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:
-    """Yield a record of each action that the DC has sent and whose result it is still waiting for."""
+    """Yield a record of each action that the DC has sent and whose result it is still waiting for, or will retry."""
+    if timer := ctx.timers.get("recheck"):
+        for action in te.fencing_retries:
+            wait = _make_wait(ctx, WaitReason.FENCING_RETRY, Expiry.RETRY, timer, [action.node])
+            yield replace(wait, operation="fencing" if action.removes_node else "unfencing", blocks_all=False)
     superseded = te.graph.completion is not Completion.DONE
     for request in te.in_flight[FencingRequest].values():
         if te.owns(request.action):

@@ -12,7 +12,7 @@ from hashell.model.wait_reasons import Wait, WaitReason
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.failure_messages import group_failure_problems
 from hashell.status.dashboard.problem import Problem, abbreviate_names
-from hashell.status.dc_waits import describe_postponement, find_postponed_fencing
+from hashell.status.dc_waits import describe_fencing_retries, describe_postponement, find_postponed_fencing
 
 _WHERE = "; {} shows the constraints that ban the device from the other nodes"
 RING = "; {} shows whether the nodes reach each other"
@@ -145,6 +145,8 @@ def report_pending_fencing(board: Board) -> Iterator[Problem]:
             cause = gap.cause or "no fencing device covers it"
             what, condition = f"{what}, {'as' if board.have_quorum else 'and'} {cause}", ""
         remedy, advice = f"node clearstate {name}", f"; {condition}make sure that it is powered off, then run {{}}"
+        if name in describe_fencing_retries(board.waits):
+            advice = "; repair fencing and wait for the retry, or make sure that it is powered off, then run {}"
         if name not in unclean:  # there is no unclean state to clear
             remedy, advice = f"history node {name}", "; its fence device may still power-cycle it: {} shows why"
         if not (board.have_quorum and board.dc):  # the other partition may be healthy

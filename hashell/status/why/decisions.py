@@ -25,7 +25,7 @@ from hashell.stack.pengine import (
 )
 from hashell.stack.pengine.decision_log import ClearedFlag, Entry, Kind, Ledger
 from hashell.status.dashboard.inactive_resources import list_lineage
-from hashell.status.dc_waits import find_postponed_fencing
+from hashell.status.dc_waits import describe_fencing_retries, find_postponed_fencing
 from hashell.status.start_records import LEAVING, restore_start_records
 from hashell.status.time_formats import host_now
 
@@ -59,6 +59,7 @@ class SchedulerDecisions(ABC):
         self.original, self._silent, self._waits = cib, silent, tuple(waits)
         self.excluded = excluded  #: offline nodes that are running but cannot join
         self.postponed = find_postponed_fencing(self._waits)
+        self.fencing_retries = describe_fencing_retries(self._waits)
         # The resources recovered elsewhere before their lost node was fenced.
         self.taken_over = {resource for _, resource in SchedulerInputPreparer().prepare(tree, silent)}
         restore_start_records(tree, LEAVING)

@@ -82,6 +82,8 @@ def _unclean(case: SchedulerDecisions, node: Node) -> Cause:
         return Cause(kind="unclean", node=node.name, text=text, remedy=f"node fence {node.name}")
     if fencing is not None and not fencing.optional and fencing.runnable and not bare:
         text = f"{said}; it is being fenced (`status` shows any fencing failure)"
+        if retry := case.fencing_retries.get(node.name):
+            text = f"{said}; its fencing failed, and {retry} (`status` shows the failure)"
         return Cause(kind="unclean", node=node.name, text=text)
     if not case.ws.fencing_enabled:
         why, id = "; it cannot be fenced: fencing is disabled", case.option("stonith-enabled")

@@ -133,8 +133,8 @@ FAULTS = (
         "fencing-tried-once",
         f"{_CRMD}.fencing.requests",
         "Fencing._handle_failure",
-        "Completion.WAIT if hopeless else Completion.RESTART",
-        "Completion.WAIT",
+        "wish, outlook = Completion.RESTART",
+        "wish, outlook = Completion.WAIT",
         "dead_controller",
     ),
     Fault(

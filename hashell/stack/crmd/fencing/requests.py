@@ -25,7 +25,7 @@ from hashell.stack.crmd.membership.remote_nodes import FENCING_NOTICE_DELAY
 from hashell.stack.crmd.membership.remote_nodes import TASK as REMOTE_STATE
 from hashell.stack.crmd.node_state import node_state
 from hashell.stack.crmd.state_tables import State
-from hashell.stack.crmd.transition.engine import TransitionEngine
+from hashell.stack.crmd.transition.engine import FENCING_RETRY, TransitionEngine
 from hashell.stack.crmd.transition.graph import Action, Completion
 from hashell.stack.crmd.transition.in_flight import FencingRequest
 from hashell.stack.effects import Exit, SetTimer
@@ -200,15 +200,16 @@ class Fencing:
         self._unanswered.clear()
 
     def _handle_failure(self, action: Action, has_device: bool) -> None:
-        """Count a failed fencing or unfencing, and abort the transition."""
+        """Count a failed fencing or unfencing, and abort the transition so that a later one repeats it."""
         count = self.te.fencing_failures[action.node] = self.te.fencing_failures.get(action.node, 0) + 1
-        hopeless = not has_device or count >= self.ctx.options.stonith_max_attempts
-        outlook = ", giving up" if hopeless else ""
+        wish, outlook = Completion.RESTART, ""
+        if not has_device or count >= self.ctx.options.stonith_max_attempts:
+            wish, outlook = Completion.WAIT, f"; retrying every {FENCING_RETRY:.0f} s"
+            self.te.fencing_retries.append(action)
         self.ctx.log("error", f"fencing of {action.node} failed (attempt {count}){outlook}")
         self.te.graph.fail(action)
         self.te.graph.setback = True
         self.te.confirm(action)
-        wish = Completion.WAIT if hopeless else Completion.RESTART
         # If the lease has expired, actions that need no fencing continue: the node's resources are failing over.
         self.te.graph.abort(0 if self.ctx.is_lease_expired(action.node) else INFINITY, wish, "Stonith failed")
         self.te.advance()

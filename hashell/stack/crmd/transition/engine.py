@@ -36,6 +36,8 @@ from hashell.stack.effects import CancelTimer, SetTimer
 ACTION_TIMER = "action-"
 #: Replaces the idle DC's recheck timer while held actions keep a transition open.
 RECHECK_TIMER = "held-recheck"
+#: Seconds between attempts to fence a node after `stonith-max-attempts`, or while it has no device.
+FENCING_RETRY = 60.0
 #: Origin of the failure that the DC records for an action without a result.
 LOST_ACTION = "cib_action_update"
 # Seconds to wait after a refused action. The node refuses until its state changes, so retrying at once would spin.
@@ -63,6 +65,7 @@ class TransitionEngine:
         self.counts = PendingFailCounts()
         self.failing: set[str] = set()  #: resources whose last change failed
         self.fencing_failures: dict[str, int] = {}  #: failed attempts in a row, by node
+        self.fencing_retries: list[Action] = []  #: failed in this transition, and repeated at the next recheck
         self._local, self._fence = local, fence
         self._dismissed: dict[str, None] = {}
         self._remote_batch = RemoteBatch(context)
@@ -91,6 +94,7 @@ class TransitionEngine:
         """
         assert self.graph.complete, "the previous transition is not complete"
         self.graph, self._unstarted = graph, unstarted
+        self.fencing_retries.clear()
         self.ctx.remotes.expect_fencing(action.node for action in graph.actions.values() if action.removes_node)
         relax_probe_ordering(graph, len(self.ctx.peers.active()) + len(self.ctx.remotes))
         self.holds.order_promotions(graph)
@@ -128,12 +132,13 @@ class TransitionEngine:
         """Return the seconds until the DC must rerun the scheduler even if no event occurs.
 
         This is normally the cluster recheck interval or the transition's `recheck-by` time. It is shorter if a slow
-        remote connection times out first, or if held actions are due earlier.
+        remote connection times out first, or if held actions or a fencing attempt are due earlier.
         """
         interval = self.ctx.options.recheck_interval
         due = self.graph.recheck_by - self.ctx.epoch if self.graph.recheck_by else interval
         timeouts = [max(0.0, deadline - self.ctx.now) for deadline in self.holds.list_deadlines()]
         timeouts += (max(1.0, deadline - self.ctx.now) for deadline in self.slow_remotes.list_deadlines())
+        timeouts += [FENCING_RETRY] if self.fencing_retries else []
         return min((max(1.0, min(due, interval)) if interval else 86400.0, *timeouts))
 
     def handle_join_offered(self) -> None:

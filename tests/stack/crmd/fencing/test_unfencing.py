@@ -44,3 +44,19 @@ def test_only_unfencing_writes_the_node_attributes(action: str, written: list[tu
     fencing.result(asked.token, True, True)
     updates = [effect for effect in context.out if isinstance(effect, AttrdUpdate)]
     assert [(update.host, *update.values) for update in updates] == ([("n2", *written)] if written else [])
+
+
+def test_unfenced_node_is_covered_by_no_earlier_fencing() -> None:
+    context = Context(1, "n1")
+    context.peers.set_members([(2, "n2")], 1.0)
+    (peer,) = context.peers.set_online([(2, "n2")], 1.0, 1.0)
+    te = TransitionEngine(context, lambda message: None, lambda action: fencing.request(action))
+    fencing = Fencing(context, te, list)
+    te.take_over("uuid")
+    te.fenced("n2")
+    context.now = 9.0
+    te.start(unpack(etree.fromstring(GRAPH.format("on"))))
+    (asked,) = [effect for effect in context.out if isinstance(effect, RequestFencing)]
+    assert fencing.is_wanted(asked.token) and not peer.boot.predates(5.0)
+    fencing.result(asked.token, True, True)
+    assert not te.expects_down(peer), "its next loss would not be fenced"

@@ -63,3 +63,11 @@ def test_confirm_down_is_the_last_resort(
     membership: Membership, fencing: tuple[FencingEvent, ...], is_suggested: bool
 ) -> None:
     assert ("--confirm-down" in describe(have_quorum=False, membership=membership, fencing=fencing)) == is_suggested
+
+
+def test_a_retry_is_promised_only_if_the_dc_publishes_one() -> None:
+    state = {"have_quorum": True, "fencing": FAILED}
+    waits = (Wait(WaitReason.FENCING_RETRY, Expiry.RETRY, 1, 59, ("b",), "fencing"),)
+    assert "retry" in describe(**state, waits=waits) and "retry" not in describe(**state)
+    (notice,) = [each for each in notices_of(Board(dc="a", nodes=NODES, waits=waits, **state)) if each.node == "b"]
+    assert "59 s" in notice.text

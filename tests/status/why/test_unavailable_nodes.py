@@ -54,3 +54,8 @@ def test_postponed_fencing_is_not_reported_as_in_progress(reason: WaitReason) ->
 @pytest.mark.parametrize("online", [True, False])
 def test_the_loss_of_a_node_is_predicted_only_before_it_happens(online: bool) -> None:
     assert ("when its node is lost" in explain_web(online=online, lease=LeaseView("none", spare=False))) == online
+
+
+def test_fencing_that_waits_for_a_retry_is_not_reported_as_in_progress() -> None:
+    text = explain_web(waits=[Wait(WaitReason.FENCING_RETRY, Expiry.RETRY, 20, 40, ("n1",), "fencing")])
+    assert "retries in 40 s" in text and "being fenced" not in text

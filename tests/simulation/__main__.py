@@ -15,7 +15,7 @@ from pathlib import Path
 
 from tests.simulation import noise
 from tests.simulation.batches import Batch, Record, version
-from tests.simulation.cluster import FIRST_SLOW_START_SEED
+from tests.simulation.cluster_scenario import FIRST_GUEST_SEED
 from tests.simulation.forks import ClusterPool, failures
 
 _BLOCK = 50  #: clusters for each process before they are written down; all wait for the last of them
@@ -28,13 +28,11 @@ def main() -> None:
     parser.add_argument("--minutes", type=float, default=110.0, help="how long this batch may take")
     parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1, help="processes")
     parser.add_argument("--record", type=Path, help="the file that adds the batches up (default: in build/records)")
-    parser.add_argument(
-        "--first-seed", type=int, help=f"skip lower seeds (default for clusters: {FIRST_SLOW_START_SEED})"
-    )
+    parser.add_argument("--first-seed", type=int, help=f"skip lower seeds (default for clusters: {FIRST_GUEST_SEED})")
     parser.add_argument("--count", type=int, default=sys.maxsize, help="stop after this many seeds")
     given = parser.parse_args()
     if given.first_seed is None:
-        given.first_seed = 0 if given.noise else FIRST_SLOW_START_SEED
+        given.first_seed = 0 if given.noise else FIRST_GUEST_SEED
     what, block = ("hours of noise", 1) if given.noise else ("clusters", _BLOCK)
     action = (lambda seed: partial(noise.hour, seed)) if given.noise else ClusterPool().trouble
     record, code = Record(given.record or _RECORDS / ("noise.tsv" if given.noise else "portions.tsv")), version()

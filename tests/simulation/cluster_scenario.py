@@ -15,7 +15,7 @@ from tests.simulation.cluster import Cluster, Layout, Violation
 from tests.simulation.consistency import find_inconsistency, mark
 from tests.simulation.fault_scenarios import FaultScenarios
 from tests.simulation.random_faults import RandomFaults
-from tests.simulation.sites import COLD, DATABASE, JOB, REMOTE, WARM, Site, add_remote_node, pairs
+from tests.simulation.sites import COLD, DATABASE, JOB, REMOTE, WARM, Site, add_guest, add_remote_node, pairs
 
 _PAUSES = (0.005, 0.02, 0.1, 0.3, 1.0, 2.0, 4.0, 12.0)
 DRIFT = 0.015  #: what a clock gains or loses of a second
@@ -23,6 +23,7 @@ KINDS = 30  #: of clusters: sizes, clocks, tokens
 _GENERATION = 3000  #: seeds after which each kind begins otherwise
 _COLD_ONLY = 28 * _GENERATION  #: seeds that were recorded before there were other sites, and stay what they were
 FIRST_MIXED_SEED = 40 * _GENERATION  #: lower seeds have three to five full nodes, so recorded ones keep their meaning
+FIRST_GUEST_SEED = 100 * _GENERATION  #: lower seeds have no live migration
 PAIR, WITH_VOTER, WITH_REMOTE = Layout(2), Layout(2, voters=1), Layout(3, has_remote=True)
 _PATIENCE = 110.0  #: seconds until all has to be well; an election that waits for the dead takes 120
 
@@ -53,7 +54,8 @@ def site_of(seed: int) -> Site:
     """Return the resources for this seed. Each generation assigns another site to a kind."""
     if seed < _COLD_ONLY:
         return COLD
-    return (WARM, DATABASE, COLD)[(seed % KINDS // 3 + seed // _GENERATION) % 3]
+    site = (WARM, DATABASE, COLD)[(seed % KINDS // 3 + seed // _GENERATION) % 3]
+    return add_guest(site) if seed >= FIRST_GUEST_SEED else site
 
 
 def choose_layout(seed: int) -> Layout:

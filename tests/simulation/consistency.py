@@ -14,7 +14,7 @@ from tests.simulation.sites import REPLICATED
 if TYPE_CHECKING:
     from tests.simulation.cluster import Cluster
 
-_AT_WORK = {("start", "0"), ("monitor", "0"), ("demote", "0"), ("promote", "0"), ("monitor", "8")}
+_AT_WORK = {("monitor", "8"), *((task, "0") for task in ("start", "migrate_from", "monitor", "demote", "promote"))}
 MARK = "mark"  #: the cluster option, and the attribute of nodes, that users change
 
 
@@ -72,9 +72,11 @@ def find_attribute_difference(cluster: Cluster) -> str:
 def _recorded(cib: etree._Element, resource: str) -> Iterator[str]:
     """Yield the nodes where the last non-recurring operation records the resource as active."""
     for state in cib.iterfind("status/node_state"):
-        for record in state.iterfind(f"lrm/lrm_resources/lrm_resource/lrm_rsc_op[@id='{resource}_last_0']"):
-            if record.get("op-status") == "0" and (record.get("operation"), record.get("rc-code")) in _AT_WORK:
-                yield state.get("uname", "")
+        history = f"lrm/lrm_resources/lrm_resource[@id='{resource}']"
+        records = state.xpath(f"{history}/*[@id='{resource}_last_0' or @operation='migrate_from']")
+        last = max(records, key=lambda record: integer(record.get("call-id")), default={})
+        if last.get("op-status") == "0" and (last.get("operation"), last.get("rc-code")) in _AT_WORK:
+            yield state.get("uname", "")
 
 
 def _attributes(manager) -> dict[tuple[str, str], str]:  # type: ignore[no-untyped-def]

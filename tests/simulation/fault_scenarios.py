@@ -14,13 +14,14 @@ from tests.simulation.consistency import find_attribute_difference
 from tests.simulation.durability import DurabilityScenarios
 from tests.simulation.interference import Interference
 from tests.simulation.layout_scenarios import LayoutScenarios
-from tests.simulation.sites import REPLICATED
+from tests.simulation.migrations import Migrations
+from tests.simulation.sites import GUEST, REPLICATED
 from tests.simulation.switchovers import Switchovers
 
 _SOON = 15.0  #: seconds within which all services of one lost node run elsewhere, if agents are quick
 
 
-class FaultScenarios(Interference, Switchovers, LayoutScenarios, DurabilityScenarios):
+class FaultScenarios(Interference, Switchovers, Migrations, LayoutScenarios, DurabilityScenarios):
     """`play()` runs one scenario, chosen by the seed."""
 
     def __init__(self, cluster: Cluster, resources: tuple[str, ...], address: str) -> None:
@@ -74,6 +75,8 @@ class FaultScenarios(Interference, Switchovers, LayoutScenarios, DurabilityScena
         )
         if REPLICATED in cluster.judge.copied:
             self._kinds += ((12, self.fault_during_role_change), (6, self.forgotten_primary))
+        if GUEST in resources:
+            self._kinds += ((20, self.fault_during_migration),)
         self._kinds += self._list_layout_scenarios()
 
     def numbers(self, name: str) -> Iterator[int]:

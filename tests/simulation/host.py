@@ -37,6 +37,7 @@ class World(Protocol):
     """The environment that a host needs. Times are epoch seconds."""
 
     now: float
+    machines: dict[int, Machine]
     remotes: RemoteMachines
 
     def at(self, delay: float, action: Callable[[], None]) -> None: ...
@@ -206,20 +207,28 @@ class ControllerHost:
         self._call += 1
         op = replace(asked.operation, call_id=self._call, parameters={})
         self.operations.append(op.key)
+        if op.action == "migrate_to" and op.resource in self.machine.active:
+            self._hand_over(op.resource, asked.operation.parameters["CRM_meta_migrate_target"])
         if op.interval_ms:
             self._recurring[(op.resource, op.action, op.interval_ms)] = op
         self.world.at(self.world.operation_time(), lambda: self._complete(op))
+
+    def _hand_over(self, resource: str, target: str) -> None:
+        """Move a guest as a hypervisor does, before the target runs any operation."""
+        peer = self.core.ctx.peers.get(target)
+        machine = self.world.machines[peer.node_id] if peer else self.world.remotes.machines[target]
+        machine.active[resource] = self.machine.active.pop(resource)
 
     def _complete(self, op: Operation) -> None:
         active = self.machine.active
         if not self.alive:
             return
         rc = self.machine.fail.get((op.resource, op.action), 0)
-        if op.action in ("start", "migrate_from") and rc == 0:
+        if op.action == "start" and rc == 0:
             active[op.resource] = None
         elif op.action == "stop" and rc == 0:
             active.pop(op.resource, None)
-        elif op.action == "monitor" and rc == 0:
+        elif op.action in ("monitor", "migrate_from") and rc == 0:
             rc = 0 if op.resource in active else 7
         now = int(self.world.now)
         done = replace(op, result=OperationResult(rc, ExecStatus.DONE, run_time=now, change_time=now))

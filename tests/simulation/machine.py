@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING
 
 from hashell.model.operation import OperationResult
+from hashell.model.operation.history import MIGRATIONS
 from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.ra.agent_types import AgentJob
 from hashell.ra.virtual_ip.address_guard import ORDERED_AT, SILENCED
@@ -39,6 +40,7 @@ class Machine:
         self.failed: set[str] = set()  #: the resources whose last start was in vain
         self._agents = 0  #: counts up when all that run are ended
         self.changing: dict[str, str] = {}  #: what is being done to a resource
+        self.migration_target: Node | None = None  #: of the last `migrate_to`
 
     def run(self, job: AgentJob, done: Done) -> None:
         """Run an agent, and kill it at its timeout."""
@@ -56,6 +58,8 @@ class Machine:
         if job.resource == REPLICATED:
             self.replica.record_start(job.action)
         agents = self._agents
+        if job.action == "migrate_to":
+            self._migrate(job, seconds / 2)
         if not job.interval:
             self.changing[job.resource] = job.action
 
@@ -79,6 +83,20 @@ class Machine:
 
         self._node.after(min(seconds, job.timeout or seconds), end)
 
+    def _migrate(self, job: AgentJob, seconds: float) -> None:
+        """Hand a guest over after this time, as a hypervisor does: over its own network, and with no agent there."""
+        name, agents = job.params["CRM_meta_migrate_target"], self._agents
+        target = self.migration_target = next(node for node in self._world.nodes.values() if node.name == name)
+        boot = target.started
+
+        def hand_over() -> None:
+            if agents == self._agents and job.resource in self.active and target.up and target.started == boot:
+                self._world.note(f"{job.resource} migrates from {self._node.name} to {name}")
+                del self.active[job.resource]
+                target.machine.active[job.resource] = None
+
+        self._node.after(seconds, hand_over)
+
     def _outcome(self, job: AgentJob) -> int:
         key = (job.resource, job.action)
         if self.broken.get(key, 0) > 0:
@@ -97,6 +115,8 @@ class Machine:
                 self.active.pop(job.resource, None)
                 self.filter.drop(job.resource)
             return OcfCode.OK if job.resource in self.active and not silenced else OcfCode.NOT_RUNNING
+        if job.action in MIGRATIONS and (job.resource in self.active) != (job.action == "migrate_from"):
+            return OcfCode.UNKNOWN_ERROR
         if job.action == "stop":
             self.active.pop(job.resource, None)
             self.filter.drop(job.resource)

@@ -146,7 +146,7 @@ def _nodes(cib: etree._Element, primitives: list[str]) -> list[_Node]:
         else:
             node.online = state.get("join") == "member"
         for resource in state.iterfind("lrm/lrm_resources/lrm_resource"):
-            if resource.get("id") in primitives:
+            if resource.get("id") in primitives and len(resource):
                 _history(node, resource)
     return sorted(found, key=lambda n: int(n.id))
 

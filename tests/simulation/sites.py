@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 REPLICATED = "replica"  #: the resource of the promotable clone
+GUEST = "vm"  #: the resource that migrates live
 REMOTE, JOB = "far", "job"  #: the remote node, and the resource that prefers it
 
 
@@ -61,6 +62,12 @@ DATABASE = Site(
     (REPLICATED,),
     frozenset({"vip"}),
 )
+
+
+def add_guest(site: Site) -> Site:
+    """Return the site with a virtual machine that migrates live."""
+    guest = _primitive(GUEST, "VirtualDomain", _meta(GUEST, allow_migrate="true"))
+    return replace(site, resources=site.resources + guest, single=(*site.single, GUEST))
 
 
 def add_remote_node(site: Site) -> Site:

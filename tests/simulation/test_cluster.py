@@ -21,8 +21,8 @@ from hashell.stack.attrd.restart_recovery import values_path
 from hashell.stack.crmd.transition.graph import Action
 from hashell.stack.effects import AskCib
 from hashell.stack.wire.cib import messages
-from tests.simulation.cluster import FIRST_SLOW_START_SEED, Cluster, Violation
-from tests.simulation.cluster_scenario import KINDS, ClusterScenario, configuration, run_seed
+from tests.simulation.cluster import Cluster, Violation
+from tests.simulation.cluster_scenario import FIRST_GUEST_SEED, KINDS, ClusterScenario, configuration, run_seed
 from tests.simulation.consistency import MARK, find_attribute_difference
 from tests.simulation.forks import ClusterPool, failures
 from tests.simulation.node import Node
@@ -38,7 +38,7 @@ PLACE = '<rsc_location id="h" rsc="a" node="{}" score="{}"/>'
 @pytest.mark.parametrize("kind", range(min(KINDS, SEEDS)))
 def test_random_faults_of_mixed_seeds_violate_no_invariant(kind: int) -> None:
     """The seeds of one kind share an initial cluster, which is started once."""
-    found = failures(ClusterPool().trouble, range(FIRST_SLOW_START_SEED + kind, FIRST_SLOW_START_SEED + SEEDS, KINDS))
+    found = failures(ClusterPool().trouble, range(FIRST_GUEST_SEED + kind, FIRST_GUEST_SEED + SEEDS, KINDS))
     assert not {seed: words for seed, words in found if words}
 
 

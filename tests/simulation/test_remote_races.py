@@ -143,7 +143,7 @@ def lose_host_before_probes(cluster: Cluster) -> Node:
     assert cluster.net.run_until(lambda: any(socket.is_open for socket in cluster.remote.sockets), 40.0)
     successor = find_host(cluster)
     survivor = next(node for node in cluster.nodes.values() if node not in (first, successor))
-    history = f"//node_state[@uname='{REMOTE}']//lrm_resource"
+    history = f"//node_state[@uname='{REMOTE}']//lrm_rsc_op"
     assert cluster.net.run_until(lambda: not survivor.processes["cib"].core.document.xpath(history), 1.0)
     cluster.remote.is_reachable_from = lambda _node: False
     cluster.power.wrecks.append(successor)
@@ -247,6 +247,7 @@ def fail_during_probe(scenario: ClusterScenario) -> None:
         return_after_loss_of_successor,
         return_after_history_was_erased,
         fail_to_reconnect_after_history_was_erased,
+        stop_connection_after_history_was_erased,
         win_merge_without_reaching_remote_or_successor,
         finish_start_from_earlier_partition,
         pytest.param(partial(finish_start_from_earlier_partition, is_frozen=True), id="resume_start_after_pause"),
@@ -256,8 +257,3 @@ def fail_during_probe(scenario: ClusterScenario) -> None:
 )
 def test_race_violates_no_invariant(calm: ClusterScenario, race: Callable[[ClusterScenario], None]) -> None:
     assert Fork(lambda: race(calm)).result()[1] == ""
-
-
-def test_documented_limitation_job_runs_twice_if_an_unprobed_node_is_given_up(calm: ClusterScenario) -> None:
-    """If this test fails because the remote node is fenced, delete the row in docs/reference/limitations.md."""
-    assert f"{JOB} is active on" in Fork(lambda: stop_connection_after_history_was_erased(calm)).result()[1]

@@ -73,6 +73,11 @@ def is_joining(state: _Element) -> bool:
     return is_member(state) and awaited and state.get("join") != "member"
 
 
+def has_lost_controller(state: _Element) -> bool:
+    """Return whether a `<node_state>` describes a cluster member whose controller exited without a clean shutdown."""
+    return is_member(state) and not _is_flag_set(state, "crmd") and state.get("expected") not in (None, "down")
+
+
 def _is_clean(state: _Element) -> bool:
     """Return whether a node is a healthy member or was shut down gracefully."""
     if any(pair.get("name") == "terminate" for pair in state.iterfind("transient_attributes//nvpair")):

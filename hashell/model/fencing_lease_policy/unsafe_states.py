@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
-from hashell.model.operation.history import was_active
+from hashell.model.operation.possibly_active import list_possibly_active
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
 
@@ -36,11 +36,10 @@ def find_active_without_lease(cib: _Element, expired: Collection[str]) -> dict[s
     """
     remote = find_remote_node_ids(cib)
     return {
-        base_name(history.get("id", "")): state.get("uname", "")
+        base_name(id): state.get("uname", "")
         for state in cib.iterfind("status/node_state")
         if state.get("id") in remote or not (is_member(state) or state.get("id") in expired)
-        for history in state.iterfind("lrm/lrm_resources/lrm_resource")
-        if was_active(history)
+        for id in list_possibly_active(state)
     }
 
 

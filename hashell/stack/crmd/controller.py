@@ -237,6 +237,8 @@ class Controller(StateMachine):
             busy = bool(self.te.graph.pending())
             self.results.take(analyze_diff(diff, self._expected_down, busy=busy))
         renewed = notification.get("cib_op") in ("cib_replace", "cib_erase")
+        if renewed:
+            self.te.unreported.restore(diff)
         own = str(self.ctx.node_id)
         # The CIB of a returning node may hold our attributes from before we restarted.
         brought = renewed and notification.get("cib_clientname") in CONTROLLER_NAMES and creates_attributes(diff, own)

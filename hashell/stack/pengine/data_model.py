@@ -48,6 +48,9 @@ class Node:
         self.remote: Resource | None = None  #: connection resource of a remote or guest node
         self.priority = 0
         self.running_rsc: list[Resource] = []
+        # Primitives that may be active here, by the reason why no history shows it. Each is a list of its instances.
+        self.erased_rsc: list[list[Resource]] = []
+        self.unreported_rsc: list[list[Resource]] = []
         self.digest_cache: dict[str, Any] = {}
         self.num_resources = 0  #: resources assigned here in this run
 

@@ -19,6 +19,7 @@ from hashell.model.cib.document import CallOption, copy_tree
 from hashell.model.cib.version import COUNTERS, CibVersion, counter
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.operation.history import was_active
+from hashell.model.operation.possibly_active import keep_omitted
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scalars import is_true
 from hashell.stack.crmd.compat.pending_operations import carry_over
@@ -70,7 +71,7 @@ class DcJoin:
         self._survey_call = 0
         self._syncs = 0  # since the last acknowledgements, or the start of the round
         self._status_call = 0
-        self._unmarked: dict[str, etree._Element] = {}  # CIB states of joiners that do not mark running stops, by id
+        self._known: dict[str, etree._Element] = {}  # CIB states of the joining nodes, by id
         self._early: list[etree._Element] = []  #: their confirmations, until those states are read
         self._former: list[etree._Element] = []  # node states in the local CIB before it was replaced
         self._busy = busy
@@ -263,8 +264,8 @@ class DcJoin:
         self.ctx.unwritten.replaced(states)
         self._learn_nodes(states)
         self._preserve_unclean_nodes(states)
-        theirs = {str(peer.node_id) for peer in self.ctx.peers.active() if not peer.takes_orders}
-        self._unmarked = {id: copy_tree(state) for state in states if (id := state.get("id", "")) in theirs}
+        joining = {str(peer.node_id) for peer in self.ctx.peers.active() if peer.phase is JoinPhase.FINALIZED}
+        self._known = {id: copy_tree(state) for state in states if (id := state.get("id", "")) in joining}
         early, self._early = self._early, []
         for message in early if self.ctx.is_dc else ():
             self.confirm(message)
@@ -341,11 +342,13 @@ class DcJoin:
         if state is None or state.tag != "node_state":
             self.ctx.log("error", f"ignored join confirmation from {peer.name}: it contains no node state")
             return
-        if not peer.takes_orders and self._status_call in self.ctx.pending_cib:
+        if self._status_call in self.ctx.pending_cib:
             self._early.append(message)
             return
-        if (known := self._unmarked.pop(str(peer.node_id), None)) is not None:
-            carry_over(known, state)
+        if (known := self._known.pop(str(peer.node_id), None)) is not None:
+            if not peer.takes_orders:
+                carry_over(known, state)
+            keep_omitted(known, state)
         peer.was_down, peer.joined_mark = False, message.get(MARK, "")
         if message.get(PUTS_OFF) == "1":
             self.ctx.log("info", f"node {peer.name} deferred its join: it is stopping resources whose lease expired")

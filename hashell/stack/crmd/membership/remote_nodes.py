@@ -13,7 +13,7 @@ from lxml import etree
 
 from hashell.model.cib.document import nodes_matching
 from hashell.model.cib.node_kinds import REMOTE_NODES_XPATH, names_in
-from hashell.model.operation.history import was_active
+from hashell.model.operation.possibly_active import list_possibly_active
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scalars import integer, is_true
 
@@ -153,6 +153,5 @@ class RemoteNodes:
 
 
 def _has_active_resources(cib: etree._Element, node: str) -> bool:
-    """Return whether the node's history shows an active resource, such as an unmanaged one left at shutdown."""
-    found = nodes_matching(cib, f"//node_state[@uname={xpath_literal(node)}]/lrm/lrm_resources/lrm_resource")
-    return any(map(was_active, found))
+    """Return whether a resource may be active on the node, such as an unmanaged one left at shutdown."""
+    return any(map(list_possibly_active, nodes_matching(cib, f"//node_state[@uname={xpath_literal(node)}]")))

@@ -13,6 +13,7 @@ from lxml import etree
 from hashell.model.cib.document import CallOption, copy_tree
 from hashell.model.operation import Operation, OperationResult
 from hashell.model.operation.history import is_failure, record
+from hashell.model.operation.possibly_active import may_be_active
 from hashell.model.query.agent import is_fence_agent
 from hashell.model.result_codes import ExecStatus
 from hashell.model.text.xml_format import xpath_literal
@@ -153,7 +154,8 @@ class RemoteExecutor(NodeExecutor):
             written, last = resource.written if resource is not None else {}, f"{history.get('id')}_last_0"
             is_cut_off = last not in written and any(_is_disconnected(e) for e in history if e.get("id") == last)
             if (resource is None or is_cut_off) and not any(map(_is_failed_stop, history)):
-                yield path
+                if len(history):
+                    yield f"{path}/*" if may_be_active(history) else path
                 continue
             for entry in history.iterchildren("lrm_rsc_op"):
                 id = entry.get("id", "")

@@ -15,6 +15,7 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption, Rc
 from hashell.model.operation.history import has_failed, was_active
+from hashell.model.operation.possibly_active import build_marks
 from hashell.model.result_codes import ExecStatus
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scalars import integer_of
@@ -242,8 +243,9 @@ class JoinReconciler:
         paths = self._find_stale_history(connection, states) if self._is_verified(connection) else []
         if paths:
             self._ctx.log("notice", f"deleting outdated operation history of remote node {connection.name}")
+            self._ctx.cib("cib_modify", "status", build_marks(states[connection.name]), CallOption.CAN_CREATE)
         for path in paths:
-            self._ctx.cib("cib_delete", path, None, CallOption.XPATH)
+            self._ctx.cib("cib_delete", path, None, CallOption.XPATH | CallOption.MULTIPLE)
         return bool(paths)
 
 

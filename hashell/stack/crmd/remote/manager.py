@@ -13,7 +13,7 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption, Rc
 from hashell.model.operation import Operation, OperationResult
-from hashell.model.operation.history import was_active
+from hashell.model.operation.possibly_active import ERASABLE, build_marks, list_possibly_active, may_be_active
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_devices
 from hashell.model.text.xml_format import xpath_literal
@@ -148,13 +148,23 @@ class RemoteNodeManager:
         self._broadcast_state(connection.name, here=True, place=connection.place)
 
     def _begin_history(self, connection: Connection, uptime: float, start_state: str) -> None:
-        """Bring a remote node online with an empty history."""
-        self._clean_up(connection.name, uptime)
-        self._broadcast_state(connection.name, here=True, place=connection.place)
-        self._write_state(connection.name, "remote_node_up", in_ccm=str(int(self.ctx.epoch)), node_fenced="0")
-        if start_state in ("standby", "online"):
-            self._write_standby(connection.name, standby=start_state == "standby")
-        connection.ready()
+        """Bring a remote node online with a history that only names the resources which may still be active."""
+        name, since = connection.name, connection.since
+
+        def erase(rc: int, state: etree._Element | None) -> None:
+            if connection.phase is not Phase.UP or connection.since != since:
+                return
+            if rc not in (Rc.OK, Rc.ENXIO):
+                connection.break_off("its operation history could not be read")
+                return
+            self._clean_up(name, uptime, None if rc else state)
+            self._broadcast_state(name, here=True, place=connection.place)
+            self._write_state(name, "remote_node_up", in_ccm=str(int(self.ctx.epoch)), node_fenced="0")
+            if start_state in ("standby", "online"):
+                self._write_standby(name, standby=start_state == "standby")
+            connection.ready()
+
+        self.ctx.cib("cib_query", f"//node_state[@id={xpath_literal(name)}]", None, CallOption.XPATH, erase)
 
     def _ask_for_maintenance(self, name: str) -> None:
         """Read from the CIB whether a remote node is in maintenance mode, because the DC announces only changes."""
@@ -180,7 +190,7 @@ class RemoteNodeManager:
         path = "/cib/configuration[resources//*[@type='fence_watchdog']]"
         self.ctx.cib("cib_query", path, None, CallOption.XPATH, read)
 
-    def _clean_up(self, name: str, uptime: float) -> None:
+    def _clean_up(self, name: str, uptime: float, state: etree._Element | None) -> None:
         """Erase a newly connected remote node's operation history, so that all resources are probed there.
 
         The node's transient attributes are erased too, with one exception. They are kept if the cluster node that held
@@ -193,7 +203,12 @@ class RemoteNodeManager:
             self.ctx.emit(AttrdPurge(name))
         # This tells attribute managers that have never seen the node that it is remote.
         self.ctx.emit(AttrdUpdate(name, (("probe_complete", None),), remote=True))
-        self._delete(name, "lrm" if same_life else "*")
+        parts: tuple[str, ...] = ("lrm",)
+        if state is not None and list_possibly_active(state):
+            marks, parts = build_marks(state), ERASABLE
+            next(marks.iter("lrm_resources")).set(_EXECUTOR_UPTIME, "0")
+            self.ctx.cib("cib_modify", "status", marks, CallOption.CAN_CREATE)
+        self._delete(name, *parts, *(() if same_life else ("transient_attributes",)))
 
     def look_for_services(self, name: str, found: Callable[[bool], None]) -> None:
         """Check whether a remote node's history shows active resources, and pass the answer to a callback.
@@ -202,7 +217,7 @@ class RemoteNodeManager:
         """
 
         def read(rc: int, history: etree._Element | None) -> None:
-            found(not rc and history is not None and any(map(was_active, history.iter("lrm_resource"))))
+            found(not rc and history is not None and any(map(may_be_active, history.iter("lrm_resource"))))
 
         self.ctx.cib("cib_query", f"//node_state[@uname={xpath_literal(name)}]/lrm", None, CallOption.XPATH, read)
 
@@ -340,8 +355,8 @@ class RemoteNodeManager:
         if known is not None and not known.here and (heir := self._following.pop(known.name.lower(), "")):
             self._own.forget_failures(heir)
 
-    def _delete(self, name: str, what: str) -> None:
-        path = f"//node_state[@uname={xpath_literal(name)}]/{what}"
+    def _delete(self, name: str, *parts: str) -> None:
+        path = " | ".join(f"//node_state[@uname={xpath_literal(name)}]/{part}" for part in parts)
         self.ctx.cib("cib_delete", path, None, CallOption.XPATH | CallOption.MULTIPLE)
 
     def _write_state(self, name: str, origin: str, **values: str) -> None:

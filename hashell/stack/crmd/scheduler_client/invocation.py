@@ -212,6 +212,7 @@ class Scheduling:
         record_takeovers(
             self.ctx, self.ctx.questions.prepare(cib, self.ctx.expired_lease_node_ids, self.ctx.peers.list_returning())
         )
+        self.te.unreported.read(cib)
         self.te.holds.read(cib)
         self.te.fencing_hold.read(cib)
 

@@ -13,6 +13,8 @@ from typing import Final
 
 from lxml import etree
 
+from hashell.model.operation.possibly_active import UNREPORTED
+
 _NODE = re.compile(r"/node_state\[@id='([^']*)'\]")
 _ENTRY = re.compile(r"/cib/(?:status/node_state|configuration/nodes/node)\[@id='([^']*)'\]")
 _ENTRIES: Final = ("/cib/status", "/cib/configuration/nodes")
@@ -89,7 +91,7 @@ def _analyze_deletion(path: str, expected_down: Callable[[str], bool]) -> Iterat
     node_id = _match(_NODE, path)
     if "/lrm_rsc_op[" in path:
         yield Removed(node_id, _match(_RESOURCE, path), _match(_OPERATION, path))
-    elif ("/lrm[" in path or "/node_state[" in path) and not expected_down(node_id):
+    elif "/node_state[" in path and f"/{UNREPORTED}[" not in path and not expected_down(node_id):
         yield AbortReason("Resource operation removal")
 
 

@@ -27,9 +27,9 @@ from hashell.stack.crmd.transition.graph import Action, Completion, Transition
 from hashell.stack.crmd.transition.in_flight import InFlightTable, SentAction
 from hashell.stack.crmd.transition.interlocks import Interlocks
 from hashell.stack.crmd.transition.remote_batch import RemoteBatch
-from hashell.stack.crmd.transition.remote_probes import relax_probe_ordering
 from hashell.stack.crmd.transition.slow_remotes import SlowRemotes
 from hashell.stack.crmd.transition.throttle import Throttle
+from hashell.stack.crmd.transition.unreported_operations import UnreportedOperations
 from hashell.stack.effects import CancelTimer, SetTimer
 
 #: Prefix of the timers of single actions.
@@ -72,6 +72,7 @@ class TransitionEngine:
         self.slow_remotes = SlowRemotes(context, self.in_flight)
         self.holds = Interlocks(context, self.in_flight)
         self.fencing_hold = FencingHold(context, self.in_flight, self._release)
+        self.unreported = UnreportedOperations(context)
         self._unstarted: frozenset[str] = frozenset()
         self._advancing = False
         self._limit = 0
@@ -96,8 +97,7 @@ class TransitionEngine:
         self.graph, self._unstarted = graph, unstarted
         self.fencing_retries.clear()
         self.ctx.remotes.expect_fencing(action.node for action in graph.actions.values() if action.removes_node)
-        relax_probe_ordering(graph, len(self.ctx.peers.active()) + len(self.ctx.remotes))
-        self.holds.order_promotions(graph)
+        self.holds.add_orderings(graph)
         graph.prioritize(self.failing, self.ctx.questions.covered if self.ctx.expired_lease_node_ids else ())
         for action in self.slow_remotes.find_repeated_starts(graph):
             graph.confirm(action)
@@ -315,11 +315,30 @@ class TransitionEngine:
         self.slow_remotes.track_start(sent)
         if action.no_wait:
             self.confirm(action)
-        if self._is_local(action):
+        is_departure = action.task == "migrate_to" and not action.counted_as
+        if is_departure and (target := self.ctx.identity(action.attributes.get("CRM_meta_migrate_target", ""))):
+            self.unreported.record(target.id, action.resource_id, lambda rc, _: self._migrate(action, message, rc))
+        else:
+            self._send(action, message, "lrmd")
+
+    def _migrate(self, action: Action, message: etree._Element, rc: int) -> None:
+        """Send `migrate_to` if its target is now recorded in the CIB. Otherwise leave it to the next transition."""
+        if not self.owns(action):
+            return
+        if rc or self.ctx.held:
+            self.confirm(action)
+            self.graph.fail(action)
+            self.graph.setback = True
+            self.restart("Migration target not recorded in time")
+        else:
+            self._send(action, message, "lrmd")
+
+    def _send(self, action: Action, message: etree._Element, daemon: str) -> None:
+        if action.runs_on.lower() == self.ctx.name.lower():
             message.set("src", self.ctx.name)
             self._local(message)
         else:
-            self.ctx.send(message, to=action.runs_on, to_daemon="lrmd")
+            self.ctx.send(message, to=action.runs_on, to_daemon=daemon)
 
     def _start_timer(self, action: Action, seconds: float) -> Period:
         self.ctx.emit(SetTimer(f"{ACTION_TIMER}{action.id}", seconds))
@@ -341,11 +360,7 @@ class TransitionEngine:
         message = self._invocation(action.task, system, action, request)
         message.set("transition-key", self._key(action))
         self.confirm(action)
-        if self._is_local(action):
-            message.set("src", self.ctx.name)
-            self._local(message)
-        else:
-            self.ctx.send(message, to=action.runs_on)
+        self._send(action, message, system)
 
     def _invocation(self, task: str, system: str, action: Action, request: etree._Element) -> etree._Element:
         origin = "execute_rsc_action" if system == "lrmd" else "execute_cluster_action"
@@ -363,9 +378,6 @@ class TransitionEngine:
 
     def _key(self, action: Action) -> str:
         return str(TransitionKey(action.id, self.graph.id, action.target_rc, self.uuid))
-
-    def _is_local(self, action: Action) -> bool:
-        return action.runs_on.lower() == self.ctx.name.lower()
 
     def confirm(self, action: Action) -> None:
         """Mark the action as finished or abandoned, and cancel its timer."""
@@ -415,6 +427,9 @@ class TransitionEngine:
                 self.confirm(action)
                 self.graph.fail(action)
                 lost.append(action.key)
+                is_starting = action.executed and action.task == "start" and not action.counted_as
+                if is_starting and (peer.member or action.router):  # its executor carries on
+                    self.unreported.record(action.node_id, action.resource_id)
         self.in_flight.remove(SentAction, lambda sent: sent.node.lower() == peer.name.lower())
         if lost:
             self.restart("Node failure")

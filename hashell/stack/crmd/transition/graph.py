@@ -179,6 +179,10 @@ class Synapse:
     executed: bool = False
     missing: int = 0  #: how many inputs are not confirmed yet
     in_vain: bool = False  #: an input has failed
+    scheduled_inputs: tuple[int, ...] = field(init=False)  #: the scheduler's orderings, to which the DC may only add
+
+    def __post_init__(self) -> None:
+        self.scheduled_inputs = self.inputs
 
     @property
     def confirmed(self) -> bool:
@@ -376,6 +380,8 @@ class Transition:
 
     def execute(self, action: Action) -> None:
         """Mark the action as fired, and count it against its nodes' job limits until it is confirmed."""
+        inputs = self._synapses[action.id].scheduled_inputs
+        assert all(self.actions[id].confirmed for id in inputs), f"{action.key} would skip an ordering of the scheduler"
         action.executed = True
         if not action.confirmed:
             self._pending[action.id] = action

@@ -13,7 +13,9 @@ from lxml import etree
 
 from hashell.model.cib.document import copy_tree
 from hashell.model.dropout_tolerance import find_tolerant_resources
+from hashell.model.fencing_lease_policy.chains import Chains
 from hashell.model.operation import DEFAULT_TIMEOUT_MS
+from hashell.model.operation.possibly_active import list_erased
 from hashell.model.operation.timeouts import Timeouts
 from hashell.model.operation.unfinished import find_unfinished_operations
 from hashell.model.values.dates import from_epoch
@@ -33,8 +35,9 @@ from hashell.stack.crmd.transition.promotion_guard import (
     PendingNode,
     fence_first,
     find_pending_nodes,
+    find_unsafe_actions,
+    probe_before_stops,
     probe_first,
-    unsafe_promotions,
 )
 from hashell.stack.crmd.transition.quorum_hold import find_postponable_actions
 
@@ -65,6 +68,9 @@ class Interlocks:
         self.quorate = True  #: when the last scheduler input was read
         self._cib: etree._Element | None = None  # that input, if it has inherited operations
         self._pending_nodes: list[PendingNode] = []
+        self._node_count = 0
+        self._erased: set[tuple[str, str]] = set()  # (node, resource) pairs that a restarted controller has forgotten
+        self._tied: set[str] = set()  # the resources that groups and mandatory constraints tie to those
         self._failed: set[tuple[str, str]] = set()
         self._tolerant: frozenset[str] = frozenset()  # resources that may keep running during the present dropout
         self._is_releasing_ticket = False
@@ -87,7 +93,12 @@ class Interlocks:
                 self._in_flight[InheritedOperation].setdefault((node, resource, task), row)
         self.quorate = self._ctx.have_quorum
         self._cib = copy_tree(cib) if found else None
-        self._pending_nodes = find_pending_nodes(cib)
+        self._pending_nodes = find_pending_nodes(cib, has_fencing=self._ctx.options.stonith_enabled)
+        self._node_count = len(cib.findall("status/node_state"))
+        states = (state for state in cib.iterfind("status/node_state") if state.get("remote_node") is None)
+        self._erased = {(state.get("uname", ""), id) for state in states for id in list_erased(state)}
+        for section in cib.iterfind("configuration") if self._erased else ():
+            self._tied = Chains(section).find_connected([base_name(id) for _, id in self._erased])
         configuration = cib.find("configuration") if self._is_in_dropout() else None
         self._tolerant = frozenset() if configuration is None else find_tolerant_resources(configuration)
         self._failed = find_failed_resources(cib) if self._pending_nodes or found or self._tolerant else set()
@@ -141,12 +152,16 @@ class Interlocks:
         if self._cib is None or not busy:
             return []
         own = [a for a in graph.actions.values() if (a.node, a.resource_id) in busy and a.may_outlive_transition]
+        # A probe on a migration's target could miss the resource just before it arrives.
+        migrating = {row.resource for row in self.list_inherited() if row.task == "migrate_to"}
+        own += [a for a in graph.actions.values() if a.is_probe and a.resource_id in migrating]
         return own + find_missing_actions(second, find_possible_dependents(self._cib, graph, busy))
 
-    def order_promotions(self, graph: Transition) -> None:
-        """Order promotions after the probes and fencing that rule out another promoted instance."""
+    def add_orderings(self, graph: Transition) -> None:
+        """Order promotions and stops after the probes and fencing that show whether they are safe and needed."""
         fence_first(graph, self._pending_nodes)
         probe_first(graph)
+        probe_before_stops(graph, self._erased, self._tied)
 
     def of(self, graph: Transition, second: Transition | None) -> list[tuple[Action, str]]:
         """Return (action, reason) for each action in a transition that must wait because of a joining node.
@@ -164,8 +179,8 @@ class Interlocks:
             self.current.append(Hold(WaitReason.INHERITED_ACTION, Expiry.PROCEED, row.period, row.node, inherited, key))
         held = [(action, "an action from before a join") for action in inherited]
         names = " and ".join(node.name for node in self._pending_nodes)
-        joining = f"{names} to join or leave the cluster, as the resource may be promoted there"
-        held += [(action, joining) for action in unsafe_promotions(graph, self._pending_nodes)]
+        joining = f"{names} to join or leave the cluster, as the resource may be active or promoted there"
+        held += [(action, joining) for action in find_unsafe_actions(graph, self._pending_nodes, self._node_count)]
         ends = find_premature_stops(graph, [action for action, _ in held], self._failed) if held else ()
         held += [(action, "the held start or promotion that replaces it") for action in ends]
         if dropout := self._hold_for_dropout(graph):
@@ -206,7 +221,7 @@ class Interlocks:
         return Hold(WaitReason.DROPOUT, Expiry.PROCEED, period, "", actions) if actions else None
 
     def _hold_for_node(self, graph: Transition, node: PendingNode) -> Hold:
-        """Return which promotions in a transition must wait for a pending node to join, and the deadline.
+        """Return which actions in a transition must wait for a pending node to join, and the deadline.
 
         At the deadline, the node is fenced if `node-pending-timeout` is set and fencing is possible. Otherwise, an
         alert is due after `dc-deadtime`.
@@ -220,4 +235,5 @@ class Interlocks:
             expiry, deadline = Expiry.FENCE, ctx.now + until_fenced
         else:
             expiry, deadline = Expiry.ALERT, since + ctx.options.dc_deadtime
-        return Hold(reason, expiry, Period(since, deadline), node.name, unsafe_promotions(graph, [node]))
+        actions = find_unsafe_actions(graph, [node], self._node_count)
+        return Hold(reason, expiry, Period(since, deadline), node.name, actions)

@@ -1,4 +1,4 @@
-"""Preventing the promotion of a resource while it may still be promoted on another node.
+"""Preventing the promotion or start of a resource while it may still be promoted or active on another node.
 
 As in Pacemaker, the scheduler delays only starts, not promotions, while a resource's state on some node is unknown. The
 state is unknown if the node has not joined the DC, or if its controller lost the operation history in a restart.
@@ -7,15 +7,17 @@ Without these checks, a second instance could be promoted. See docs/reference/da
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import dataclass
 
 from lxml import etree
 
 from hashell.model.fencing_lease_policy.chains import find_reachable
-from hashell.model.fencing_lease_policy.unclean_nodes import is_joining
+from hashell.model.fencing_lease_policy.unclean_nodes import has_lost_controller, is_joining
 from hashell.model.operation.history import may_be_promoted, was_active
+from hashell.model.operation.possibly_active import list_erased, list_possibly_active, list_unreported
 from hashell.model.values.ids import base_name
-from hashell.model.values.scalars import integer_of
+from hashell.model.values.scalars import integer, integer_of, is_true
 from hashell.stack.crmd.executor.history import CONNECTION, CONTAINER, agent_of
 from hashell.stack.crmd.transition.graph import Action, Synapse, Transition
 
@@ -30,29 +32,45 @@ class PendingNode:
     name: str
     harmless: frozenset[str]
     member_since: int  #: epoch seconds, from which the scheduler counts `node-pending-timeout`
+    hidden: frozenset[str]  #: resources that may be active there, but that the scheduler does not count
 
 
-def find_pending_nodes(cib: etree._Element) -> list[PendingNode]:
-    """Return the nodes that a scheduler input shows as cluster members that have not yet joined the DC."""
+def find_pending_nodes(cib: etree._Element, *, has_fencing: bool = True) -> list[PendingNode]:
+    """Return the nodes that a scheduler input shows as cluster members that have not yet joined the DC.
+
+    Without fencing, this includes members that have lost their controller, which the scheduler takes for empty.
+    """
     found = []
-    for state in filter(is_joining, cib.iterfind("status/node_state")):
+    for state in cib.iterfind("status/node_state"):
+        if not is_joining(state) and (has_fencing or not has_lost_controller(state)):
+            continue
+        hidden = [*list_erased(state), *list_unreported(state)] if has_fencing else list_possibly_active(state)
         histories = state.findall("lrm/lrm_resources/lrm_resource")
         hosts = any(agent_of(each) == CONNECTION and was_active(each) for each in histories)
         known = {base_name(each.get("id", "")) for each in histories if not hosts}
         known -= {base_name(each.get("id", "")) for each in histories if may_be_promoted(each)}
-        found.append(PendingNode(state.get("uname", ""), frozenset(known), integer_of(state, "in_ccm")))
+        since = integer_of(state, "in_ccm")
+        found.append(PendingNode(state.get("uname", ""), frozenset(known), since, frozenset(hidden)))
     return found
 
 
-def unsafe_promotions(graph: Transition, waiting: list[PendingNode]) -> list[Action]:
-    """Return the promotions that must wait because the resource may be promoted on a node that has not joined.
+def find_unsafe_actions(graph: Transition, waiting: list[PendingNode], node_count: int) -> list[Action]:
+    """Return the promotions and starts that must wait because they may duplicate an instance on an unjoined node.
 
     Nodes that the transition fences first are ignored.
     """
     fenced = {action.node for action in graph.actions.values() if action.removes_node} if waiting else ()
     staying = [node for node in waiting if node.name not in fenced]
-    promotions = filter(_promotes, graph.actions.values()) if staying else ()
-    return [a for a in promotions if any(base_name(a.resource_id) not in node.harmless for node in staying)]
+
+    def is_unsafe(action: Action) -> bool:
+        if _promotes(action):
+            return any(base_name(action.resource_id) not in node.harmless for node in staying)
+        is_anonymous = not is_true(action.attributes.get("CRM_meta_globally_unique"))
+        runs_everywhere = is_anonymous and integer(action.attributes.get("CRM_meta_clone_max")) >= node_count
+        starts = action.is_change and action.task in ("start", "migrate_to")
+        return starts and not runs_everywhere and any(action.resource_id in node.hidden for node in staying)
+
+    return list(filter(is_unsafe, graph.actions.values())) if staying else []
 
 
 def probe_first(graph: Transition) -> None:
@@ -73,6 +91,18 @@ def probe_first(graph: Transition) -> None:
         promotion = synapse.actions[0]
         wanted = [probe.id for probe in probes if probe.resource_id in carriers or _may_find(probe, promotion)]
         _add_inputs(synapse, wanted, followers)
+
+
+def probe_before_stops(graph: Transition, erased: Collection[tuple[str, str]], tied: Collection[str]) -> None:
+    """Order the stops and demotions of the `tied` resources after the probes of the (node, resource) pairs `erased`.
+
+    Until those probes have run, the scheduler takes the resources for stopped and would stop their dependents.
+    """
+    probes = [a.id for a in graph.actions.values() if a.is_probe and (a.node, a.resource_id) in erased]
+    followers = graph.followers() if probes else {}
+    for synapse in graph.synapses if probes else ():
+        if any(a.task in ("stop", "demote") and base_name(a.resource_id) in tied for a in synapse.actions):
+            _add_inputs(synapse, probes, followers)
 
 
 def fence_first(graph: Transition, waiting: list[PendingNode]) -> None:

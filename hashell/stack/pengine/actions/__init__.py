@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.actions.collectives import create_resource_actions
 from hashell.stack.pengine.actions.fencing import schedule_fencing_and_shutdowns
-from hashell.stack.pengine.actions.probes import schedule_probes
+from hashell.stack.pengine.actions.probes import probe_possibly_active, schedule_probes
 from hashell.stack.pengine.actions.remote import order_remote_connections
 from hashell.stack.pengine.unpack.history.config_changes import clear_orphan_failcounts
 
@@ -23,6 +23,7 @@ def create_actions(ws: WorkingSet) -> None:
         check()
     if ws.probe_resources:
         schedule_probes(ws)
+    probe_possibly_active(ws)
     if ws.stop_removed_resources:
         clear_orphan_failcounts(ws)
     for rsc in ws.resources:

@@ -6,14 +6,14 @@ from typing import TYPE_CHECKING
 
 from hashell.model.result_codes import OcfCode
 from hashell.stack.pengine.actions.remote import remote_state
-from hashell.stack.pengine.constructors.fencing_actions import fence_node, order_vs_unfencing
+from hashell.stack.pengine.constructors.fencing_actions import fence_node, fencing_op, order_vs_unfencing
 from hashell.stack.pengine.constructors.orderings import new_ordering
 from hashell.stack.pengine.constructors.resource_actions import newest_action, op_key, rsc_op
 from hashell.stack.pengine.enums import Act, ProbeMode, Rel, Role, Variant
 from hashell.stack.pengine.resource_queries import ASSIGNED, instance_number, is_known_on, single_location
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.data_model import Node, Resource
+    from hashell.stack.pengine.data_model import Action, Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 
@@ -28,6 +28,39 @@ def schedule_probes(ws: WorkingSet) -> None:
             continue
         for rsc in ws.resources:
             create_probe(ws, rsc, node)
+
+
+def probe_possibly_active(ws: WorkingSet) -> None:
+    """Probe each resource wherever it may be active without a history, even if probes are disabled there."""
+    nodes = [node for node in ws.nodes if node.online and not node.unclean]
+    erased = [probe for node in nodes for instances in node.erased_rsc if (probe := _force_probe(ws, instances, node))]
+    for node in nodes:
+        for instances in node.unreported_rsc:
+            if (probe := _force_probe(ws, instances, node)) is None:
+                continue
+            # A migration can still deliver the resource until its source has been fenced or has answered a probe.
+            for first in (*_list_fencings(ws), *(each for each in erased if each.rsc in instances)):
+                new_ordering(ws, first, probe, Rel.ORDERED | Rel.UNRUNNABLE_FIRST_BLOCKS)
+
+
+def _list_fencings(ws: WorkingSet) -> list[Action]:
+    """Return the fencing actions of unclean nodes, without the DC's own, which comes last in a transition."""
+    nodes = (node for node in ws.nodes if node.unclean and node is not ws.dc_node and not node.is_guest())
+    return [fencing_op(ws, node) for node in nodes] if ws.fencing_enabled else []
+
+
+def _force_probe(ws: WorkingSet, instances: list[Resource], node: Node) -> Action | None:
+    """Return the probe of one of a primitive's instances on a node, or None if the node is a guest that stops."""
+    rsc, top = instances[0], instances[0].top()
+    probes = (newest_action(each, key=op_key(each, "monitor"), node=node) for each in instances)
+    probe = next((each for each in probes if each is not None), None)
+    if probe is None:
+        if node.is_guest() and _guest_prevents_probe(ws, node, top):
+            return None
+        probe = _schedule_probe(ws, rsc, node, top if top.variant == Variant.CLONE else rsc)
+    if top.promotable and node.is_remote():  # the controller does not wait for an unconnected node's probes
+        new_ordering(ws, probe, (top, "promote"), Rel.ORDERED)
+    return probe
 
 
 def _failed_remote(node: Node) -> bool:
@@ -106,7 +139,7 @@ def _guest_prevents_probe(ws: WorkingSet, node: Node, top: Resource) -> bool:
     return False
 
 
-def _schedule_probe(ws: WorkingSet, rsc: Resource, node: Node, top: Resource) -> None:
+def _schedule_probe(ws: WorkingSet, rsc: Resource, node: Node, top: Resource) -> Action:
     probe = rsc_op(ws, rsc, "monitor", node, False)
     probe.flags &= ~Act.OPTIONAL
     order_vs_unfencing(ws, rsc, node, probe, Rel.ORDERED)
@@ -119,6 +152,7 @@ def _schedule_probe(ws: WorkingSet, rsc: Resource, node: Node, top: Resource) ->
         flags |= Rel.UNRUNNABLE_FIRST_BLOCKS
     new_ordering(ws, probe, (top, "start"), flags)
     new_ordering(ws, probe, (top, "reload-agent"), Rel.ORDERED)
+    return probe
 
 
 def _clone_probe(ws: WorkingSet, clone: Resource, node: Node) -> bool:

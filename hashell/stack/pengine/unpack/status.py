@@ -16,6 +16,7 @@ from hashell.stack.pengine.diagnostics import config_warning
 from hashell.stack.pengine.enums import INF, NodeVariant, QuorumPolicy, Role
 from hashell.stack.pengine.resource_queries import current_node
 from hashell.stack.pengine.unpack.history.node_history import unpack_node_history
+from hashell.stack.pengine.unpack.history.possibly_active import unpack_possibly_active
 from hashell.stack.pengine.unpack.nodes import add_attributes
 
 if TYPE_CHECKING:
@@ -46,6 +47,10 @@ def unpack_status(ws: WorkingSet, status: _Element) -> None:
             node.remote.next_role = Role.STOPPED
         if not node.unpacked:
             _determine_remote_online_status(node)
+    for state in status.iterchildren("node_state"):
+        node = ws.find_node_any(state.get("id"), state.get("uname"))
+        if node is not None and not _is_duplicate_state(node, state):
+            unpack_possibly_active(ws, node, state)
 
 
 def _unpack_ticket(ws: WorkingSet, element: _Element) -> None:

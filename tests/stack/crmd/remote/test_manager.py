@@ -311,7 +311,7 @@ def test_a_remote_node_that_dies_before_its_first_monitor_is_fenced() -> None:
     world, remote = cluster()
     world.remotes.daemon_dies(remote)
     world.run_until(lambda: not remote.links, 60)
-    world.run_until(lambda: bool(remote.links), 60)
+    world.run_until(lambda: bool(remote.links) and world.hosts[1].core.hosting.connection("r1").is_established, 60)
     before = transitions(world)
     world.remotes.daemon_dies(remote)
     world.run(0.01)

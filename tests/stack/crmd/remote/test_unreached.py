@@ -41,11 +41,12 @@ def running(world: PerfectWorld, service: str) -> int:
     return sum(name.partition(":")[0] == service for machine in machines for name in machine.active)
 
 
-def test_clones_run_on_all_others_at_once() -> None:
+def test_clones_start_once_the_unprobed_node_is_fenced() -> None:
     world = begin(CLONE + INTERLEAVED, ORDER)
     world.run(15)
-    assert running(world, "d") == running(world, "f") == 5
+    assert running(world, "d") == running(world, "f") == 0
     world.run(100)
+    assert running(world, "d") == running(world, "f") == 6
     assert world.hosts[3].fencing + world.hosts[2].fencing + world.hosts[1].fencing == ["r3"]
 
 
@@ -73,14 +74,6 @@ def test_dependents_of_a_whole_clone_or_of_a_resource_on_that_node_wait(first: s
     assert running(world, "d" if first == "x" else "x") == 0
     world.run(100)
     assert running(world, "d") == 6 and running(world, "x") == 1
-
-
-def test_a_service_that_fails_is_started_again_meanwhile() -> None:
-    world = begin(CLONE)
-    world.run(15)
-    world.hosts[1].resource_dies("d")
-    world.run(7)
-    assert running(world, "d") == 5
 
 
 def test_resource_is_probed_on_an_unreachable_node_before_it_is_started() -> None:

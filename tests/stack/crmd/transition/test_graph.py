@@ -171,3 +171,11 @@ def test_fence_device_start_does_not_delay_a_service() -> None:
         fire(graph, synapse.actions[0])
         order.append(synapse.id)
     assert order == [1, 2, 0]
+
+
+def test_an_action_cannot_fire_before_an_input_from_the_scheduler() -> None:
+    graph = random_graph(random.Random(1))
+    synapse = next(each for each in graph.synapses if each.inputs)
+    synapse.inputs = ()
+    with pytest.raises(AssertionError):
+        graph.execute(synapse.actions[0])

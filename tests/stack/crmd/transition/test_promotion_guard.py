@@ -8,7 +8,7 @@ from lxml import etree
 from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.fencing_lease_policy.chains import find_reachable
 from hashell.stack.crmd.transition.graph import Transition, unpack
-from hashell.stack.crmd.transition.promotion_guard import find_pending_nodes, probe_first, unsafe_promotions
+from hashell.stack.crmd.transition.promotion_guard import find_pending_nodes, find_unsafe_actions, probe_first
 from tests.simulation.policy import decide
 from tests.stack.crmd.transition.test_dependent_actions import (
     EVERYWHERE,
@@ -49,7 +49,7 @@ def promotion(graph: Transition) -> int:
 def test_promotion_waits_for_the_join_of_a_possibly_promoted_node(last: str | None, waits: bool) -> None:
     question = joining(replicas(last))
     graph = unpack(decide(question, 1))
-    assert [action.id for action in unsafe_promotions(graph, find_pending_nodes(question))] == [
+    assert [action.id for action in find_unsafe_actions(graph, find_pending_nodes(question), 3)] == [
         promotion(graph)
     ] * waits
 
@@ -61,7 +61,7 @@ def test_promotion_waits_for_an_unknown_member_without_a_controller(expected: st
     state.attrib.pop("expected")
     state.attrib.update({"crmd": "0", "join": "down", **({"expected": expected} if expected else {})})
     graph = unpack(decide(question, 1))
-    assert [action.id for action in unsafe_promotions(graph, find_pending_nodes(question))] == [
+    assert [action.id for action in find_unsafe_actions(graph, find_pending_nodes(question), 3)] == [
         promotion(graph)
     ] * waits
 

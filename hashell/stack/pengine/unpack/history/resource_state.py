@@ -26,7 +26,7 @@ def process_state(ws: WorkingSet, rsc: Resource, node: Node, on_fail: int) -> No
         _remember_probed(rsc, node)
     active = rsc.orig_role > Role.STOPPED
     if active and not node.online and not node.maintenance and rsc.managed:
-        _active_on_lost_node(ws, rsc, node)
+        fence_for_resource(ws, rsc, node)
     saved = on_fail
     if node.unclean:
         on_fail = OnFail.IGNORE
@@ -66,7 +66,8 @@ def _remember_probed(rsc: Resource, node: Node) -> None:
         each = each.parent
 
 
-def _active_on_lost_node(ws: WorkingSet, rsc: Resource, node: Node) -> None:
+def fence_for_resource(ws: WorkingSet, rsc: Resource, node: Node) -> None:
+    """Request the fencing of an offline node on which the resource may be active."""
     reason = f"{rsc.id} is thought to be active there"
     if node.is_guest():
         rsc.fail()

@@ -1,0 +1,98 @@
+"""Records of resources that may be active on a node although its operation history does not show them.
+
+Only a stop, a probe or fencing ends such a record. It is in the node's `<node_state>`, so it outlives the DC. It has
+one of two forms, both of which Pacemaker ignores:
+
+- An `<lrm_resource>` with a mark and no results replaces an erased history. The next result ends it.
+- An element beside the history stands for an operation that the node does not report itself, such as a migration
+  towards it. The node's older results say nothing about that operation, so the DC deletes the element explicitly.
+
+See rule R6 in docs/internals/controller.md.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Final
+
+from lxml import etree
+
+from hashell.model.cib.document import shallow_copy
+from hashell.model.operation.history import was_active
+from hashell.model.query.agent import read_agent
+from hashell.model.result_codes import ExecStatus
+from hashell.model.values.scalars import integer_of
+
+MARK: Final = "possibly-active"
+UNREPORTED: Final = "possibly_active"
+_HISTORIES: Final = "lrm/lrm_resources/lrm_resource"
+#: Relative to a `<node_state>` with current marks: the part of its history that may be erased.
+ERASABLE: Final = (f"{_HISTORIES}[not(@{MARK}='true')]", f"{_HISTORIES}[@{MARK}='true']/*")
+_UNREPORTED_PATH = re.compile(rf"/cib/status/node_state\[@id='([^']*)'\]/{UNREPORTED}\[@id='([^']*)'\]")
+
+
+def _is_erased(history: etree._Element) -> bool:
+    """Return whether an `<lrm_resource>` replaces the history of an active resource, and has no result yet."""
+    results = (entry for entry in history if integer_of(entry, "op-status") != ExecStatus.PENDING)
+    return history.get(MARK) == "true" and next(results, None) is None
+
+
+def may_be_active(history: etree._Element) -> bool:
+    """Return whether the resource of an `<lrm_resource>` may still run if its node's cluster daemons have exited.
+
+    Fence devices and remote connections cannot, because they exist only inside those daemons.
+    """
+    if not (was_active(history) or _is_erased(history)):
+        return False
+    agent = read_agent(history)
+    return not (agent.is_fencing or agent.is_remote)
+
+
+def list_erased(state: etree._Element) -> list[str]:
+    """Return the resources that were active on a node when their history was erased, and have no result since."""
+    return [history.get("id", "") for history in state.iterfind(f"{_HISTORIES}[@{MARK}]") if _is_erased(history)]
+
+
+def list_unreported(state: etree._Element) -> list[str]:
+    """Return the resources that an operation missing from a node's history may have activated there."""
+    return [record.get("id", "") for record in state.iterchildren(UNREPORTED)]
+
+
+def list_possibly_active(state: etree._Element) -> list[str]:
+    """Return every resource that may be active on a node, according to its history or a record."""
+    histories = filter(may_be_active, state.iterfind(_HISTORIES))
+    return [*(history.get("id", "") for history in histories), *list_unreported(state)]
+
+
+def build_marks(state: etree._Element) -> etree._Element:
+    """Build the update of a `<node_state>` that marks exactly its active resources, before their history is erased."""
+    update = etree.Element("node_state", id=state.get("id", ""))
+    resources = etree.SubElement(etree.SubElement(update, "lrm", id=state.get("id", "")), "lrm_resources")
+    for history in state.iterfind(_HISTORIES):
+        if (is_active := may_be_active(history)) or history.get(MARK):
+            resources.append(shallow_copy(history))
+            resources[-1].set(MARK, "true" if is_active else "false")
+    return update
+
+
+def keep_omitted(known: etree._Element, reported: etree._Element) -> None:
+    """Add marks to the `<node_state>` that a joining node reports, for the active resources that it has forgotten."""
+    for resources in reported.iterfind("lrm/lrm_resources"):
+        ids = {history.get("id") for history in resources}
+        marks = build_marks(known).findall(f"{_HISTORIES}[@{MARK}='true']")
+        resources.extend(mark for mark in marks if mark.get("id") not in ids)
+
+
+def build_unreported(node_id: str, resource: str) -> etree._Element:
+    """Build the update of a `<node_state>` which records that an unreported operation may activate a resource there."""
+    update = etree.Element("node_state", id=node_id)
+    etree.SubElement(update, UNREPORTED, id=resource)
+    return update
+
+
+def find_deleted_unreported(diff: etree._Element) -> Iterator[tuple[str, str]]:
+    """Yield the node id and the resource of each record of an unreported operation that a CIB diff deletes."""
+    for change in diff.iterfind("change[@operation='delete']"):
+        if found := _UNREPORTED_PATH.fullmatch(change.get("path", "")):
+            yield found[1], found[2]

@@ -1,0 +1,64 @@
+"""The scheduler probes or fences a node before it starts a resource that a record says may be active there."""
+
+from __future__ import annotations
+
+import pytest
+from lxml import etree
+
+from hashell.model.fencing_lease_policy.chains import find_reachable
+from hashell.model.fencing_lease_policy.unsafe_states import find_active_without_lease
+from hashell.stack.crmd.transition.graph import unpack
+from tests.simulation.policy import decide
+
+AGENT = 'class="ocf" provider="heartbeat" type="Dummy"'
+PRIMITIVE = f'<primitive id="r" {AGENT}/>'
+UNIQUE = '<meta_attributes id="m"><nvpair id="u" name="globally-unique" value="true"/></meta_attributes>'
+KINDS = {
+    "group": (f'<group id="top">{PRIMITIVE}</group>', "r"),
+    "clone": (f'<clone id="top">{PRIMITIVE}</clone>', "r"),
+    "cloned group": (f'<clone id="top"><group id="g">{PRIMITIVE}</group></clone>', "r"),
+    "unique clone": (f'<clone id="top">{UNIQUE}{PRIMITIVE}</clone>', "r:0"),
+    "bundle": ('<bundle id="top"><podman image="i"/></bundle>', "top-podman-0"),
+}
+RECORDS = {
+    "erased": f'<lrm><lrm_resources><lrm_resource id="{{}}" {AGENT} possibly-active="true"/></lrm_resources></lrm>',
+    "unreported": '<possibly_active id="{}"/>',
+}
+ONLINE = 'in_ccm="true" crmd="online" join="member" expected="member"'
+OFFLINE = 'in_ccm="false" crmd="offline" join="down" expected="down"'
+
+
+def build_cib(resources, state, record):
+    return etree.fromstring(f"""
+        <cib validate-with="pacemaker-3.9" have-quorum="1" dc-uuid="1"><configuration><crm_config/>
+          <nodes><node id="1" uname="n1"/><node id="2" uname="n2"/></nodes>
+          <resources><primitive id="power" class="stonith" type="fence_dummy"/>{resources}</resources>
+          <constraints>
+            <rsc_location id="l" rsc="top" node="n2" score="-INFINITY" resource-discovery="never"/>
+          </constraints></configuration>
+          <status><node_state id="1" uname="n1" {ONLINE}/><node_state id="2" uname="n2" {state}>{record}</node_state>
+        </status></cib>""")
+
+
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("record", RECORDS)
+@pytest.mark.parametrize(("state", "task"), [(ONLINE, "monitor"), (OFFLINE, "stonith")], ids=["online", "offline"])
+def test_the_start_follows_a_probe_or_the_fencing(kind, record, state, task):
+    resources, id = KINDS[kind]
+    graph = unpack(decide(build_cib(resources, state, RECORDS[record].format(id)), 1))
+    actions = graph.actions.values()
+    (first,) = [a.id for a in actions if (a.task, a.node) == (task, "n2") and a.resource_id in (id, "")]
+    (start,) = [a.id for a in actions if (a.task, a.resource_id) == ("start", id)]
+    assert start in find_reachable([first], graph.followers())
+
+
+@pytest.mark.parametrize("record", RECORDS)
+def test_the_record_of_a_deleted_resource_gets_no_node_fenced(record):
+    graph = unpack(decide(build_cib(KINDS["group"][0], OFFLINE, RECORDS[record].format("gone")), 1))
+    assert not any(action.removes_node for action in graph.actions.values())
+
+
+@pytest.mark.parametrize("record", RECORDS)
+def test_another_nodes_lease_does_not_cover_a_recorded_resource(record):
+    cib = build_cib(KINDS["group"][0], OFFLINE, RECORDS[record].format("r"))
+    assert find_active_without_lease(cib, {"3"}) == {"r": "n2"}

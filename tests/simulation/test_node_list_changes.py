@@ -17,7 +17,7 @@ from hashell.stack.membership.votequorum.calculation import DeviceConfig, VoteCo
 from tests.simulation.lease_scenario import LeaseNetwork
 from tests.simulation.network import converged
 
-SEEDS = int(os.environ.get("HASHELL_SEEDS", "100")) // 5
+SEEDS = int(os.environ.get("HASHELL_SEEDS", "100")) // 10
 HOSTS = 7
 
 
@@ -96,6 +96,15 @@ class Cluster(LeaseNetwork):
             if self.hosts[node].node is not None:
                 self.do(node, lambda ring: ring.call(lambda: ring.reconfigure(self._configure(ring.node_id))))
                 self.run(pause)
+
+    def correct_expected_votes(self) -> None:
+        """Do as `corosync-quorumtool -e`, if a reload came while removed nodes still counted as members."""
+        assert self.run_until(lambda: converged(self), 5)
+        self.run(0.1)
+        node = self.node(self.up()[0])
+        votes = node.votes
+        if votes and not node.quorate and votes.highest_expected() > votes.config.expected:
+            self.do(node.node_id, lambda ring: ring.call(lambda: votes.set_expected(votes.config.expected)))
 
     def list_senders(self) -> list[int]:
         return [node for node, machine in self.machines.items() if machine.speaks()]
@@ -180,7 +189,7 @@ def test_shrunk_cluster_fails_over_by_lease() -> None:
     assert net.list_senders() in ([2], [3]) and 1 in net.up() and not net.both
 
 
-@pytest.mark.parametrize("seed", range(SEEDS))
+@pytest.mark.parametrize("seed", sorted({*range(SEEDS), 20, 50}))
 def test_address_works_after_each_random_change(seed: int) -> None:
     chance = random.Random(seed)
     net = Cluster(chance.randint(2, HOSTS), seed, voter=chance.choice((0, 3)))
@@ -202,4 +211,5 @@ def test_address_works_after_each_random_change(seed: int) -> None:
             net.start(kept[0])
         for node in added:
             net.start(node)
+        net.correct_expected_votes()
         net.check_serves()

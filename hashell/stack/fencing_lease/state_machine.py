@@ -349,9 +349,10 @@ class Lease:
     def silent(self, now: float) -> tuple[int, ...]:
         """Return the ids of the lost nodes whose fencing leases have certainly expired.
 
-        `now` must come from the raw monotonic clock, whose rate NTP does not adjust.
+        `now` must come from the raw monotonic clock, whose rate NTP does not adjust. There are none while the
+        members are no majority of a changed node list, because the lost nodes could then form one.
         """
-        if not self.closed or self.doubt:
+        if not self._lost or not self.closed or self.doubt or not self.majority(self.members):
             return ()
         return tuple(n for n, (lease, parted) in sorted(self._lost.items()) if (now - parted) * CLOCK_RATE >= lease)
 

@@ -91,6 +91,13 @@ def test_node_that_comes_from_a_minority_counts_no_node_as_blocked() -> None:
     assert lease.silent(30.0) == ()
 
 
+def test_minority_of_a_changed_nodelist_counts_no_node_as_blocked() -> None:
+    lease = held()
+    lease.installed(SECOND, (1, 2), (1, 2), 20.0)
+    lease.nodes = (1, 3, 4)
+    assert lease.silent(30.0) == ()
+
+
 def test_node_without_a_lease_counts_no_node_as_blocked() -> None:
     lease = held()
     lease.obstacle = "not wanted"

@@ -49,6 +49,18 @@ def read_hold_tolerance(query: CibQuery) -> float:
     return max(map(interval_ms, (query.option("dropout-tolerance"), *options.possible("dropout-tolerance")))) / 1000
 
 
+def may_fence_for_flapping(query: CibQuery) -> bool:
+    """Return whether the scheduler would certainly fence a lost node, which requires a managed resource."""
+    if not is_fencing_enabled(query) or not has_fencing_method(query):
+        return False
+    if any(map(is_true, query.options().possible("maintenance-mode"))):
+        return False
+    return any(
+        all(map(is_true, meta.possible("is-managed"))) and not any(map(is_true, meta.possible("maintenance")))
+        for meta in map(query.meta, query.primitives())
+    )
+
+
 def _fences_before_recovery(query: CibQuery) -> bool:
     """Return whether every partition fences a missing node before it recovers that node's resources."""
     options = query.options()

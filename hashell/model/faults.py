@@ -62,6 +62,21 @@ class FaultId(StrEnum):
         "repair the agent that {} names; this clears when the alert next succeeds there, or is changed",
     )
     RESTARTS = "restarts", Threshold(count=3, expiry=300), "{subject} keeps exiting on {node}"
+    # The peers count a node's exclusions and report this, because a frozen node may not notice them.
+    FLAPPING = (
+        "flapping",
+        Threshold(expiry=900),
+        "{subject} keeps dropping out of the cluster",
+        "history log {subject}",
+        "check its network link and its host for stalls ({} shows details); it may be fenced if this continues",
+    )
+    QUORUM_LOSSES = (
+        "quorum-losses",
+        Threshold(count=3, spacing=2, expiry=900),
+        "{node} keeps losing quorum",
+        "corosync status",
+        "check the network between the nodes; {} shows the links",
+    )
     # Restarts and failovers cause bursts of these errors, which end within seconds.
     RECURRING = "recurring", Threshold(count=5, spacing=8, expiry=30), "{subject} keeps failing on {node}"
     # An idle DC saves an input every 15 minutes, by default.

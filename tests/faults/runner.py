@@ -23,6 +23,7 @@ from tests.faults.plan import Round, format_faults
 from tests.faults.workload import ENTRY_PREFIX, Workload
 from tests.lab.harness.oracle import uptime
 from tests.lab.harness.peerlab import HOME, Host, LabError
+from tests.lab.harness.stalls import forget_stalls
 from tests.lab.lease import speakers
 from tools.progress import Progress
 
@@ -119,6 +120,7 @@ class Runner:
 
     def _play(self, round_: Round, workload: Workload, show_step: Callable[[str], None]) -> list[str]:
         checker = self._checker
+        forget_stalls(Host(1))  # Those of earlier rounds must not justify fencing in this one.
         show_step("waiting for an idle cluster")
         if reason := checker.wait_for_convergence():
             return [f"not converged before the faults: {reason}"]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from hashell.model.events import Event, EventId
 from hashell.stack.effects import LogLine
+from hashell.stack.supervisor.fault_tracker import FaultTracker
 from tests.simulation.cluster_scenario import ClusterScenario
 from tests.simulation.dropouts import Dropouts
 from tests.simulation.node import Node
@@ -18,18 +19,28 @@ class Stalls(Dropouts):
         super().__init__(scenario, token_ms)
         self.cluster.slow = 0.0
         self.events: list[Event] = []
+        self._trackers: list[FaultTracker] = []
         for node in self.cluster.nodes.values():
             self._record_events(node.processes["crmd"])
 
     def _record_events(self, controller) -> None:
+        tracker = FaultTracker()
+        self._trackers.append(tracker)
         perform = controller.perform
 
         def record(effects) -> None:
             effects = list(effects)
             self.events += [each.event for each in effects if isinstance(each, LogLine) and each.event]
+            for line in (each for each in effects if isinstance(each, LogLine) and each.fault):
+                tracker.record("crmd", line.fault, line.text, self.net.now, 0)
             perform(effects)
 
         controller.perform = record
+
+    def list_faults(self, id: str) -> set[str]:
+        """Return the subjects of the controllers' active faults of one type."""
+        faults = (fault for tracker in self._trackers for fault in tracker.list_active(self.net.now))
+        return {fault.subject for fault in faults if fault.id == id}
 
     def list_hold_ends(self) -> list[str]:
         return [event["reason"] for event in self.events if event.id is EventId.FENCING_HOLD_ENDED]
@@ -72,6 +83,6 @@ class Stalls(Dropouts):
         return self.net.now - began
 
     def settle(self) -> None:
-        """Wait until `dropout-tolerance` is restored and the cluster is idle."""
+        """Wait until the next stall counts as a separate one, and the cluster is idle."""
         self.net.run(7.0)
         self.scenario.recover()

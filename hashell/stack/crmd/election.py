@@ -12,6 +12,7 @@ from lxml import etree
 from hashell.model.cib.alerts import NODE, AlertEvent
 from hashell.model.cib.feature_set import PURGED_BY_ATTRD, is_feature_set_at_least
 from hashell.model.events import EventId
+from hashell.model.faults import Fault, FaultId
 from hashell.model.values.scores import INFINITY
 from hashell.stack.crmd.compat import election_priority
 from hashell.stack.crmd.context import Context, can_join_dc
@@ -85,11 +86,15 @@ class Membership:
         self.ctx.ring_id = ring_id
         self.fencing.absent_peer.handle_membership(ring_id, len(members))
         node_ids = {node_id for node_id, _ in members}
+        was_tolerating = self.ctx.quorum_grace.is_tolerating(self.ctx.now)
         self.ctx.quorum_grace.ring(quorate, node_ids, self.ctx.now, self.ctx.options.dropout_tolerance)
         self.ctx.silent -= node_ids
         changed = self.ctx.peers.set_members(members, self.ctx.epoch)
         if quorate:
             self.ctx.peers.mark_excluded()
+        if quorate and was_tolerating and all(peer.expected != "down" for peer in changed):
+            fault = Fault(FaultId.QUORUM_LOSSES, self.ctx.name)
+            self.ctx.log("info", "the latest dropout ended within dropout-tolerance", fault=fault)
         self._track_absences(changed, quorate)
         for peer in changed:
             told = {"node": peer.name, "nodeid": str(peer.node_id), "desc": "member" if peer.member else "lost"}
@@ -115,10 +120,23 @@ class Membership:
         ctx = self.ctx
         for peer in changed:
             if not peer.member and peer.appeared:
-                peer.away.begin(ctx.now - ctx.ring.exclusion, ctx.options.dropout_tolerance, quorate=quorate)
+                since = ctx.now - ctx.ring.exclusion
+                peer.away.begin(since, ctx.options.dropout_tolerance, quorate=quorate, boot=peer.boot.since)
         for peer in ctx.peers.all():
-            if quorate and not peer.member:
-                peer.away.exclude(ctx.now)
+            if not peer.member:
+                peer.away.continue_without(ctx.now, quorate=quorate)
+
+    def _end_absence(self, peer: Peer, witnesses: list[str]) -> None:
+        """Record a node's return. If it is flapping, report it, and let one of the `witnesses` consider fencing."""
+        ctx, fault = self.ctx, Fault(FaultId.FLAPPING, peer.name)
+        self.te.fencing_hold.handle_return(peer)
+        peer.away.end(ctx.now, was_down=peer.expected == "down")
+        if peer.expected == "down":
+            ctx.log("info", f"node {peer.name} is back after a shutdown or fencing", fault=fault.end())
+        elif peer.away.is_flapping:
+            ctx.log("warning", f"{peer.name} has left and returned {peer.away.exclusions} times", fault=fault)
+            if ctx.is_dc or (ctx.dc is None and witnesses[:1] == [ctx.name]):
+                self.fencing.fence_if_exhausted(peer.name)
 
     def silence(self, nodes: Collection[int]) -> None:
         """Record which lost nodes have an expired fencing lease; on the DC, rerun the scheduler if any are new."""
@@ -213,8 +231,7 @@ class Membership:
         for name in came:
             peer = self.ctx.peers.get(name)
             if peer is not None:
-                self.te.fencing_hold.handle_return(peer)
-                peer.away.end(self.ctx.now, was_down=peer.expected == "down")
+                self._end_absence(peer, before)
                 peer.was_down, peer.expected = self.ctx.is_dc and peer.expected == "down", ""
         for peer in gone:
             was_dc = self.ctx.dc == peer.name and not self.ctx.is_dc

@@ -15,8 +15,13 @@ def describe_faults(board: Board, *, notices: bool) -> Iterator[Problem]:
     None is severe: that would block the rolling restart or upgrade that may be the repair.
     """
     known = {each.value: each for each in FaultId}
+    flapping = {fault.subject: fault for fault in board.faults if fault.id == FaultId.FLAPPING}
     for fault in board.faults:
-        kind, node = known.get(fault.id, FaultId.RECURRING), fault.node  # a newer release may have more types
+        kind = known.get(fault.id, FaultId.RECURRING)  # a newer release may have more types
+        node = fault.subject if kind is FaultId.FLAPPING else fault.node
+        # All peers report a flapping node, and it reports its own losses of quorum. One message is enough.
+        if kind in (FaultId.FLAPPING, FaultId.QUORUM_LOSSES) and flapping.get(node, fault) is not fault:
+            continue
         if kind.is_notice == notices:
             summary, command = (text.format(node=node, subject=fault.subject) for text in (kind.summary, kind.command))
             what = f"{summary}: {fault.message}"

@@ -17,7 +17,7 @@ from tests.lab.databases.cluster import Cluster
 from tests.lab.databases.recipes import VIRTUAL_IP, Recipe
 from tests.lab.harness.packaged import build_image
 from tests.lab.harness.peerlab import Host, wait_for
-from tests.lab.harness.stalls import BUDGET_MARGIN, TOLERANCE, EventLog, Fault
+from tests.lab.harness.stalls import BUDGET_MARGIN, TOLERANCE, EventLog, Fault, forget_stalls
 from tests.lab.harness.website import run
 from tests.writecheck.client import Client
 from tests.writecheck.databases import DatabaseStore
@@ -182,6 +182,7 @@ class Scenario:
 
     def _wait_for_budget(self) -> EventLog:
         """Wait until every node may be away for the whole tolerance again, and return the events from then on."""
+        forget_stalls(self._primary)
         run(self._primary, "cluster", "wait_for_startup", "120")
         time.sleep(TOLERANCE + BUDGET_MARGIN)
         return EventLog(self.hosts)

@@ -18,9 +18,9 @@ from tests.lab.harness.fencing import is_on
 from tests.lab.harness.peerlab import HOME, NET, PREFIX, Host, wait_for
 from tests.lab.harness.web_service import CLOSE, WARM, Response, Ring, WebServiceLab
 
-#: The default of `dropout-tolerance`, in seconds. A node that has been present for as long has its full budget again.
+#: The default of `dropout-tolerance`, in seconds. Stalls with less time between them count as one.
 TOLERANCE = 6.0
-#: Extra seconds to wait for that budget, because the DC may note the node's return later than the test.
+#: Extra seconds to wait between separate stalls, because the DC may note the node's return later than the test.
 BUDGET_MARGIN = 0.5
 
 _TIED_ADDRESS, _TIED_PORT = f"{NET}.101", 8080
@@ -58,6 +58,14 @@ def cut(host: Host) -> Iterator[None]:
 
 
 Fault = Callable[[Host], AbstractContextManager[None]]
+
+
+def forget_stalls(host: Host) -> None:
+    """Cancel all nodes' earlier exclusions, by raising `dropout-tolerance` by a millisecond."""
+    option = ("crm_attribute", "--name", "dropout-tolerance")
+    current = host.run(*option, "--query", "--quiet").stdout.strip().removesuffix("ms")
+    milliseconds = int(current) if current.isdecimal() else round(TOLERANCE * 1000)
+    host.run(*option, "--update", f"{milliseconds + 1}ms", check=True)
 
 
 def _read_file(host: Host, path: str) -> str:
@@ -137,6 +145,8 @@ class StallLab(WebServiceLab):
     def wait_until_ready(self, victim: Host) -> None:
         """Wait until `victim` has its full budget, and hashell has its leases and a plan for the loss of `victim`."""
         if not self.real:
+            forget_stalls(victim)
+            self.wait_idle()
             wait_for("a lease on every node", self._have_leases, 60)
         if not self.real and victim is self.active():
             wait_for(f"a failover plan for {victim.name}", lambda: self._has_current_plan(victim))

@@ -15,13 +15,22 @@ from tests.status.clusters import cluster
 
 @pytest.mark.parametrize("id", [*FaultId, "of-a-newer-release"])
 def test_a_fault_is_shown_once_and_never_as_severe(id: str) -> None:
-    fault = ActiveFault(id, "subject", 1000, "the {cause}")
+    fault = ActiveFault(id, "node2", 1000, "the {cause}")
     faults = parse_faults("node2", format_faults([fault]) or "")
     assert faults == [replace(fault, node="node2")]
     board = build_board(cluster(), DaemonState(faults=tuple(faults)))
     (shown,) = (each for each in (*problems_of(board), *notices_of(board)) if "the {cause}" in each.text)
     assert (shown.node, shown.since, shown.severe) == ("node2", 1000, False)
     assert shown.notice == (id in ("restart-needed", "no-quorum-provider"))
+
+
+def test_a_flapping_node_is_one_problem_that_names_none_of_its_peers() -> None:
+    faults = [ActiveFault(FaultId.FLAPPING, "node2", 1000, "cause", peer) for peer in ("node1", "node3")]
+    faults.append(ActiveFault(FaultId.QUORUM_LOSSES, "node2", 1000, "cause", "node2"))
+    board = build_board(cluster(), DaemonState(faults=tuple(faults)))
+    (shown,) = (each for each in problems_of(board) if each.since == 1000)
+    assert shown.node == "node2"
+    assert "node1" not in shown.text and "node3" not in shown.text
 
 
 @pytest.mark.parametrize("value", ["", "{}", "7", "[[]]", '[["a", "b", "c", "d"]]', '[["a", "b", -1, "d"]]'])

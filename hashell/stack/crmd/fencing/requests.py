@@ -11,8 +11,10 @@ from functools import partial
 from lxml import etree
 
 from hashell.model.cib.document import CallOption, copy_tree
+from hashell.model.dropout_tolerance import may_fence_for_flapping
 from hashell.model.events import EventId
 from hashell.model.faults import RECURRING
+from hashell.model.query import CibQuery
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scalars import integer
 from hashell.model.values.scores import INFINITY
@@ -54,6 +56,7 @@ class Fencing:
         self._requests = te.in_flight[FencingRequest]
         # Requests to fence a node that have no result yet. Unlike `_requests`, they outlive this node's term as DC.
         self._unanswered: dict[int, FencingRequest] = {}
+        self._direct = 0  # the token of the latest request that no transition has made
         #: Nodes that may be in maintenance: the transition that fences one leaves its services alone.
         self.resting: Collection[str] = ()
 
@@ -86,15 +89,20 @@ class Fencing:
             self.te.fencing_hold.handle_fencing(action.node)
         else:
             self.handle_unfencing(action.node)
+        if direct := self._unanswered.get(self._direct):
+            self._requests[direct.token] = direct
         if earlier := self._find_pending_request(action):
             earlier.action = action
             self.ctx.log("info", f"fencing of {action.node} is already in progress from an earlier transition")
             return
-        token, kind, timeout = self.ctx.next_token(), action.fencing, self.te.graph.stonith_timeout
-        period = Period(self.ctx.now, self.ctx.now + timeout)
-        self._requests[token] = FencingRequest(action.node, "", kind, period, token, action)
+        request = self._send(action, self.te.graph.stonith_timeout)
+        self._requests[request.token] = request
+
+    def _send(self, action: Action, timeout: float) -> FencingRequest:
+        token, kind = self.ctx.next_token(), action.fencing
+        request = FencingRequest(action.node, "", kind, Period(self.ctx.now, self.ctx.now + timeout), token, action)
         if action.removes_node and self.ctx.have_quorum:
-            self._unanswered[token] = self._requests[token]
+            self._unanswered[token] = request
         delay = action.attributes.get("CRM_meta_priority-fencing-delay") or action.attributes.get(
             "CRM_meta_priority_fencing_delay", "0"
         )
@@ -104,6 +112,23 @@ class Fencing:
             EventId.FENCING_REQUESTED.create(node=action.node, action=kind),
         )
         self.ctx.emit(RequestFencing(token, action.node, kind, timeout, max(0, integer(delay))))
+        return request
+
+    def fence_if_exhausted(self, node: str) -> None:
+        """Fence a flapping node that has returned too late. No transition would, and the node may become the DC."""
+        peer = self.ctx.peers.get(node)
+        if peer is not None and peer.away.is_exhausted and self.ctx.has_third_vote and not self.ctx.held:
+            self.ctx.cib("cib_query", None, None, 0, partial(self._fence_exhausted, peer))
+
+    def _fence_exhausted(self, peer: Peer, rc: int, cib: etree._Element | None) -> None:
+        is_due = peer.active and peer.expected != "down" and peer.boot.predates(peer.left)
+        if rc or cib is None or not is_due or self._unanswered or not self.ctx.have_quorum:
+            return
+        if may_fence_for_flapping(query := CibQuery(cib)):
+            self.ctx.log("notice", f"node {peer.name} keeps dropping out and has used up dropout-tolerance")
+            meta = {"CRM_meta_stonith_action": "reboot" if query.option("stonith-action") == "reboot" else "off"}
+            action = Action(-1, "crm_event", "stonith", "", peer.name, "", "", etree.Element("crm_event"), meta)
+            self._direct = self._send(action, self.ctx.options.stonith_timeout).token
 
     def _may_fence_remotes(self) -> bool:
         """Return whether this partition may fence Pacemaker Remote nodes.
@@ -116,7 +141,7 @@ class Fencing:
 
     def is_wanted(self, token: int) -> bool:
         """Return whether a delayed fencing request should still be sent, as the node may have rejoined."""
-        request = self._requests.get(token)
+        request = (self._unanswered if token == self._direct else self._requests).get(token)
         return request is not None and not self._has_returned(request.node, request.period.since)
 
     def _list_requests(self, node: str, *, current: bool) -> list[FencingRequest]:
@@ -154,7 +179,8 @@ class Fencing:
         if request is None and ok:
             self.ctx.run_when_confirmed(partial(self._handle_former_result, token))
             return
-        self._unanswered.pop(token, None)
+        if (asked := self._unanswered.pop(token, None)) and not ok and token != self._direct:
+            self.fence_if_exhausted(asked.node)  # its return may have cancelled the request
         if request is None or request.action.confirmed:
             return
         if ok and request.action.removes_node:

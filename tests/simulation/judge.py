@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from tests.simulation.sites import JOB
+from tests.simulation.sites import GUEST, JOB
 
 if TYPE_CHECKING:
     from tests.simulation.cluster import Cluster
@@ -119,6 +119,8 @@ class Judge:
     def stopping(self, resource: str, node: Node) -> None:
         if resource == JOB and self._world.remote and self._world.remote.is_disturbed:
             return  # it moves back to the remote node
+        if resource == GUEST and node.machine.awaits_migrate_from and self.touched:
+            return  # like Pacemaker's, the scheduler restarts a guest whose migration it cannot continue
         if node.id not in self.touched:
             self._world.violated(f"{resource} is stopped on {node.name}, which has had no trouble")
 

@@ -13,7 +13,7 @@ from hashell.ra.virtual_ip.address_guard import ORDERED_AT, SILENCED
 from tests.simulation.address_filter import Filter
 from tests.simulation.disk import Disk
 from tests.simulation.replica import Replica
-from tests.simulation.sites import REPLICATED
+from tests.simulation.sites import GUEST, REPLICATED
 
 if TYPE_CHECKING:
     from tests.simulation.node import Node
@@ -41,6 +41,7 @@ class Machine:
         self._agents = 0  #: counts up when all that run are ended
         self.changing: dict[str, str] = {}  #: what is being done to a resource
         self.migration_target: Node | None = None  #: of the last `migrate_to`
+        self.awaits_migrate_from = False
 
     def run(self, job: AgentJob, done: Done) -> None:
         """Run an agent, and kill it at its timeout."""
@@ -60,6 +61,8 @@ class Machine:
         agents = self._agents
         if job.action == "migrate_to":
             self._migrate(job, seconds / 2)
+        elif job.resource == GUEST and job.action in ("start", "migrate_from"):
+            self.awaits_migrate_from = False
         if not job.interval:
             self.changing[job.resource] = job.action
 
@@ -94,6 +97,7 @@ class Machine:
                 self._world.note(f"{job.resource} migrates from {self._node.name} to {name}")
                 del self.active[job.resource]
                 target.machine.active[job.resource] = None
+                target.machine.awaits_migrate_from = True
 
         self._node.after(seconds, hand_over)
 

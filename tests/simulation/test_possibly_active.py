@@ -102,11 +102,13 @@ def test_a_stall_of_the_target_does_not_restart_the_guest(role):
 
 
 def test_the_record_outlives_a_merge_with_a_cib_that_lacks_it():
-    stalls, _, target = begin_migration()
+    stalls, source, target = begin_migration()
     stalls.measure(lambda: GUEST in target.machine.active)
     stalls.isolate(target)
     target.processes["crmd"].freeze(4.0)  # it would probe the guest
-    stalls.net.run(4.0)
+    stalls.net.run(2.0)
+    source.kill("crmd")  # it forgets the migration
+    stalls.net.run(2.0)
     document = target.processes["cib"].core.document
     document.set("admin_epoch", "500")
     for record in document.xpath("//possibly_active"):

@@ -26,6 +26,7 @@ RELEASES = {
     "1.2.0": "c6de33d69433003bf5b8a0f4317ec8ff468987ff",
     "1.2.1": "b9080aa4ce055038f52598808728313055c1055f",
     "1.2.2": "126e32526bb11404ebf4eba08fecfc7595bd5ed3",
+    "1.3.0": "73b91cb46518ca3b295cbcdc589bb4e1c0c92464",
 }
 REPO = Path(__file__).resolve().parents[2]
 

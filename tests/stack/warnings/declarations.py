@@ -255,7 +255,7 @@ DECLARATIONS: dict[str, dict[str, Status | Health | FaultId | LogOnly]] = {
     "wire/cib/client.py": {"cannot reload the CIB:": RECONNECTS},
     "wire/cib/permissions.py": {"denying the request": ANSWERED},
     "wire/corosync/ipc_clients.py": {"unreadable IPC event": BAD_MESSAGE},
-    "wire/ipc/client.py": {"'%s: %s'": RECONNECTS, "dropped a received": BAD_MESSAGE},
+    "wire/ipc/client.py": {"'%s: %s'": RECONNECTS, "dropped a received": BAD_MESSAGE, "unsent IPC": UNRESPONSIVE},
     "wire/ipc/listener.py": {"refusing clients": ANSWERED, "refused an IPC client": BAD_CLIENT},
     "wire/ipc/server.py": {
         "dropped an IPC request": BAD_CLIENT,

@@ -9,6 +9,7 @@ import fcntl
 import logging
 import os
 import socket
+import sys
 import termios
 from collections import deque
 from collections.abc import Callable, Sequence
@@ -23,7 +24,9 @@ from hashell.stack.wire.ipc.wakeup_notifier import WakeBytes
 from hashell.timeouts import running_timeout
 
 _RETRY_SECONDS = 0.01
-_CLOSE_SECONDS = 1.0
+_CLOSE_SECONDS = 10.0
+# Counted in polls rather than seconds, so that a stall of this process is not blamed on the server.
+_CLOSE_IDLE_POLLS = 100
 _FIRST_POLL_SECONDS = 0.0005
 _LAST_POLL_SECONDS = 0.01
 _CONNECT_RETRY_SECONDS = 0.1
@@ -226,21 +229,34 @@ class IpcClient:
             loop.add_reader(self._transport.events, self._event_readable)
 
     async def close(self) -> None:
-        """Disconnect once the server has read all requests, or after one second. `on_lost` is not called."""
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(_CLOSE_SECONDS):
-                while self.connected and (self._queue or self._has_unread_requests()):
-                    await asyncio.sleep(_RETRY_SECONDS)
-        self._tear_down()
+        """Disconnect once the server has read all requests. `on_lost` is not called.
 
-    def _has_unread_requests(self) -> bool:
-        """Return whether the IPC server has yet to read some of this client's requests.
+        The remaining requests are dropped if the server reads none for a second, or after ten seconds in total.
+        """
+        try:
+            with contextlib.suppress(TimeoutError):
+                async with running_timeout(_CLOSE_SECONDS):
+                    await self._wait_while_server_reads()
+        finally:
+            if self._queue:
+                log.warning("%s: dropped %d unsent IPC requests: the server is too slow", self.name, self.backlog)
+            self._tear_down()
 
-        If the client closed now, the server would lose them on its next attempt to reply.
+    async def _wait_while_server_reads(self) -> None:
+        idle_polls = 0
+        while any(unread := self._measure_unread()) and idle_polls < _CLOSE_IDLE_POLLS:
+            await asyncio.sleep(_RETRY_SECONDS)
+            idle_polls = 0 if self._measure_unread() < unread else idle_polls + 1
+
+    def _measure_unread(self) -> tuple[int, int]:
+        """Return the number of queued requests, and the bytes in the socket that the server has yet to read.
+
+        If the client closed now, the server would lose those bytes on its next attempt to reply.
         """
         if not isinstance(self._transport, _SocketTransport):
-            return False
-        return any(fcntl.ioctl(self._transport.messages, termios.TIOCOUTQ, bytes(4)))
+            return self.backlog, 0
+        in_socket = fcntl.ioctl(self._transport.messages, termios.TIOCOUTQ, bytes(4))
+        return self.backlog, int.from_bytes(in_socket, sys.byteorder)
 
     def _tear_down(self) -> None:
         if not self.connected or self._setup is None:

@@ -155,6 +155,32 @@ async def test_requests_sent_before_a_disconnect_arrive(echo):
     assert [qbframe.message_id(data) for data in echo.seen] == list(range(100, 700))
 
 
+async def test_close_waits_for_a_slow_server_that_keeps_reading(echo, monkeypatch):
+    loop = asyncio.get_running_loop()
+    clock = loop.time
+    monkeypatch.setattr(loop, "time", lambda: clock() + 0.004 * len(echo.seen))  # each request takes 4 ms
+    client = echo.client()
+    await client.connect()
+    requests = [message(number, bytes(4000)) for number in range(100, 700)]
+    for request in requests:
+        client.send(request)
+    await client.close()
+    await until(lambda: echo.closed)
+    assert len(echo.seen) == len(requests)
+
+
+async def test_close_logs_the_requests_that_a_hung_server_never_gets(echo, monkeypatch, caplog):
+    monkeypatch.setattr(ipcclient, "_CLOSE_IDLE_POLLS", 2)
+    monkeypatch.setattr(Connection, "_readable", lambda *_: None)
+    client = echo.client()
+    await client.connect()
+    while client.backlog < 3:
+        client.send(message(1, bytes(4000)))
+    await client.close()
+    assert not client.connected
+    assert [record.args for record in caplog.records if record.name == ipcclient.__name__] == [(echo.name, 3)]
+
+
 async def test_server_that_closes_is_noticed_and_waiting_requests_fail(echo):
     lost: list[bool] = []
     client = echo.client(on_lost=lambda: lost.append(True))

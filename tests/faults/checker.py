@@ -24,7 +24,7 @@ CONVERGENCE_SECONDS = 90
 #: An idle cluster with equal CIBs needs no more time than this to agree on its attributes.
 _ATTRIBUTE_SECONDS = 15
 _LOGS = ("var/log/hashell/hashell.log", "var/log/hashelld.out")
-_EXCLUSIVE_ROLES = {"db": "promoted", "g1": "started", "g2": "started"}
+_EXCLUSIVE_ROLES = {"db": "promoted", "g1": "started", "g2": "started", "vm": "started"}
 _LEAK_MEGABYTES, _LEAK_FILES = 40, 30
 _INTERNAL_ERROR = re.compile(r"^.*internal error.*$|^[\w.]+(?:Error|Exception)\b.*$", re.MULTILINE)
 
@@ -106,7 +106,7 @@ class Checker:
         cluster = self._cluster
         roles = cluster.read_roles()
         counts = collections.Counter(f"{name} {role}" for (name, _), role in roles.items())
-        wanted = {"db promoted": 1, "db started": 2, "g1 started": 1, "g2 started": 1}
+        wanted = {"db promoted": 1, "db started": 2, "g1 started": 1, "g2 started": 1, "vm started": 1}
         if counts != wanted | {"web started": len(cluster.nodes)}:
             return f"the active resources are {dict(counts)}"
         if absent := [name for name, pid in self.list_daemons().items() if not pid]:
@@ -189,7 +189,10 @@ class Checker:
     # Guarantees
 
     def _read_role_changes(self) -> list[RoleChange]:
-        changes = [RoleChange(when, node) for when, node in self._cluster.power_losses]
+        changes = []
+        for when, source, target in self._cluster.handovers:
+            changes += [RoleChange(when, source, "vm", "stopped"), RoleChange(when, target, "vm", "started")]
+        changes += [RoleChange(when, node) for when, node in self._cluster.power_losses]
         for node in self._cluster.nodes:
             lines = map(str.split, self._cluster.read_stored(node, "var/log/roles").splitlines())
             changes += [RoleChange(float(when), node, name, role) for when, name, role in lines]

@@ -26,7 +26,7 @@ DISK = "var/lib/pacemaker"
 _HERE = Path(__file__).resolve().parent
 _BEACON = _HERE.parent / "lab/lease/beacon.py"
 _FENCED_SECONDS = 3  # for which a fenced host stays off
-_PROCESS_NAMES = {"supervisor": "hashelld", "remoted": "python3"}
+_PROCESS_NAMES = {"supervisor": "hashelld", "remoted": "python3", "fence agent": "fence_driver"}
 
 _RESOURCES = f"""\
 property stonith-enabled=true start-failure-is-fatal=false load-threshold=5000% dc-deadtime=10s
@@ -40,6 +40,8 @@ primitive g2 ocf:lab:Recorder op monitor interval=5s
 group g g1 g2
 primitive web ocf:lab:Recorder op monitor interval=5s
 clone webs web
+primitive vm ocf:lab:Recorder meta allow-migrate=true op monitor interval=5s
+location home-vm vm 100: node3
 location home-g g 100: node1
 location home-db dbs role=Promoted 100: node2
 """
@@ -57,7 +59,7 @@ location no-remote-ip ip resource-discovery=never -inf: node4
 
 
 class Cluster:
-    """Runs the hosts of a topology, serves their fence requests, and boots every host that is off."""
+    """Runs the hosts of a topology, serves their fence and migration requests, and boots every host that is off."""
 
     def __init__(self, topology: Topology) -> None:
         self.topology = topology
@@ -66,10 +68,13 @@ class Cluster:
         self.power_losses: list[tuple[float, int]] = []  #: uptime and node
         self.restarts: list[tuple[float, int]] = []  #: of the node's membership, which end its transient attributes
         self.fencings: list[tuple[float, int]] = []
+        self.handovers: list[tuple[float, int, int]] = []  #: of the guest: uptime, source and target
+        self.kept_off: set[int] = set()  #: hosts that do not boot for now
         self.errors: list[str] = []  #: failures that other threads have seen
         self._image = peerlab.peerlab("image", timeout=1800).strip()
         self._key = os.urandom(256)
         self._boot_times: dict[int, float] = {}
+        self._booted: dict[int, float] = {}  # in epoch seconds
         self._closed = threading.Event()
 
     @contextlib.contextmanager
@@ -148,6 +153,11 @@ class Cluster:
         text = self.ask(node, "cibadmin", "--query")
         return etree.fromstring(text) if text else None
 
+    def move(self, resource: str, target: int, client: int) -> None:
+        """Change the node that a resource prefers, with a command on the node `client`."""
+        change = f'<rsc_location id="home-{resource}" node="node{target}"/>'
+        self.run(client, "cibadmin", "--modify", "-o", "constraints", "-X", change, timeout=10)
+
     def read_roles(self) -> dict[tuple[str, int], str]:
         """Return the role of each resource and node, according to the agents' state files."""
         roles = {}
@@ -199,6 +209,7 @@ class Cluster:
             try:
                 for node in self.nodes:
                     self._serve_fence_requests(node)
+                    self._serve_migration(node)
                     self._boot_if_due(node)
             except LabError as error:
                 self.errors.append(f"the power switch failed: {error}")
@@ -211,8 +222,22 @@ class Cluster:
                 self.cycle_power(target, _FENCED_SECONDS)
                 request.unlink()
 
+    def _serve_migration(self, source: int) -> None:
+        """Hand the guest over as a hypervisor does: it then runs on the target, before any agent has run there."""
+        with contextlib.suppress(OSError):
+            for request in list(self.locate(source, "run").glob("migrate.node*")):
+                target = int(request.suffix.removeprefix(".node"))
+                guest = self.locate(source, "run/role.vm")
+                with self.switches[source], self.switches[target]:
+                    # A target that has booted since the request has lost the connection.
+                    if guest.exists() and self.find_init(target) and self._booted[target] < request.stat().st_mtime:
+                        self.handovers.append((uptime(), source, target))
+                        guest.unlink()
+                        self.locate(target, "run/role.vm").write_text("started\n")
+                request.unlink()
+
     def _boot_if_due(self, node: int) -> None:
-        if self._boot_times.get(node, float("inf")) < uptime():
+        if node not in self.kept_off and self._boot_times.get(node, float("inf")) < uptime():
             del self._boot_times[node]
             self._boot(node)
 
@@ -227,6 +252,7 @@ class Cluster:
                 remotes.give_key(host)
             if node != REMOTE:
                 self._prepare_member(host)
+            self._booted[node] = time.time()
             self._publish_power_state(node, is_on=True)
             self.start_stack(node)
 

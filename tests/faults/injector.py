@@ -13,6 +13,7 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
+from hashell.model.events import EventId
 from tests.faults.cluster import DISK, MEMBERS, REMOTE, Cluster
 from tests.faults.plan import KINDS, Fault
 from tests.lab.harness import stalls
@@ -23,6 +24,10 @@ _SUCCESSOR_SECONDS = 15
 _SHUTDOWN_SECONDS = 120
 # Thaws when its input ends, so that not even a killed driver leaves a file system frozen.
 _FREEZER = "fsfreeze -f . || exit; read -r _; fsfreeze -u ."
+_REACTION_SECONDS = 90
+_FLAPS = 30
+# The default of `stonith-max-attempts`, and more time than one failing attempt takes.
+_MAX_ATTEMPTS, _ATTEMPT_SECONDS = 10, 20
 _LOOP_MAJOR = 7
 _BURST_ATTRIBUTES, _BURST_UPDATES = 100, 100
 
@@ -63,6 +68,42 @@ class Injector:
                 wait_for("the start", lambda: ("web", node) in cluster.read_roles(), 8, 0.05)
             self.kill(node, daemon)
             time.sleep(1)
+
+    def return_in_fencing(self, node: int, daemon: str) -> None:
+        """Kill a daemon, and let its successor start only while the device is fencing the node."""
+        cluster, events = self._cluster, stalls.EventLog(map(Host, MEMBERS))
+        peer = node % len(MEMBERS) + 1
+
+        def is_online() -> bool:
+            cib = cluster.query_cib(peer)
+            return cib is not None and bool(cib.xpath(f"status/node_state[@id={node} and @crmd!='0']"))
+
+        with self._flag(MEMBERS, "run/fencing-hangs"):
+            self._signal(node, "supervisor", signal.SIGSTOP)
+            self.kill(node, daemon)
+            wait_for("a fencing request", lambda: events.find(EventId.FENCING_REQUESTED, Host(node)), _REACTION_SECONDS)
+            wait_for("the fence agent", self._is_fence_agent_running, _REACTION_SECONDS)
+            self._signal(node, "supervisor", signal.SIGCONT)
+            wait_for(f"the return of {daemon}", is_online, _REACTION_SECONDS)
+            # The host stays off, so that its return cannot hide a fencing that the DC has discarded.
+            cluster.kept_off.add(node)
+        self._wait_for_recovery(node)
+
+    def _is_fence_agent_running(self) -> bool:
+        return any(self._cluster.find_daemon(node, "fence agent") for node in MEMBERS)
+
+    def _wait_for_recovery(self, node: int) -> None:
+        """Wait until a host that is kept off has been fenced and its resources run elsewhere, and then let it boot."""
+        cluster = self._cluster
+
+        def is_recovered() -> bool:
+            cib = cluster.query_cib(node % len(MEMBERS) + 1)
+            is_down = cib is not None and cib.xpath(f"status/node_state[@id={node} and @expected='down']")
+            roles = {(name, role) for (name, _), role in cluster.read_roles().items()}
+            return bool(is_down) and roles >= {("db", "promoted"), ("g2", "started"), ("vm", "started")}
+
+        wait_for(f"the recovery from the loss of node{node}", is_recovered, _REACTION_SECONDS, 0.5)
+        cluster.kept_off.discard(node)
 
     def kill_everywhere(self, daemon: str) -> None:
         for node in MEMBERS:
@@ -140,6 +181,29 @@ class Injector:
         with stalls.cut(Host(node)):
             time.sleep(seconds)
 
+    def cut_in_migration(self, node: int, seconds: float) -> None:
+        """Migrate the guest to a node, and cut that node off between the handover and the end of `migrate_to`."""
+        cluster, source = self._cluster, node % len(MEMBERS) + 1
+        cluster.move("vm", source, source)
+        wait_for("the guest on its source", lambda: ("vm", source) in cluster.read_roles(), _REACTION_SECONDS)
+        with contextlib.ExitStack() as outage:
+            with self._flag((source,), "run/hang.migrate_to"):
+                cluster.move("vm", node, source)
+                wait_for("the handover", lambda: ("vm", node) in cluster.read_roles(), _REACTION_SECONDS)
+                cluster.move("vm", source, source)  # A start on the target would hide a forgotten copy.
+                outage.enter_context(stalls.cut(Host(node)))
+            time.sleep(seconds)
+
+    def flap(self, node: int, seconds: float, gap: float) -> None:
+        """Cut a node off repeatedly, with `gap` seconds in between, until it is fenced."""
+        cluster = self._cluster
+        boot = cluster.find_init(node)
+        for _ in range(_FLAPS):
+            if cluster.find_init(node) != boot:
+                return
+            self._drop(seconds, dict.fromkeys(MEMBERS, f"ip saddr {NET}.{node}") | {node: "iifname eth0"})
+            time.sleep(gap)
+
     def reboot(self, node: int) -> None:
         self._cluster.cycle_power(node, 1)
 
@@ -162,24 +226,42 @@ class Injector:
         """Block all writes to the node's disk, letting the waiting ones through every `gap` seconds."""
         deadline = uptime() + seconds
         while uptime() < deadline:
-            with self._open_disk(node) as (disk, boot):
-                freezer = subprocess.Popen(
-                    ["sh", "-c", _FREEZER],
-                    cwd=f"/proc/{os.getpid()}/fd/{disk}",
-                    env={**os.environ, "LC_ALL": "C"},
-                    stdin=subprocess.PIPE,
-                    stderr=subprocess.PIPE,
-                    text=True,
-                    start_new_session=True,
-                )
-            # A process that waits for a frozen disk cannot be killed, so a power loss must end the freeze.
-            end = min(deadline, uptime() + gap)
-            while uptime() < end and self._cluster.find_init(node) == boot:
-                time.sleep(0.05)
-            error = freezer.communicate()[1]
-            if freezer.returncode and os.strerror(errno.EBUSY) not in error:  # EBUSY: an overlapping fault froze it
-                raise LabError(f"cannot freeze the disk of node{node}: {error}")
+            with self._freeze_disk(node) as boot:
+                # A process that waits for a frozen disk cannot be killed, so a power loss must end the freeze.
+                end = min(deadline, uptime() + gap)
+                while uptime() < end and self._cluster.find_init(node) == boot:
+                    time.sleep(0.05)
             time.sleep(0.05)
+
+    def hung_disk(self, node: int, peer: int) -> None:
+        """Block all writes to the node's disk until the cluster has recovered a resource of `peer`, and then `peer`."""
+        cluster = self._cluster
+        with self._freeze_disk(node):
+            cluster.locate(peer, "run/role.web").unlink()
+            wait_for("the restart of web", lambda: ("web", peer) in cluster.read_roles(), _REACTION_SECONDS)
+            cluster.kept_off.add(peer)
+            self.reboot(peer)
+            self._wait_for_recovery(peer)
+
+    @contextlib.contextmanager
+    def _freeze_disk(self, node: int) -> Iterator[int | None]:
+        """Block all writes to the node's disk for the duration of the block, and yield the id of its boot."""
+        with self._open_disk(node) as (disk, boot):
+            freezer = subprocess.Popen(
+                ["sh", "-c", _FREEZER],
+                cwd=f"/proc/{os.getpid()}/fd/{disk}",
+                env={**os.environ, "LC_ALL": "C"},
+                stdin=subprocess.PIPE,
+                stderr=subprocess.PIPE,
+                text=True,
+                start_new_session=True,
+            )
+        try:
+            yield boot
+        finally:
+            error = freezer.communicate()[1]
+        if freezer.returncode and os.strerror(errno.EBUSY) not in error:  # EBUSY: an overlapping fault froze it
+            raise LabError(f"cannot freeze the disk of node{node}: {error}")
 
     def full_disk(self, node: int, seconds: float) -> None:
         """Keep the node's disk full, taking any space that becomes free."""
@@ -220,6 +302,20 @@ class Injector:
     def failing_fencing(self, seconds: float) -> None:
         with self._flag(MEMBERS, "run/fencing-fails"):
             time.sleep(seconds)
+
+    def fencing_outage(self, node: int) -> None:
+        """Cut a node's power, and let the fence device fail until the DC has used up `stonith-max-attempts`."""
+        cluster, events = self._cluster, stalls.EventLog(map(Host, MEMBERS))
+
+        def count_attempts() -> int:
+            return len(events.find(EventId.FENCING_REQUESTED, Host(node)))
+
+        with self._flag(MEMBERS, "run/fencing-fails"):
+            cluster.kept_off.add(node)
+            self.reboot(node)
+            wait_for("the last quick attempt", lambda: count_attempts() >= _MAX_ATTEMPTS, 2 * _REACTION_SECONDS, 1)
+            time.sleep(_ATTEMPT_SECONDS)
+        self._wait_for_recovery(node)
 
     def hung_clients(self, node: int, seconds: float) -> None:
         """Connect clients that subscribe to notifications and then stop reading."""

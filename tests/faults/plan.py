@@ -23,7 +23,7 @@ AGENT_TIMEOUT = 15
 
 @dataclass(frozen=True)
 class Topology:
-    """Three cluster nodes with power fencing, a promotable clone, a group and an anonymous clone."""
+    """Three cluster nodes with power fencing, a promotable clone, a group, an anonymous clone and a guest."""
 
     name: str
     ring: Ring
@@ -77,6 +77,12 @@ KINDS = {
     "failing_fencing": Kind(1, "fencing", ("seconds",)),
     "hung_clients": Kind(1, "load", ("node", "seconds")),
     "attribute_burst": Kind(0, "load", ("node", "seconds")),  # Too much CPU time to combine with other faults.
+    # These wait for the cluster to react, which other faults may prevent. Only scripts use them.
+    "cut_in_migration": Kind(0, "network", ("node", "seconds")),
+    "flap": Kind(0, "network", ("node", "seconds", "gap")),
+    "hung_disk": Kind(0, "disk", ("node", "peer")),
+    "return_in_fencing": Kind(0, "daemon", ("node", "daemon")),
+    "fencing_outage": Kind(0, "host", ("node",)),
 }
 _STALLS = ("freeze", "cut")
 _REMOTE_KINDS = ("kill", "kill_twice", "stop", "no_descriptors", "one_way", "partial", "deaf", "reboot", "restart",
@@ -118,6 +124,7 @@ class Round:
     replay: str  #: the driver's arguments that repeat this round
     seed: int = 0  #: of the workload
     is_still: bool = False  #: the workload moves no resource, and none may change its role
+    has_clients: bool = True  #: the workload runs; its changes start transitions, which can hide a DC that is stuck
 
 
 _CHOICES = {
@@ -165,7 +172,7 @@ def _is_harmless(fault: Fault) -> bool:
         return fault.action not in ("stop", "demote") or fault.seconds < AGENT_TIMEOUT / 2
     if fault.kind in _STALLS:
         return fault.seconds <= SHORT_STALL
-    return fault.target != "network" and fault.kind != "reboot"
+    return fault.target != "network" and fault.kind not in ("reboot", "hung_disk", "fencing_outage")
 
 
 def draw_round(seed: int) -> Round:

@@ -12,10 +12,9 @@ def _script(
     topology: str,
     faults: str,
     fencing: Literal["forbidden", "allowed", "once"] = "forbidden",
-    *,
-    is_still: bool = False,
+    **options: bool,
 ) -> Round:
-    return Round(name, TOPOLOGIES[topology], parse_faults(faults), fencing, f"--script {name}", is_still=is_still)
+    return Round(name, TOPOLOGIES[topology], parse_faults(faults), fencing, f"--script {name}", **options)
 
 
 REPRODUCTIONS = (
@@ -36,12 +35,24 @@ REPRODUCTIONS = (
     ),
     # A daemon that reads slowly must keep its connection to the membership daemon.
     _script("slow-reader", "udpu", "attribute_burst:node=other,seconds=10"),
+    # The guest runs on the migration's target, whose history does not show it. A busy host may return too late.
+    _script("migration-target-returns", "lease", "cut_in_migration:node=other,seconds=3", "allowed", has_clients=False),
+    _script("migration-target-lost", "lease", "cut_in_migration:node=other,seconds=9", "allowed", has_clients=False),
+    # The scheduler cannot save its inputs.
+    _script("hung-disk", "lease", "hung_disk:node=dc,peer=other", "once", has_clients=False),
 )
 
 _OTHERS = (
     _script("short-freeze", "lease", "freeze:node=primary,seconds=2", is_still=True),
     _script("short-cut", "lease", "cut:node=primary,seconds=2", is_still=True),
     _script("long-freeze", "lease", "freeze:node=primary,seconds=12", "once"),
+    _script("migration-to-lost-dc", "lease", "cut_in_migration:node=dc,seconds=12", "once"),
+    _script("flapping-slowly", "lease", "flap:node=dc,seconds=3,gap=9", "once"),
+    # The DC regains its role before its successor has run the scheduler.
+    _script("flapping-quickly", "lease", "flap:node=dc,seconds=0.5,gap=1.5", "once"),
+    # A new controller process is no new boot, so the fencing counts.
+    _script("controller-back-in-fencing", "lease", "return_in_fencing:node=other,daemon=crmd", "once"),
+    _script("fencing-outage", "lease", "fencing_outage:node=other", "once", has_clients=False),
     _script("stalled-disk", "lease", "slow_disk:node=dc,seconds=12,gap=12", is_still=True),
     # The other nodes have dropped the attributes, so the killed daemon held the only copy.
     _script("attrd-after-freeze", "lease", "freeze:node=dc,seconds=2;kill:node=dc,daemon=attrd,at=1.9"),

@@ -24,7 +24,7 @@ def test_second_promotion_needs_an_earlier_demotion_or_power_loss(between: RoleC
     assert len(list(find_double_roles([FIRST, SECOND, between], since=0))) == violations
 
 
-@pytest.mark.parametrize(("resource", "violations"), [("g1", 1), ("web", 0), ("db", 0)])
+@pytest.mark.parametrize(("resource", "violations"), [("g1", 1), ("vm", 1), ("web", 0), ("db", 0)])
 def test_only_clones_may_be_started_twice(resource: str, violations: int) -> None:
     changes = [RoleChange(node, node, resource, "started") for node in (1, 2)]
     assert len(list(find_double_roles(changes, since=0))) == violations

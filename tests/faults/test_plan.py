@@ -38,6 +38,7 @@ def test_injector_accepts_the_options_of_every_kind() -> None:
         ("kill:node=dc,daemon=attrd;full_disk:node=dc,seconds=60", False),
         ("kill:node=dc,daemon=membership", True),
         ("freeze:node=dc,seconds=2", False),
+        ("flap:node=dc,seconds=1,gap=2", True),
         ("freeze:node=dc,seconds=9", True),
         ("freeze:node=dc,seconds=2;restart:node=other", True),
         ("hung_agent:node=dc,action=start,seconds=18", False),

@@ -29,7 +29,7 @@ class Workload:
     def running(self) -> Iterator[None]:
         for node in MEMBERS:
             self._set_attribute(node, "constant", self.constant)
-        threads = [threading.Thread(target=self._work, args=(node,)) for node in MEMBERS]
+        threads = [threading.Thread(target=self._work, args=(node,)) for node in MEMBERS if self._round.has_clients]
         for thread in threads:
             thread.start()
         try:
@@ -57,10 +57,11 @@ class Workload:
 
     def _move_resource(self, node: int, dice: random.Random) -> None:
         topology = self._cluster.topology
-        name = dice.choice(["g", "db"] + ["ip"] * topology.has_address + ["node4"] * topology.has_remote)
-        target = dice.choice(self._cluster.nodes if name == "g" else MEMBERS)
-        change = f'<rsc_location id="home-{name}" node="node{target}"/>'
-        self._cluster.run(node, "cibadmin", "--modify", "-o", "constraints", "-X", change, timeout=10)
+        names = ["g", "db"] + ["ip"] * topology.has_address + ["node4"] * topology.has_remote
+        if all(fault.kind != "cut_in_migration" for fault in self._round.faults):
+            names.append("vm")
+        name = dice.choice(names)
+        self._cluster.move(name, dice.choice(self._cluster.nodes if name in ("g", "vm") else MEMBERS), node)
 
     def _add_entry(self, node: int) -> None:
         name = f"{ENTRY_PREFIX}{node}-{_make_value()}"

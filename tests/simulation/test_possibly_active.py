@@ -9,6 +9,7 @@ from dataclasses import replace
 
 import pytest
 
+from hashell.model.result_codes import OcfCode
 from hashell.model.wait_reasons import WaitReason
 from tests.simulation.cluster_scenario import FIRST_GUEST_SEED, PAIR, WITH_REMOTE, WITH_VOTER, ClusterScenario
 from tests.simulation.sites import COLD, GUEST, JOB, REMOTE, add_guest
@@ -125,6 +126,18 @@ def test_a_controller_restart_before_the_handover_starts_no_second_guest(end, la
     (source if end == "source" else target).kill("crmd")
     stalls.settle()
     assert len(stalls.cluster.holders(GUEST)) == 1
+
+
+def test_a_probe_that_finds_no_hypervisor_ends_the_record():
+    stalls = start(add_guest(COLD))
+    target = next(node for node in stalls.cluster.nodes.values() if GUEST not in node.machine.active)
+    outcome = target.machine._outcome
+    target.machine._outcome = lambda job: OcfCode.NOT_INSTALLED if job.resource == GUEST else outcome(job)
+    record = f'<node_state id="{target.id}"><possibly_active id="{GUEST}"/></node_state>'
+    stalls.cluster.configure(1, "status", f"<status>{record}</status>")
+    stalls.cluster.change(1)
+    stalls.settle()
+    assert (list_records(stalls), stalls.actions) == ([], [])
 
 
 def test_a_lost_source_can_hand_the_guest_over_until_it_is_fenced():

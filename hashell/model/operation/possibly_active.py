@@ -13,7 +13,7 @@ See rule R6 in docs/internals/controller.md.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from lxml import etree
@@ -22,13 +22,12 @@ from hashell.model.cib.document import shallow_copy
 from hashell.model.operation.history import was_active
 from hashell.model.query.agent import read_agent
 from hashell.model.result_codes import ExecStatus
+from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scalars import integer_of
 
 MARK: Final = "possibly-active"
 UNREPORTED: Final = "possibly_active"
 _HISTORIES: Final = "lrm/lrm_resources/lrm_resource"
-#: Relative to a `<node_state>` with current marks: the part of its history that may be erased.
-ERASABLE: Final = (f"{_HISTORIES}[not(@{MARK}='true')]", f"{_HISTORIES}[@{MARK}='true']/*")
 _UNREPORTED_PATH = re.compile(rf"/cib/status/node_state\[@id='([^']*)'\]/{UNREPORTED}\[@id='([^']*)'\]")
 
 
@@ -65,6 +64,36 @@ def list_possibly_active(state: etree._Element) -> list[str]:
     return [*(history.get("id", "") for history in histories), *list_unreported(state)]
 
 
+def list_hidden(cib: etree._Element, state: etree._Element, *, is_parsed: bool) -> list[str]:
+    """Return the resources that the scheduler may overlook on a node that has not joined, or inside its guests.
+
+    `is_parsed` means that the scheduler reads the node's history, which it does only with fencing.
+    """
+    own = [*list_erased(state), *list_unreported(state)] if is_parsed else list_possibly_active(state)
+    return own + _list_behind_lost_connections(cib) if own else []
+
+
+def _list_behind_lost_connections(cib: etree._Element) -> list[str]:
+    """Return the resources that may be active on the remote and guest nodes to which no joined node is connected."""
+    connections = cib.iterfind(f"status/node_state[@join='member']/{_HISTORIES}[@type='remote']")
+    connected = {history.get("id") for history in connections if was_active(history)}
+    states = cib.iterfind("status/node_state[@remote_node='true']")
+    return [id for state in states if state.get("id") not in connected for id in list_possibly_active(state)]
+
+
+def list_omitted_guests(known: etree._Element, reported: etree._Element) -> list[str]:
+    """Return the guest and bundle nodes whose active connections a joining node has forgotten."""
+    ids = {history.get("id") for history in reported.iterfind(_HISTORIES)}
+    connections = known.iterfind(f"{_HISTORIES}[@type='remote'][@container]")
+    return [history.get("id", "") for history in connections if was_active(history) and history.get("id") not in ids]
+
+
+def build_erasable_path(node_id: str) -> str:
+    """Build the XPath of a node's history without the marks, which must be current."""
+    histories = f"//node_state[@id={xpath_literal(node_id)}]/{_HISTORIES}"
+    return f"{histories}[not(@{MARK}='true')] | {histories}[@{MARK}='true']/*"
+
+
 def build_marks(state: etree._Element) -> etree._Element:
     """Build the update of a `<node_state>` that marks exactly its active resources, before their history is erased."""
     update = etree.Element("node_state", id=state.get("id", ""))
@@ -89,6 +118,33 @@ def build_unreported(node_id: str, resource: str) -> etree._Element:
     update = etree.Element("node_state", id=node_id)
     etree.SubElement(update, UNREPORTED, id=resource)
     return update
+
+
+def find_unreported(cib: etree._Element, unheard: Iterable[etree._Element]) -> set[tuple[str, str]]:
+    """Return the (node id, resource) of each unreported operation, unless a migration may still deliver the resource.
+
+    That is assumed during a remote node's `migrate_to`, and for the resources of the `<node_state>` elements `unheard`.
+    """
+    records = {
+        (state.get("id", ""), id) for state in cib.iterfind("status/node_state") for id in list_unreported(state)
+    }
+    if not records:
+        return records
+    migrating = f"status/node_state[@remote_node]/{_HISTORIES}/*[@operation='migrate_to'][@op-status='-1']/.."
+    busy = {history.get("id", "") for history in cib.iterfind(migrating)}
+    busy.update(*map(list_possibly_active, unheard))
+    return {(node_id, id) for node_id, id in records if id not in busy}
+
+
+def build_resolved_path(node_id: str, resource: str, result: etree._Element) -> str:
+    """Build the XPath of the record that an `<lrm_rsc_op>` ends, and of the entries that it makes misleading."""
+    state, id = f"/cib/status/node_state[@id={xpath_literal(node_id)}]", xpath_literal(resource)
+    record = f"{state}/{UNREPORTED}[@id={id}]"
+    if result.get("operation") != "monitor":
+        return record
+    # A probe overwrites the stop which showed that the monitors and the departure of an earlier stay are obsolete.
+    earlier = f"[@id=@operation_key][@operation!='migrate_from'][@call-id<{integer_of(result, 'call-id')}]"
+    return f"{record} | {state}/{_HISTORIES}[@id={id}]/lrm_rsc_op{earlier}"
 
 
 def find_deleted_unreported(diff: etree._Element) -> Iterator[tuple[str, str]]:

@@ -19,6 +19,7 @@ from hashell.model.cib.version import FEATURE_SET, feature_set_compatible
 from hashell.model.events import Event
 from hashell.model.faults import Fault
 from hashell.model.fencing_lease_policy import SchedulerInputPreparer
+from hashell.model.operation.possibly_active import build_erasable_path
 from hashell.model.ring_timing import RingTiming
 from hashell.stack.crmd.membership.peers import BOOT, MAKE, MARK, MARKED, OURS, PeerTable
 from hashell.stack.crmd.membership.quorum_grace import QuorumGrace
@@ -263,6 +264,11 @@ class Context:
             origin=origin,
             version=self.feature_set,
         ).element(payload, extra)
+
+    def erase_history(self, marks: etree._Element) -> None:
+        """Replace a remote node's history in the CIB with the marks of its possibly active resources."""
+        self.cib("cib_modify", "status", marks, CallOption.CAN_CREATE)
+        self.cib("cib_delete", build_erasable_path(marks.get("id", "")), None, CallOption.XPATH | CallOption.MULTIPLE)
 
     def send(self, message: etree._Element, *, to: str | None = None, to_daemon: str = "crmd") -> None:
         self.emit(SendPeer(message, to, to_daemon))

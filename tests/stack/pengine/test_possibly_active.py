@@ -62,3 +62,27 @@ def test_the_record_of_a_deleted_resource_gets_no_node_fenced(record):
 def test_another_nodes_lease_does_not_cover_a_recorded_resource(record):
     cib = build_cib(KINDS["group"][0], OFFLINE, RECORDS[record].format("r"))
     assert find_active_without_lease(cib, {"3"}) == {"r": "n2"}
+
+
+@pytest.mark.parametrize("record", RECORDS)
+def test_a_resource_stays_on_an_offline_node_in_maintenance(record):
+    cib = build_cib(KINDS["group"][0], OFFLINE, RECORDS[record].format("r"))
+    attributes = etree.SubElement(cib.find(".//node[@id='2']"), "instance_attributes", id="a")
+    etree.SubElement(attributes, "nvpair", id="p", name="maintenance", value="true")
+    assert not any(
+        action.removes_node or action.key == "r_start_0" for action in unpack(decide(cib, 1)).actions.values()
+    )
+
+
+@pytest.mark.parametrize("record", RECORDS)
+def test_a_guest_node_counts_as_fenced_only_after_the_probe_of_its_vm(record):
+    meta = '<meta_attributes id="m"><nvpair id="g" name="remote-node" value="guest"/></meta_attributes>'
+    cib = build_cib(f'<primitive id="top" {AGENT}>{meta}</primitive>{PRIMITIVE}', ONLINE, RECORDS[record].format("top"))
+    state = etree.SubElement(cib.find("status"), "node_state", id="guest", uname="guest", remote_node="true")
+    state.append(etree.fromstring(RECORDS["erased"].format("r")))
+    start = {"operation": "start", "rc-code": "0", "op-status": "0", "call-id": "1", "transition-key": "1:1:0:x"}
+    etree.SubElement(state.find(".//lrm_resource"), "lrm_rsc_op", start, id="r_last_0")
+    graph = unpack(decide(cib, 1))
+    (probe,) = [a.id for a in graph.actions.values() if (a.key, a.node) == ("top_monitor_0", "n2")]
+    (fencing,) = [a.id for a in graph.actions.values() if a.removes_node]
+    assert fencing in find_reachable([probe], graph.followers())

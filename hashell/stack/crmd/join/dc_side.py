@@ -15,11 +15,11 @@ from functools import partial
 
 from lxml import etree
 
-from hashell.model.cib.document import CallOption, copy_tree
+from hashell.model.cib.document import CallOption
 from hashell.model.cib.version import COUNTERS, CibVersion, counter
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.operation.history import was_active
-from hashell.model.operation.possibly_active import keep_omitted
+from hashell.model.operation.possibly_active import build_marks, keep_omitted, list_omitted_guests
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scalars import is_true
 from hashell.stack.crmd.compat.pending_operations import carry_over
@@ -71,7 +71,7 @@ class DcJoin:
         self._survey_call = 0
         self._syncs = 0  # since the last acknowledgements, or the start of the round
         self._status_call = 0
-        self._known: dict[str, etree._Element] = {}  # CIB states of the joining nodes, by id
+        self._known: dict[str, etree._Element] = {}  # node states in the CIB before the confirmations, by id
         self._early: list[etree._Element] = []  #: their confirmations, until those states are read
         self._former: list[etree._Element] = []  # node states in the local CIB before it was replaced
         self._busy = busy
@@ -264,8 +264,7 @@ class DcJoin:
         self.ctx.unwritten.replaced(states)
         self._learn_nodes(states)
         self._preserve_unclean_nodes(states)
-        joining = {str(peer.node_id) for peer in self.ctx.peers.active() if peer.phase is JoinPhase.FINALIZED}
-        self._known = {id: copy_tree(state) for state in states if (id := state.get("id", "")) in joining}
+        self._known = {state.get("id", ""): state for state in states}
         early, self._early = self._early, []
         for message in early if self.ctx.is_dc else ():
             self.confirm(message)
@@ -349,6 +348,9 @@ class DcJoin:
             if not peer.takes_orders:
                 carry_over(known, state)
             keep_omitted(known, state)
+            # The scheduler would take these guests for stopped, and have their histories erased without marks.
+            for guest in (id for id in list_omitted_guests(known, state) if id in self._known):
+                self.ctx.erase_history(build_marks(self._known[guest]))
         peer.was_down, peer.joined_mark = False, message.get(MARK, "")
         if message.get(PUTS_OFF) == "1":
             self.ctx.log("info", f"node {peer.name} deferred its join: it is stopping resources whose lease expired")
@@ -396,6 +398,7 @@ class DcJoin:
             if count(JoinPhase.INTEGRATED) and not count(JoinPhase.WELCOMED):
                 self.finalize()
             elif not count(JoinPhase.WELCOMED) and not count(JoinPhase.FINALIZED) and not self._storing:
+                self._known = {}
                 self.ctx.raise_input("FINALIZED")
 
     def peer_lost(self, peer: Peer) -> None:

@@ -13,7 +13,7 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption, Rc
 from hashell.model.operation import Operation, OperationResult
-from hashell.model.operation.possibly_active import ERASABLE, build_marks, list_possibly_active, may_be_active
+from hashell.model.operation.possibly_active import build_marks, list_possibly_active, may_be_active
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_devices
 from hashell.model.text.xml_format import xpath_literal
@@ -201,14 +201,15 @@ class RemoteNodeManager:
         same_life = orphaned is not None and uptime + _SLACK >= self.ctx.now - orphaned
         if not same_life:
             self.ctx.emit(AttrdPurge(name))
+            self._delete(name, "transient_attributes")
         # This tells attribute managers that have never seen the node that it is remote.
         self.ctx.emit(AttrdUpdate(name, (("probe_complete", None),), remote=True))
-        parts: tuple[str, ...] = ("lrm",)
         if state is not None and list_possibly_active(state):
-            marks, parts = build_marks(state), ERASABLE
+            marks = build_marks(state)
             next(marks.iter("lrm_resources")).set(_EXECUTOR_UPTIME, "0")
-            self.ctx.cib("cib_modify", "status", marks, CallOption.CAN_CREATE)
-        self._delete(name, *parts, *(() if same_life else ("transient_attributes",)))
+            self.ctx.erase_history(marks)
+        else:
+            self._delete(name, "lrm")
 
     def look_for_services(self, name: str, found: Callable[[bool], None]) -> None:
         """Check whether a remote node's history shows active resources, and pass the answer to a callback.
@@ -355,8 +356,8 @@ class RemoteNodeManager:
         if known is not None and not known.here and (heir := self._following.pop(known.name.lower(), "")):
             self._own.forget_failures(heir)
 
-    def _delete(self, name: str, *parts: str) -> None:
-        path = " | ".join(f"//node_state[@uname={xpath_literal(name)}]/{part}" for part in parts)
+    def _delete(self, name: str, what: str) -> None:
+        path = f"//node_state[@uname={xpath_literal(name)}]/{what}"
         self.ctx.cib("cib_delete", path, None, CallOption.XPATH | CallOption.MULTIPLE)
 
     def _write_state(self, name: str, origin: str, **values: str) -> None:

@@ -73,8 +73,8 @@ def hide_unanswered_probes(ctx: Context, cib: etree._Element) -> None:
     unanswered = [history for history in histories if len(history) and all(map(_is_unanswered_probe, history))]
     healthy = _find_healthy_primitives(ctx, cib) if unanswered else set()
     for history in unanswered:
-        if history.get("id") in healthy and (parent := history.getparent()) is not None:
-            parent.remove(history)
+        if history.get("id") in healthy:
+            del history[:]
 
 
 def _is_unanswered_probe(entry: etree._Element) -> bool:

@@ -15,7 +15,7 @@ from lxml import etree
 from hashell.model.fencing_lease_policy.chains import find_reachable
 from hashell.model.fencing_lease_policy.unclean_nodes import has_lost_controller, is_joining
 from hashell.model.operation.history import may_be_promoted, was_active
-from hashell.model.operation.possibly_active import list_erased, list_possibly_active, list_unreported
+from hashell.model.operation.possibly_active import list_hidden
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer, integer_of, is_true
 from hashell.stack.crmd.executor.history import CONNECTION, CONTAINER, agent_of
@@ -44,7 +44,7 @@ def find_pending_nodes(cib: etree._Element, *, has_fencing: bool = True) -> list
     for state in cib.iterfind("status/node_state"):
         if not is_joining(state) and (has_fencing or not has_lost_controller(state)):
             continue
-        hidden = [*list_erased(state), *list_unreported(state)] if has_fencing else list_possibly_active(state)
+        hidden = list_hidden(cib, state, is_parsed=has_fencing)
         histories = state.findall("lrm/lrm_resources/lrm_resource")
         hosts = any(agent_of(each) == CONNECTION and was_active(each) for each in histories)
         known = {base_name(each.get("id", "")) for each in histories if not hosts}

@@ -90,7 +90,8 @@ class Results:
             self.te.graph.refused = True
         # `on-fail=ignore` does not apply to a probe's finding, which invalidates the transition's assumptions.
         finding = action.is_probe and effective_rc(rc) in (*_FOUND, OcfCode.FAILED_PROMOTED)
-        if finding or effective_rc(rc) == OcfCode.OK:
+        cannot_run = action.is_probe and rc in (OcfCode.NOT_INSTALLED, OcfCode.INVALID_PARAM)
+        if finding or cannot_run or effective_rc(rc) == OcfCode.OK:
             self.te.unreported.resolve(action, element, self.te.graph)
         ignored = action.attributes.get("CRM_meta_on_fail") == "ignore" and not finding
         if action.task != "monitor" or action.interval_ms:  # a probe that finds something has not failed

@@ -11,12 +11,8 @@ from lxml import etree
 from hashell.model.cib.document import CallOption
 from hashell.model.fencing_lease_policy.unclean_nodes import has_lost_controller, is_joining, is_member
 from hashell.model.operation import possibly_active
-from hashell.model.text.xml_format import xpath_literal
-from hashell.model.values.scalars import integer_of
 from hashell.stack.crmd.context import CibCallback, Context
 from hashell.stack.crmd.transition.graph import Action, Transition
-
-_MIGRATING = "status/node_state[@remote_node]/lrm/*/*/lrm_rsc_op[@operation='migrate_to'][@op-status='-1']/.."
 
 
 class UnreportedOperations:
@@ -27,17 +23,12 @@ class UnreportedOperations:
         self._open: set[tuple[str, str]] = set()  # (node id, resource) of the records that this transition can end
 
     def read(self, cib: etree._Element) -> None:
-        """Find the records in a scheduler input, except those whose migration may still be running."""
-        states = cib.findall("status/node_state")
-        self._open = {(state.get("id", ""), id) for state in states for id in possibly_active.list_unreported(state)}
-        if self._open:
-            # The interlocks hold the probe for a migration from a joined cluster node, but cannot see these.
-            busy = {history.get("id", "") for history in cib.iterfind(_MIGRATING)}
-            for state in states:
-                stays_unfenced = not is_member(state) and not self._ctx.have_quorum
-                if stays_unfenced or is_joining(state) or has_lost_controller(state):
-                    busy.update(possibly_active.list_possibly_active(state))
-            self._open = {(node_id, id) for node_id, id in self._open if id not in busy}
+        """Find the records in a scheduler input that a result of the next transition can end."""
+        self._open = possibly_active.find_unreported(cib, filter(self._is_unheard, cib.iterfind("status/node_state")))
+
+    def _is_unheard(self, state: etree._Element) -> bool:
+        """Return whether a node may be running a migration that no probe would wait for."""
+        return is_joining(state) or has_lost_controller(state) or not (is_member(state) or self._ctx.have_quorum)
 
     def record(self, node_id: str, resource: str, done: CibCallback | None = None) -> None:
         """Write to the CIB that a resource may be active on a node."""
@@ -60,10 +51,5 @@ class UnreportedOperations:
         if any(a.is_probe and not a.confirmed and (a.node_id, a.resource_id) == key for a in graph.actions.values()):
             return  # unlike a stop, the probe is ordered after the fencing of the migration's source
         self._open.remove(key)
-        state, id = f"/cib/status/node_state[@id={xpath_literal(action.node_id)}]", xpath_literal(action.resource_id)
-        paths = [f"{state}/{possibly_active.UNREPORTED}[@id={id}]"]
-        if action.is_probe:
-            # The probe has overwritten the stop that showed these entries of an earlier stay to be obsolete.
-            earlier = f"[@id=@operation_key][@operation!='migrate_from'][@call-id<{integer_of(result, 'call-id')}]"
-            paths.append(f"{state}/lrm/lrm_resources/lrm_resource[@id={id}]/lrm_rsc_op{earlier}")
-        self._ctx.cib("cib_delete", " | ".join(paths), None, CallOption.XPATH | CallOption.MULTIPLE)
+        path = possibly_active.build_resolved_path(action.node_id, action.resource_id, result)
+        self._ctx.cib("cib_delete", path, None, CallOption.XPATH | CallOption.MULTIPLE)

@@ -164,4 +164,7 @@ def _fence_guest(ws: WorkingSet, node: Node) -> None:
     else:
         connection_stop = newest_action(connection, task="stop")
         relate(connection_stop, op, Rel.ORDERED)
+    if launcher is not None and any([launcher] in host.erased_rsc + host.unreported_rsc for host in ws.nodes):
+        # The guest may still run on a host where no stop is planned.
+        new_ordering(ws, (launcher, "monitor"), op, Rel.ORDERED | Rel.UNRUNNABLE_FIRST_BLOCKS)
     order_all_vs_fencing(ws, op)

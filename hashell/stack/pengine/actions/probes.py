@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import product
 from typing import TYPE_CHECKING
 
 from hashell.model.result_codes import OcfCode
@@ -32,6 +33,8 @@ def schedule_probes(ws: WorkingSet) -> None:
 
 def probe_possibly_active(ws: WorkingSet) -> None:
     """Probe each resource wherever it may be active without a history, even if probes are disabled there."""
+    for node in ws.nodes:
+        _order_after_launcher(ws, node)
     nodes = [node for node in ws.nodes if node.online and not node.unclean]
     erased = [probe for node in nodes for instances in node.erased_rsc if (probe := _force_probe(ws, instances, node))]
     for node in nodes:
@@ -41,6 +44,16 @@ def probe_possibly_active(ws: WorkingSet) -> None:
             # A migration can still deliver the resource until its source has been fenced or has answered a probe.
             for first in (*_list_fencings(ws), *(each for each in erased if each.rsc in instances)):
                 new_ordering(ws, first, probe, Rel.ORDERED | Rel.UNRUNNABLE_FIRST_BLOCKS)
+
+
+def _order_after_launcher(ws: WorkingSet, node: Node) -> None:
+    """Make what may be active inside a guest node wait for the probes and the stop of its container or VM."""
+    launcher = node.remote.launcher if node.remote is not None else None
+    if launcher is None:
+        return
+    for instances in (*node.erased_rsc, *node.unreported_rsc):
+        for first, then in product(("monitor", "stop"), ("start", "promote")):
+            new_ordering(ws, (launcher, first), (instances[0].top(), then), Rel.ORDERED)
 
 
 def _list_fencings(ws: WorkingSet) -> list[Action]:

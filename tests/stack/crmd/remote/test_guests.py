@@ -190,3 +190,21 @@ def test_the_dc_does_not_abort_the_recovery_of_a_guest_for_having_deleted_its_hi
     world.run(30)
     assert world.holders("vm") not in ([], [lost])
     assert not [line for host in world.hosts.values() for line in host.log if "Resource operation removal" in line]
+
+
+@pytest.mark.parametrize("discovery", ["always", "never"])
+@pytest.mark.parametrize(("fencing", "seconds"), [("true", 0.5), ("false", 0.5), ("false", 10.0)])
+def test_a_restart_of_the_hosts_controller_starts_nothing(fencing: str, seconds: float, discovery: str) -> None:
+    world, guest = cluster()
+    sticky = '<meta_attributes id="rd"><nvpair id="st" name="resource-stickiness" value="1000"/></meta_attributes>'
+    world.configure("rsc_defaults", f"<rsc_defaults>{sticky}</rsc_defaults>")
+    world.configure("crm_config", OPTIONS.replace("true", fencing))
+    world.configure("constraints", PLACES.replace('"100"', f'"-10" resource-discovery="{discovery}"'))
+    world.run(3)
+    (host,) = world.holders("vm")
+    world.crash(host, machine=False)
+    world.at(seconds, lambda: world.start(host))
+    world.run(40)
+    operations = {operation for each in world.hosts.values() for operation in each.operations}
+    assert not operations & {"d_start_0", "vm_start_0", "vm_stop_0"}
+    assert list(guest.active) == ["d"] and guest.recurring and guest.operations.count("d_start_0") == 1

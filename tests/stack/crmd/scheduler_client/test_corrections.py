@@ -39,4 +39,4 @@ def test_failed_probe(resource: str, elsewhere: str, is_online: bool, probe: str
         f'<node_state id="r1" uname="r1" remote_node="true">{remote}</node_state></status></cib>'
     )
     hide_unanswered_probes(context, cib)
-    assert (cib.find("status/node_state[@id='r1']//lrm_resource") is None) == is_hidden
+    assert (cib.find("status/node_state[@id='r1']//lrm_rsc_op") is None) == is_hidden

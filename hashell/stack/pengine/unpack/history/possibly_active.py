@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING
 from hashell.model.operation.possibly_active import list_erased, list_possibly_active, list_unreported
 from hashell.model.values.ids import base_name
 from hashell.stack.pengine.enums import Variant
-from hashell.stack.pengine.unpack.history.resource_state import fence_for_resource
+from hashell.stack.pengine.unpack.history.operation_results import set_active
+from hashell.stack.pengine.unpack.history.resource_state import add_running, fence_for_resource
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 
 if TYPE_CHECKING:
@@ -31,8 +32,14 @@ def unpack_possibly_active(ws: WorkingSet, node: Node, state: _Element) -> None:
         if not instances or any(node in rsc.active_nodes for rsc in instances):
             continue
         (node.unreported_rsc if id in unreported else node.erased_rsc).append(instances)
-        if not (node.online or node.maintenance or node.is_guest()) and instances[0].managed:
+        if node.online or node.is_guest():
+            continue
+        if not node.maintenance and instances[0].managed:
             fence_for_resource(ws, instances[0], node)
+        elif node.maintenance and node.unpacked and (idle := [rsc for rsc in instances if not rsc.active_nodes]):
+            # A node in maintenance is not fenced for its resources, so they stay there.
+            set_active(idle[0])
+            add_running(ws, idle[0], node, failed=False)
 
 
 def _list_instances(ws: WorkingSet, id: str) -> list[Resource]:

@@ -167,8 +167,8 @@ class Scheduling:
             self.invoke()
 
     def _schedule(self, rc: int, root: etree._Element | None) -> None:
-        if self._query in self.ctx.pending_cib or self.ctx.state is not State.PE:
-            return
+        if self._query in self.ctx.pending_cib or RETRY_TIMER in self.ctx.timers or self.ctx.state is not State.PE:
+            return  # superseded: this copy of the CIB may predate a fencing result
         if rc or root is None:
             self.ctx.log("error", f"the CIB could not be read for scheduling (error {rc})", fault=RECURRING)
             self._postpone(Delay(WaitReason.CIB, _RETRY))

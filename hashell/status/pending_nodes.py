@@ -32,6 +32,9 @@ def find_missing_controller(ws: WorkingSet, node: Node) -> MissingController | N
     state = next((each for each in ws.cib.iterfind("status/node_state") if each.get("id") == node.id), None)
     if state is None or state.get("crmd", "offline").lower() not in ("offline", "0"):
         return None
+    if not ws.fencing_enabled:
+        text = f"{node.name} is pending: its controller has exited, so its resources run unmonitored"
+        return MissingController(text, "there is no deadline, because fencing is disabled", "", is_overdue=True)
     since = integer_of(state, "in_ccm") or 0  # older DCs record only "true"
     if not ws.node_pending_ms:
         deadline = "there is no deadline, because node-pending-timeout is 0"

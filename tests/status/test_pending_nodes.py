@@ -65,3 +65,21 @@ def test_a_pending_node_is_a_notice_until_it_is_overdue(since: object, counts: l
 def test_fencing_is_not_advised_for_a_controller_that_is_joining() -> None:
     text = explain(build_cib(DB, crmd="online"), "db")
     assert "probed on n3" in text and "node fence" not in text
+
+
+@pytest.mark.parametrize(("dc", "is_kept"), [("3.0.0-hashell", True), ("3.0.0", False)])
+@pytest.mark.parametrize("is_erased", [False, True])
+def test_without_fencing_a_member_keeps_its_resources_only_under_a_hashell_dc(dc, is_kept, is_erased):
+    crashed = """<node_state id="2" uname="n2" in_ccm="1" crmd="0" join="down" expected="member"><lrm><lrm_resources>
+        <lrm_resource id="web" class="ocf" provider="pacemaker" type="Dummy"><lrm_rsc_op id="web_last_0" call-id="1"
+          operation="start" rc-code="0" op-status="0" transition-key="1:1:0:x"/></lrm_resource>
+        </lrm_resources></lrm></node_state>"""
+    config = options(stonith_enabled="false", dc_version=dc)
+    root = etree.XML(cib(primitive("web"), nodes=2, states=state(1) + crashed, config=config))
+    if is_erased:
+        history = root.find(".//lrm_resource")
+        history.set("possibly-active", "true")
+        del history[:]
+    board = build_board(root)
+    assert bool(board.resources[0].nodes) == bool(board.nodes[1].missing_controller) == is_kept
+    assert any(problem.node == "n2" for problem in problems_of(board))

@@ -51,7 +51,7 @@ def _to_problem(wait: Wait) -> Problem:
     node = wait.nodes[0]
     if wait.reason == WaitReason.PENDING_NODE and wait.expiry == Expiry.ALERT:
         advice = (
-            "; start its controller or fence it with {} (set node-pending-timeout to fence nodes without a controller"
+            "; restart its cluster services or fence it with {} (with fencing enabled, node-pending-timeout does that"
             " automatically)"
         )
         return Problem(text, f"node fence {node}", advice, "node", node, node)

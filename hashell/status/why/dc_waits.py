@@ -33,6 +33,6 @@ def _to_cause(wait: Wait) -> Cause:
     node = wait.nodes[0] if len(wait.nodes) == 1 else ""
     text, remedy = describe_wait(wait), ""
     if node and wait.reason == WaitReason.PENDING_NODE and is_overdue(wait):
-        text += "; set node-pending-timeout to fence nodes without a controller automatically"
+        text += "; with fencing enabled, set node-pending-timeout to fence nodes without a controller automatically"
         remedy = f"node fence {node}"
     return Cause(kind=f"wait-{wait.reason}", text=text, node=node, remedy=remedy)

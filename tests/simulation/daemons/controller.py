@@ -102,7 +102,7 @@ class ControllerProcess(Process):
             lambda: node.cpu_time(self),
             lambda: f"00000000-0000-0000-{self.number % 10000:04d}-{world.number():012d}",
             epoch=lambda: node.epoch,
-            properties={"dc-version": "3.0.0-sim", "cluster-infrastructure": "corosync"},
+            properties={"dc-version": "3.0.0-hashell", "cluster-infrastructure": "corosync"},
             node_list=[(other.id, other.name) for other in world.nodes.values()],
             boot=node.boot_id,
         )

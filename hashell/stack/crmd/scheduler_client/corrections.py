@@ -12,7 +12,7 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption
 from hashell.model.fencing_lease_policy.early_failover import starting_histories
-from hashell.model.fencing_lease_policy.unclean_nodes import is_member
+from hashell.model.fencing_lease_policy.unclean_nodes import has_lost_controller, is_member
 from hashell.model.operation.history import drop_resolved_failure, has_failed, was_active
 from hashell.model.query import CibQuery
 from hashell.model.result_codes import ExecStatus
@@ -126,6 +126,8 @@ def apply_membership(ctx: Context, cib: etree._Element) -> None:
         peer = ctx.peers.by_id(state.get("id", ""))
         if peer is not None and not peer.member:
             state.attrib.update({"in_ccm": "0", "crmd": "0"})
+        elif has_lost_controller(state) and not ctx.options.stonith_enabled:
+            state.set("in_ccm", "true")  # offline instead of pending, so that nothing is placed on or routed through it
 
 
 def find_unrecorded_members(ctx: Context, cib: etree._Element) -> list[Peer]:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from hashell.model.release import HASHELL_MARKER
 from hashell.model.values.durations import ms_to_s
 from hashell.model.values.scalars import boolean, integer, is_true, scan_integer
 from hashell.stack.pengine.constructors.fencing_actions import fence_node
@@ -23,6 +24,9 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.stack.pengine.working_set import WorkingSet
+
+# The value of `in_ccm` for a node that stayed a member when its controller exited.
+_CONTROLLER_EXITED = "1"
 
 
 def unpack_status(ws: WorkingSet, status: _Element) -> None:
@@ -144,6 +148,10 @@ def _online_without_fencing(ws: WorkingSet, node: Node, state: _Element, member:
         return False
     if crmd > 0:
         return (state.get("join") or "").lower() == "member"
+    has_crashed = state.get("in_ccm") == _CONTROLLER_EXITED and state.get("expected") not in (None, "down")
+    if has_crashed and HASHELL_MARKER in ws.options.get("dc-version", ""):
+        node.pending = True  # hashell's DC leaves its resources where they are, and Pacemaker's does not
+        return True
     if node.expected_up:
         fence_node(ws, node, "peer is unexpectedly down")
     return False

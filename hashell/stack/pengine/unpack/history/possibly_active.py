@@ -1,6 +1,6 @@
 """Finds the resources that may be active on a node although the history that was parsed does not show them there.
 
-They do not count as active, because that would restart a healthy instance elsewhere. Instead, their node is probed, or
+Counting them as active would restart a healthy instance elsewhere. Where possible, their node is probed instead, or
 fenced if it is offline.
 """
 
@@ -32,14 +32,20 @@ def unpack_possibly_active(ws: WorkingSet, node: Node, state: _Element) -> None:
         if not instances or any(node in rsc.active_nodes for rsc in instances):
             continue
         (node.unreported_rsc if id in unreported else node.erased_rsc).append(instances)
-        if node.online or node.is_guest():
-            continue
-        if not node.maintenance and instances[0].managed:
+        idle = next((rsc for rsc in instances if not rsc.active_nodes), None)
+        if _is_out_of_reach(ws, node):
+            if idle is not None:
+                set_active(idle)
+                add_running(ws, idle, node, failed=False)
+        elif not (node.online or node.is_guest()) and instances[0].managed:
             fence_for_resource(ws, instances[0], node)
-        elif node.maintenance and node.unpacked and (idle := [rsc for rsc in instances if not rsc.active_nodes]):
-            # A node in maintenance is not fenced for its resources, so they stay there.
-            set_active(idle[0])
-            add_running(ws, idle[0], node, failed=False)
+
+
+def _is_out_of_reach(ws: WorkingSet, node: Node) -> bool:
+    """Return whether a node can be neither probed nor fenced, so that its resources must count as active."""
+    if node.online:
+        return node.pending and not ws.fencing_enabled
+    return node.maintenance and node.unpacked and not node.is_guest()
 
 
 def _list_instances(ws: WorkingSet, id: str) -> list[Resource]:

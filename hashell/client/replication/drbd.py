@@ -37,7 +37,7 @@ def parse_timeouts(dump: str, resource: str) -> list[WriteTimeout] | None:
         raise failed(f"DRBD's configuration has no resource '{resource}'", reason="cannot-read")
 
     def read(option: str, default: str) -> str:
-        found = re.search(rf"^\s*{option}\s+(.*);", own + common, re.M)
+        found = re.search(rf"^\s*{re.escape(option)}\s+(.*);", own + common, re.M)
         return found[1] if found else default
 
     if read("quorum", "off") not in ("off", "1"):  # DRBD 9 then refuses the writes of an isolated node
@@ -56,7 +56,7 @@ def parse_timeouts(dump: str, resource: str) -> list[WriteTimeout] | None:
 
 
 def _parse_option(arguments: str, short: str, long: str, default: str) -> int:
-    values = re.findall(rf"\s(?:{short}\s+|{long}\s+|{long}=)(\S+)", arguments)
+    values = re.findall(rf"\s(?:{re.escape(short)}\s+|{re.escape(long)}(?:\s+|=))(\S+)", arguments)
     value = values[-1] if values else default
     if not re.fullmatch("0|[1-9][0-9]{0,17}", value):  # the handler knows no units, and reads 060 as octal
         raise failed(f"{long} of crm-fence-peer is '{value}', not a plain number of seconds", reason="cannot-read")

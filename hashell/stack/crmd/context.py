@@ -254,7 +254,8 @@ class Context:
         docs/reference/daemons.md 1.4.
         """
         if sys_from in ("crmd", "dc"):
-            extra = {**(extra or {}), MAKE: OURS, **({MARK: self.mark, BOOT: self.boot} if task in MARKED else {})}
+            identity = {MARK: self.mark, BOOT: self.boot} if self.boot else {MARK: self.mark}
+            extra = {**(extra or {}), MAKE: OURS, **(identity if task in MARKED else {})}
         return Envelope(
             task=task,
             reference=self.reference(task, sys_from),

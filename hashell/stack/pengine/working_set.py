@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
+from hashell.model.release import HASHELL_MARKER
 from hashell.stack.pengine.data_model import Action, Colocation, Location, Node, Ordering, Resource, Ticket
 from hashell.stack.pengine.enums import QuorumPolicy
 
@@ -119,6 +120,10 @@ class WorkingSet:
             if node is not None:
                 return node
         return self.find_node(name)
+
+    def has_hashell_dc(self) -> bool:
+        """Return whether the input's DC runs hashell. Other inputs must give Pacemaker's result."""
+        return HASHELL_MARKER in self.options.get("dc-version", "")
 
     def now_s(self) -> int:
         """Return the effective time in epoch seconds."""

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.release import HASHELL_MARKER
 from hashell.model.values.durations import ms_to_s
 from hashell.model.values.scalars import boolean, integer, is_true, scan_integer
 from hashell.stack.pengine.constructors.fencing_actions import fence_node
@@ -149,7 +148,7 @@ def _online_without_fencing(ws: WorkingSet, node: Node, state: _Element, member:
     if crmd > 0:
         return (state.get("join") or "").lower() == "member"
     has_crashed = state.get("in_ccm") == _CONTROLLER_EXITED and state.get("expected") not in (None, "down")
-    if has_crashed and HASHELL_MARKER in ws.options.get("dc-version", ""):
+    if has_crashed and ws.has_hashell_dc():
         node.pending = True  # hashell's DC leaves its resources where they are, and Pacemaker's does not
         return True
     if node.expected_up:

@@ -25,8 +25,9 @@ if TYPE_CHECKING:
 def unpack_possibly_active(ws: WorkingSet, node: Node, state: _Element) -> None:
     """Note which resources must be probed on a node, and request its fencing if it is offline."""
     unreported = list_unreported(state)
-    # Without fencing, the history of a disconnected remote node is not parsed at all.
-    ids = [*list_erased(state), *unreported] if node.unpacked else list_possibly_active(state)
+    # Without fencing, the history of a disconnected remote node is not parsed. Pacemaker then ignores it.
+    is_overlooked = not node.unpacked and ws.has_hashell_dc()
+    ids = list_possibly_active(state) if is_overlooked else [*list_erased(state), *unreported]
     for id in dict.fromkeys(ids):
         instances = _list_instances(ws, id)
         if not instances or any(node in rsc.active_nodes for rsc in instances):

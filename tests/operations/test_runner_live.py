@@ -205,7 +205,8 @@ def test_front_ends_agree_on_fencing(site: Site, monkeypatch: pytest.MonkeyPatch
             cluster.run_action("fence", "node2", confirm="node2", expect=cluster.plan_action("fence", "node1").id)
         assert any("refused" in each.text for each in cluster.plan_action("confirm", "node2").diagnostics)
         assert connection.run(connection.cluster().fencing_history()) == []
-        for run in (run_in_api, run_in_shell, run_in_server, run_in_monitor):
+        # The server comes first, because its timeline drops a fencing that repeats another within two seconds.
+        for run in (run_in_server, run_in_api, run_in_shell, run_in_monitor):
             for action in FENCING:
                 known = connection.run(connection.cluster().fencing_history())
                 assert run(site, action, cluster.plan_action(action.verb, action.subject)).errors == []

@@ -23,6 +23,7 @@ class MissingController:
     deadline: str
     remedy: str
     is_overdue: bool
+    repair: str = ""  #: replaces the advice to restart the cluster services, where that is unsafe
 
 
 def find_missing_controller(ws: WorkingSet, node: Node) -> MissingController | None:
@@ -34,7 +35,9 @@ def find_missing_controller(ws: WorkingSet, node: Node) -> MissingController | N
         return None
     if not ws.fencing_enabled:
         text = f"{node.name} is pending: its controller has exited, so its resources run unmonitored"
-        return MissingController(text, "there is no deadline, because fencing is disabled", "", is_overdue=True)
+        repair = f"repair or power off {node.name}; restarting only its cluster services can start resources twice"
+        deadline = "there is no deadline, because fencing is disabled"
+        return MissingController(text, deadline, "", is_overdue=True, repair=repair)
     since = integer_of(state, "in_ccm") or 0  # older DCs record only "true"
     if not ws.node_pending_ms:
         deadline = "there is no deadline, because node-pending-timeout is 0"

@@ -35,7 +35,7 @@ def report_missing_controllers(board: Board, *, overdue: bool) -> Iterator[Probl
         if missing is None or missing.is_overdue != overdue or node.puts_down or name in reported:
             continue
         what = f"{missing.text}, which can block starts and promotions ({missing.deadline})"
-        advice = f"; if this lasts, restart the cluster services on {name}"
+        advice = "; if this lasts, " + (missing.repair or f"restart the cluster services on {name}")
         advice += " or fence it with {}" if missing.remedy else " ({} shows details)"
         yield Problem(what, missing.remedy or f"why {name}", advice, "node", name, name, state=PENDING)
 
@@ -51,7 +51,7 @@ def _to_problem(wait: Wait) -> Problem:
     node = wait.nodes[0]
     if wait.reason == WaitReason.PENDING_NODE and wait.expiry == Expiry.ALERT:
         advice = (
-            "; restart its cluster services or fence it with {} (with fencing enabled, node-pending-timeout does that"
+            "; repair its controller or fence it with {} (with fencing enabled, node-pending-timeout does that"
             " automatically)"
         )
         return Problem(text, f"node fence {node}", advice, "node", node, node)

@@ -121,7 +121,7 @@ def _explain_pending(case: SchedulerDecisions, node: Node) -> Cause:
     missing = find_missing_controller(case.ws, node)
     if stops or missing is None:
         return Cause(kind="joining", node=node.name, text=describe_pending_node(node.name, stops))
-    first = f"restart the cluster services on {node.name}, unless they are still starting"
+    first = missing.repair or f"restart the cluster services on {node.name}, unless they are still starting"
     if missing.remedy:
         first += "; fence it only if it stays pending"
     text = f"{missing.text} ({missing.deadline})"

@@ -21,9 +21,9 @@ from hashell.stack.wire.corosync import cfg, cmap, cpg, quorum, votequorum
 from hashell.stack.wire.corosync.binary_codec import Message, Name, Text
 from hashell.stack.wire.ipc.client import IpcClient, IpcError
 from tests.adversary.texts import EVERY
+from tests.patience import until
 from tests.stack.embedded import variations
 from tests.stack.embedded.test_bad_input import CONFIG, Calm, Site
-from tests.stack.embedded.test_daemon_kills import until
 
 RINGS: dict[str, ModuleType] = {"cmap": cmap, "cpg": cpg, "quorum": quorum, "votequorum": votequorum, "cfg": cfg}
 #: What does as it says: ends a node, or the ring; or changes the votes.
@@ -117,7 +117,7 @@ class Runner:
 
     async def _begin(self) -> None:
         await self.site.start()
-        await until("both nodes online", self.site.online)
+        await until(self.site.online, "both nodes online", interval=0.2)
         assert self.site.crm("configure", "load", "update", "-", text=CONFIG).returncode == 0
 
     def end(self) -> None:
@@ -143,9 +143,9 @@ class Runner:
             board = await self.site.board()
             return bool(board and [n.state for n in board.nodes if n.name == "node2"] != ["online"])
 
-        await until("the loss of a node noticed", noticed)
+        await until(noticed, "the loss of a node noticed", interval=0.2)
         await self.site.nodes.start_node("node2")
-        await until("the lost node back", self.site.steady)
+        await until(self.site.steady, "the lost node back", interval=0.2)
 
 
 @cache

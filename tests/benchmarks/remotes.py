@@ -17,7 +17,6 @@ import os
 import sys
 import tempfile
 import time
-from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -25,6 +24,7 @@ from tests.benchmarks import memory
 from tests.benchmarks.remotemembers import Embedded, Members, Pacemakers
 from tests.benchmarks.web import processor_seconds
 from tests.lab.harness import peerlab
+from tests.patience import WaitTimeout, until
 
 #: Seconds between two monitors of a connection, and by how many one has to be late to count.
 _INTERVAL, _LATE = 10.0, 1.0
@@ -114,13 +114,6 @@ def configuration(names: list[str], address: str, port: int) -> str:
     return "\n".join(lines) + "\n"
 
 
-async def _until(what: str, reached: Callable[[], bool], limit: float = _LIMIT) -> None:
-    async with asyncio.timeout(limit):
-        while not reached():
-            await asyncio.sleep(0.1)
-    print(f"  {what}", flush=True)
-
-
 async def measure(whose: str, members: Members, remotes: int) -> Figures:
     """Measure all figures for one number of remote nodes."""
     figures = Figures(whose, remotes)
@@ -149,7 +142,8 @@ async def _start(members: Members, fleet: Fleet, process: asyncio.subprocess.Pro
     await members.load(configuration(fleet.names, members.address, members.port))
     began = time.monotonic()
     print(f"  configured in {began - loading:.1f} s", flush=True)
-    await _until("all run", lambda: len(fleet.monitored()) == len(fleet.names))
+    await until(lambda: len(fleet.monitored()) == len(fleet.names), "all run", interval=0.1, timeout=_LIMIT)
+    print("  all run", flush=True)
     await members.settled()
     figures.start = fleet.actions()[-1][0] - began
     figures.work = processor_seconds(everything) - used
@@ -171,7 +165,8 @@ async def _lose_one(members: Members, fleet: Fleet, process: asyncio.subprocess.
     since = time.monotonic()
     assert process.stdin is not None
     process.stdin.write(f"lose {lost}\n".encode())
-    await _until("the lost one is back", lambda: lost in fleet.monitored(since))
+    await until(lambda: lost in fleet.monitored(since), "the lost one is back", interval=0.1, timeout=_LIMIT)
+    print("  the lost one is back", flush=True)
     await members.settled()
     figures.recovery = fleet.actions(since)[-1][0] - since
     figures.fenced = next(when for when, _, what in fleet.actions(since) if what == "reboot") - since
@@ -201,7 +196,7 @@ def main(counts: list[int] | None = None, *, ours: bool = True, theirs: bool = T
         for kind in list(kinds):
             try:
                 found.append(kind(remotes))
-            except (TimeoutError, peerlab.LabError):
+            except (TimeoutError, WaitTimeout, peerlab.LabError):
                 print(f"{kind.__name__.removeprefix('_measure_')}: timed out with {remotes} remote nodes", flush=True)
                 kinds.remove(kind)
             else:

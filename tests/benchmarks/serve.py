@@ -17,7 +17,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 
-from tests.server.harness import CONFIGURATION, Server, served_cluster, wait_until
+from tests.patience import wait_until
+from tests.server.harness import CONFIGURATION, Server, served_cluster
 
 RESOURCES, SUBSCRIBERS, CONNECTIONS, SECONDS = 300, 100, 16, 3.0
 PLANS = 8
@@ -109,7 +110,7 @@ def main(runs: int) -> int:
         try:
             server = site.serve()
             paths = [*(f"/resources/r{n}/active" for n in reversed(range(RESOURCES))), *_PATHS]
-            wait_until(lambda: all(server.get(path).status == 200 for path in paths), 900)
+            wait_until(lambda: all(server.get(path).status == 200 for path in paths), interval=0.1, timeout=900)
             rates = asyncio.run(_compare(server, site.admin_token, listener.getsockname()[1], runs))
             codes = _check_during_plans(server, site.admin_token)
         finally:

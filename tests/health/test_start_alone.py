@@ -3,21 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-import time
-from collections.abc import Callable
 
 from hashell.model.events import EventId
 from hashell.stack.embedded.cluster import EmbeddedCluster
 from tests.hashellcommand import Hashell
 from tests.health.test_unblock import cluster as cluster
-from tests.patience import DEADLINE
-
-
-def wait_until(condition: Callable[[], object]) -> None:
-    deadline = time.monotonic() + DEADLINE
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.3)
+from tests.patience import wait_until
 
 
 def count_events(cluster: EmbeddedCluster, node: str, event: EventId) -> int:
@@ -29,12 +20,12 @@ def test_only_the_last_survivor_starts_alone(hashell: Hashell, cluster: Embedded
     hashell("-w", "configure", "property", "start-alone-delay=1s")
     hashell("-w", "configure", "primitive", "web", "Dummy")
     assert "start-alone=never" in hashell("-y", "cluster", "stop", "node2").err
-    wait_until((cluster.node_settings("node1").ring_dir / "survivor_1").exists)
+    wait_until((cluster.node_settings("node1").ring_dir / "survivor_1").exists, interval=0.3)
     assert "would start alone" in hashell("status").out
     asyncio.run(cluster.kill_node("node1"))
 
     asyncio.run(cluster.start_node("node2"))
-    wait_until(lambda: "newer data" in hashell("status").out)
+    wait_until(lambda: "newer data" in hashell("status").out, interval=0.3)
     check = hashell("cluster", "unblock", "--check")
     assert check.code == 1 and "newer data" in check.out
     assert "newer data" in hashell("why", "web").err
@@ -42,8 +33,8 @@ def test_only_the_last_survivor_starts_alone(hashell: Hashell, cluster: Embedded
 
     fencings = count_events(cluster, "node1", EventId.FENCING_SUCCEEDED)
     asyncio.run(cluster.start_node("node1"))
-    wait_until(lambda: count_events(cluster, "node1", EventId.STARTED_ALONE))
+    wait_until(lambda: count_events(cluster, "node1", EventId.STARTED_ALONE), interval=0.3)
     assert count_events(cluster, "node1", EventId.FENCING_SUCCEEDED) == fencings + 1
-    wait_until(lambda: "node1" in hashell("resource", "locate", "web").out)
+    wait_until(lambda: "node1" in hashell("resource", "locate", "web").out, interval=0.3)
     assert "start-alone" in hashell("why", "node2").out
     assert "start-alone" in hashell("history", "events").out

@@ -19,7 +19,8 @@ from hashell.operations.actions import Action
 from hashell.status.dashboard.board_builder import build_board
 from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
 from hashell.tui.cluster_changes.preview import planned_action, preview_change
-from tests.server.harness import Site, served_cluster, wait_until
+from tests.patience import wait_until
+from tests.server.harness import Site, served_cluster
 
 CONFIGURATION = """
 rsc_defaults resource-stickiness=100
@@ -215,4 +216,8 @@ def test_front_ends_agree_on_fencing(site: Site, monkeypatch: pytest.MonkeyPatch
                     ("node2", "success", action.verb == "confirm")
                 ]
                 assert cluster.status().nodes[1].state == "offline"
-    wait_until(lambda: site.serve().get("/v1/console/timeline", site.reader_token).text.count("(token oncall)") >= 2)
+    wait_until(
+        lambda: site.serve().get("/v1/console/timeline", site.reader_token).text.count("(token oncall)") >= 2,
+        interval=0.1,
+        timeout=90,
+    )

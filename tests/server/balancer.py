@@ -12,7 +12,8 @@ import time
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
-from tests.server.harness import Client, wait_until
+from tests.patience import wait_until
+from tests.server.harness import Client
 
 CHECK = "/resources/db/promoted"
 _CONFIGURATION = """global
@@ -56,7 +57,7 @@ class Balancer:
             node = reply.headers["Node"]
             return node if reply.status == 200 and node != but and self.list_claimants()[-1:] == [node] else None
 
-        return wait_until(find)
+        return wait_until(find, interval=0.1, timeout=90)
 
     def list_claimants(self) -> list[str]:
         """Return the nodes in the order of their claims. Two that claim the role at once alternate in the list."""

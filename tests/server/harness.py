@@ -10,7 +10,7 @@ import os
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -18,6 +18,7 @@ from urllib.parse import urlsplit
 
 from hashell.server.access_tokens import TokenStore, default_token_file
 from hashell.stack.embedded import EmbeddedCluster
+from tests.patience import wait_until
 
 HASHELL = (sys.executable, "-m", "hashell.cli")
 CONFIGURATION = """
@@ -26,15 +27,6 @@ primitive db ocf:pacemaker:Stateful op monitor interval=10s role=Promoted op mon
 clone db-clone db meta promotable=true
 """
 _TIMEOUT = 90.0
-
-
-def wait_until(probe: Callable[[], Any], seconds: float = _TIMEOUT) -> Any:
-    """Return the first true result of `probe`."""
-    deadline = time.monotonic() + seconds
-    while not (result := probe()):
-        assert time.monotonic() < deadline, "timed out"
-        time.sleep(0.1)
-    return result
 
 
 @dataclass
@@ -122,7 +114,7 @@ class Site:
                 )
             server = self.servers[key] = Server(process.stdout.readline().strip().rpartition(" ")[2], process, log)
             assert server.url, log.read_text()
-            wait_until(lambda: server.get("/v1/status", self.admin_token).status == 200)
+            wait_until(lambda: server.get("/v1/status", self.admin_token).status == 200, interval=0.1, timeout=90)
         return self.servers[key]
 
     def shell(self, *words: str) -> str:

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from hashell.stack.supervisor.process_cleanup import marked_processes
+from tests.patience import wait_until
 from tests.server.balancer import CHECK, run_balancer
-from tests.server.harness import wait_until
 
 pytestmark = pytest.mark.skipif(not shutil.which("haproxy"), reason="needs haproxy (apt-get install haproxy)")
 
@@ -41,7 +41,11 @@ def test_at_most_one_node_claims_promotion_during_a_switchover_or_freeze(site, t
         target = next(node for node in servers if node not in primaries)
         text = f"location primary db-clone role=Promoted inf: {target}"
         body = {"text": text, "allow": ["demote", "move", "restart"]}
-        wait_until(lambda: servers[target].request("POST", "/v1/apply", body, site.admin_token).status == 200)
+        wait_until(
+            lambda: servers[target].request("POST", "/v1/apply", body, site.admin_token).status == 200,
+            interval=0.1,
+            timeout=90,
+        )
         primaries.append(balancer.wait_for_primary(but=primaries[-1]))
 
     with run_balancer(tmp_path, {node: server.url for node, server in servers.items()}) as balancer:
@@ -49,7 +53,7 @@ def test_at_most_one_node_claims_promotion_during_a_switchover_or_freeze(site, t
         # As in a partition that is not noticed yet, all local daemons respond, but no peer does.
         others = [pid for n in servers.keys() - primaries for pid in marked_processes(site.cluster.plan.marker(n))]
         with frozen(list(filter(is_cib_manager, others))):
-            wait_until(lambda: balancer.reasons[primaries[0]] == "stale", 10)
+            wait_until(lambda: balancer.reasons[primaries[0]] == "stale", interval=0.1, timeout=10)
         switch_over()
 
         with frozen([servers[primaries[-1]].process.pid]):

@@ -12,7 +12,8 @@ from hashell.deploy.tokens import edit_live_cib
 from hashell.model.cib.revoked_tokens import identify_token
 from hashell.server.access_tokens import hash_secret
 from hashell.server.routes import ROUTES
-from tests.server.harness import CONFIGURATION, served_cluster, wait_until
+from tests.patience import wait_until
+from tests.server.harness import CONFIGURATION, served_cluster
 
 SECRET, HIDDEN = "s3cr3t-value", "payroll"
 SETUP = f"""{CONFIGURATION}
@@ -57,7 +58,7 @@ def read_until_event(stream, subject):
 
 
 def wait_for_check(server, path, status):
-    wait_until(lambda: server.get(path).status == status)
+    wait_until(lambda: server.get(path).status == status, interval=0.1, timeout=90)
 
 
 def test_checks_need_no_login_and_have_no_body(server):
@@ -123,7 +124,9 @@ def test_a_form_keeps_secrets_detects_a_conflict_and_names_its_author(site, serv
     stored = site.shell("configure", "show", "xml", "vault")
     assert stored.count(SECRET) == 2 and "******" not in stored and "the safe" in stored
     assert save({"description": "overwritten"}).status == 409
-    wait_until(lambda: "by token admin" in server.get("/v1/console/timeline", site.reader_token).text)
+    wait_until(
+        lambda: "by token admin" in server.get("/v1/console/timeline", site.reader_token).text, interval=0.1, timeout=90
+    )
     assert SECRET not in server.get("/v1/console/timeline", site.reader_token).text
 
 
@@ -147,7 +150,7 @@ def test_a_token_that_the_cib_lists_as_revoked_is_refused(site, server):
     secret, source = site.tokens.create("missed"), LiveSource(site.cluster.node_settings("node1"))
     assert server.get("/v1/status", secret).status == 200
     edit_live_cib(source, lambda listed: listed | {identify_token(hash_secret(secret))})
-    wait_until(lambda: server.get("/v1/status", secret).status == 401)
+    wait_until(lambda: server.get("/v1/status", secret).status == 401, interval=0.1, timeout=90)
     edit_live_cib(source, lambda _: set())
     assert "revoked" not in site.shell("configure", "show") and server.get("/v1/status", secret).status == 401
 
@@ -202,7 +205,7 @@ def test_disabling_acls_refuses_user_tokens_and_leaves_readers_read_only(site, s
     token = site.tokens.create("bound", "viewing", write=True)
     site.shell("-F", "configure", "property", "enable-acl=false")
     assert act(server, token, "stop", "vault").json["error"] == "acls-disabled"
-    wait_until(lambda: {server.get(path, token).status for path in READS} == {403})
+    wait_until(lambda: {server.get(path, token).status for path in READS} == {403}, interval=0.1, timeout=90)
     for path in (*READS, "/v1/health"):
         reply = server.get(path, site.reader_token)
         assert reply.status == 200 and SECRET not in reply.text, path

@@ -5,8 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 import subprocess
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from unittest.mock import patch
 
@@ -18,7 +17,7 @@ from hashell.client.host import Host
 from hashell.client.live_cluster import LiveCluster
 from hashell.ra.secrets import SecretMissing, encode_secret, resolve
 from hashell.shell.interactive import PrivateHistory, history_file
-from tests.patience import DEADLINE
+from tests.patience import wait_until
 from tests.shell.test_live_tools import run
 
 NODES = ("node1", "node2", "node3", "remotes/remote1")
@@ -67,16 +66,9 @@ def break_node(monkeypatch: pytest.MonkeyPatch, node: str, operation: str = "") 
     monkeypatch.setattr(Host, "run", run_on)
 
 
-def wait_until(condition: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + DEADLINE
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.2)
-
-
 def wait_for_all_nodes() -> None:
     """Wait until a restarted node has joined, so that the next test does not commit during the join."""
-    wait_until(lambda: "Online: [ node1 node2 node3 ]" in run("status").out)
+    wait_until(lambda: "Online: [ node1 node2 node3 ]" in run("status").out, interval=0.2)
     succeed("cluster wait_for_startup 120")
 
 
@@ -253,7 +245,9 @@ def test_a_skipped_node_is_banned_until_it_returns(monkeypatch: pytest.MonkeyPat
     succeed("-y cluster stop node3")
     succeed("cluster wait_for_startup 120")  # node3 may have been the DC
     break_node(monkeypatch, "node3")
-    wait_until(lambda: run("resource", "secret", "late", "set", "fake", "new", "--skip-unreachable").code == 0)
+    wait_until(
+        lambda: run("resource", "secret", "late", "set", "fake", "new", "--skip-unreachable").code == 0, interval=0.2
+    )
     ban = "secret-pending-late.fake-on-node3"
     fail(f"configure delete {ban}")
     succeed(f"-F configure delete {ban}")
@@ -262,7 +256,7 @@ def test_a_skipped_node_is_banned_until_it_returns(monkeypatch: pytest.MonkeyPat
     assert "node3: out of date" in fail("resource secret late check fake")
     assert succeed("resource secret late show fake") == "new\n"
     succeed("cluster start node3")
-    wait_until(lambda: ban not in succeed("configure show"))
+    wait_until(lambda: ban not in succeed("configure show"), interval=0.2)
     assert stored("late") == {"new"}
     wait_for_all_nodes()
 
@@ -272,7 +266,7 @@ def test_a_starting_node_fetches_a_missing_secret_without_a_ban() -> None:
     succeed("-y cluster stop node2")
     shutil.rmtree(directory("node2") / "lost")
     succeed("cluster start node2")
-    wait_until(lambda: read("node2", "lost") == "value")
+    wait_until(lambda: read("node2", "lost") == "value", interval=0.2)
     wait_for_all_nodes()
 
 

@@ -10,25 +10,18 @@ import shutil
 import stat
 import subprocess
 import threading
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from hashell.stack import log_file
 from hashell.stack.log_file import LineFormatter, LogFile
+from tests.patience import wait_until
 
 REPO = Path(__file__).resolve().parents[2]
 ROOT = os.geteuid() == 0
 STRANGER = 65534  #: a user and a group that own nothing else here
-
-
-def until(condition: Callable[[], object]) -> None:
-    end = time.monotonic() + 60
-    while not condition():
-        assert time.monotonic() < end
-        time.sleep(0.01)
 
 
 class Log:
@@ -66,7 +59,7 @@ def test_deleted_file_is_recreated_with_the_directorys_owner(log: Log) -> None:
     assert found.st_uid == log.path.parent.stat().st_uid and found.st_gid == log.path.parent.stat().st_gid
     log.path.unlink()
     log.handler.reopen()
-    until(log.path.exists)
+    wait_until(log.path.exists, timeout=60)
 
 
 @pytest.mark.parametrize("trap", ["link", "second name", "fifo", "folder", "file of another"])

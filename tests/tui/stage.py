@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import time
 import unicodedata
 from collections.abc import AsyncIterator, Callable
 from typing import Any
@@ -28,7 +27,7 @@ from hashell.tui.app import Monitor
 from hashell.tui.cluster_changes.executor import ProgressCallback
 from hashell.tui.data_sources.clusters import MonitorTarget
 from hashell.tui.type_ahead import TypeAhead
-from tests.patience import DEADLINE
+from tests import patience
 from tests.status.clusters import cluster
 
 #: When the looks are taken, epoch seconds.
@@ -150,17 +149,19 @@ async def until(pilot: Pilot[Any], condition: Callable[[], bool]) -> None:
 
     It is asked only when the monitor is at rest: what was set going together with it has happened then, too.
     """
-    pause, end = 0.005, time.monotonic() + DEADLINE
-    while time.monotonic() < end:
+
+    async def holds_when_drawn() -> bool:
         await drawn(pilot)
         if pilot.app._exception is not None:
             raise pilot.app._exception
-        if condition():
-            return
-        await asyncio.sleep(pause)
-        pause = min(1.2 * pause, 0.05)
-    screen = "\n".join(strip.text.rstrip() for strip in pilot.app.screen._compositor.render_strips())
-    raise AssertionError(f"the monitor did not reach the expected state; it shows:\n{screen}")
+        return condition()
+
+    try:
+        await patience.until(holds_when_drawn)
+    except patience.WaitTimeout as error:
+        screen = "\n".join(strip.text.rstrip() for strip in pilot.app.screen._compositor.render_strips())
+        error.add_note(f"The monitor shows:\n{screen}")
+        raise
 
 
 def text_of(app: Monitor, selector: str) -> str:

@@ -5,27 +5,15 @@ from __future__ import annotations
 import re
 import shutil
 import socket
-import time
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from contextlib import ExitStack
 from datetime import UTC, datetime
 from pathlib import Path
 
-from tests.patience import DEADLINE
 from tests.vm.lab import ADMIN_NET, Lab
 
 PORT = 7000
 _FOLLOW_LOGS = "journalctl -f -b -n all -o short-iso-precise >&2 & exec tail -F -n +1 /var/log/hashell/hashell.log"
-
-
-def wait_until(
-    condition: Callable[[], object], description: str, interval: float = 0.5, timeout: float = DEADLINE
-) -> None:
-    """Poll until `condition` holds; fail the test if it does not within `timeout` seconds."""
-    deadline = time.monotonic() + timeout
-    while not condition():
-        assert time.monotonic() < deadline, f"timed out after {timeout:.0f} s waiting for {description}"
-        time.sleep(interval)
 
 
 class Guests:

@@ -8,8 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
-from tests.patience import DEADLINE
-from tests.vm.guests import PORT, Guests, wait_until
+from tests.patience import DEADLINE, wait_until
+from tests.vm.guests import PORT, Guests
 from tests.vm.lab import ADMIN_NET, CLUSTER_NET, REPO, Lab
 from tests.vm.workloads import MOUNTPOINT, Workload
 from tests.writecheck import fileserver
@@ -99,7 +99,7 @@ class Pair(Guests):
 
     def wait_for(self, command: str, node: str) -> None:
         """Wait until a shell command succeeds on a node."""
-        wait_until(lambda: self.succeeds(command, node), f"`{command}` on {node}", 3, RECOVERY_TIMEOUT)
+        wait_until(lambda: self.succeeds(command, node), f"`{command}` on {node}", interval=3, timeout=RECOVERY_TIMEOUT)
 
     def wait_until_idle(self) -> None:
         """Wait until the cluster has no actions left to run."""

@@ -8,9 +8,8 @@ from contextlib import closing
 
 import pytest
 
-from tests.patience import DEADLINE
+from tests.patience import DEADLINE, wait_until
 from tests.vm.cluster import GUESTS, Cluster
-from tests.vm.guests import wait_until
 from tests.vm.methods import DISKLESS_SBD, OWN_WATCHDOG, WATCHDOG_TIMEOUT
 from tests.vm.test_fencing import WRITES_PER_OWNER, fail_over, wait_for_writer
 from tests.writecheck.client import Client
@@ -38,6 +37,7 @@ def drop_out(cluster: Cluster) -> None:
     wait_until(
         lambda: all(new > old for new, old in zip(count_in_logs(cluster, "quorum gained"), before, strict=True)),
         "all nodes to lose and regain quorum",
+        interval=0.5,
     )
     cluster.run(WAIT_UNTIL_IDLE)
 
@@ -48,7 +48,11 @@ def check_short_dropout(cluster: Cluster, client: Client) -> None:
     writer, began = wait_for_writer(client), time.monotonic()
     drop_out(cluster)
     ended = time.monotonic()
-    wait_until(lambda: sum(a.acknowledged and a.sent > ended for a in client.history) >= WRITES_PER_OWNER, "writes")
+    wait_until(
+        lambda: sum(a.acknowledged and a.sent > ended for a in client.history) >= WRITES_PER_OWNER,
+        "writes",
+        interval=0.5,
+    )
     assert all(a.acknowledged == (a.node == writer) for a in client.history if a.sent > began)
     assert not any(map(cluster.has_been_reset, GUESTS))
 

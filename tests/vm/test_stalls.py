@@ -12,8 +12,8 @@ import pytest
 from hashell.model.events import Event, EventId, decode_line
 from hashell.model.wait_reasons import HoldEnd
 from tests.lab.harness.stalls import BUDGET_MARGIN, TOLERANCE
+from tests.patience import wait_until
 from tests.vm.cluster import GUESTS, Cluster
-from tests.vm.guests import wait_until
 from tests.vm.methods import OWN_WATCHDOG, POWER_SWITCH
 from tests.vm.test_dropouts import TOKEN_MS, WAIT_UNTIL_IDLE
 from tests.vm.test_fencing import WRITES_PER_OWNER, wait_for_writer
@@ -37,7 +37,9 @@ class StallTrial:
         self._cluster = cluster
         self._client = client
         self._offsets = {node: len(self._read_log(node)) for node in GUESTS}
-        wait_until(lambda: {a.node for a in client.history} == set(GUESTS), "all nodes to answer the client")
+        wait_until(
+            lambda: {a.node for a in client.history} == set(GUESTS), "all nodes to answer the client", interval=0.5
+        )
         cluster.run(f"hashell resource start data; {WAIT_UNTIL_IDLE}")
         self._writer = wait_for_writer(client)
 
@@ -47,11 +49,15 @@ class StallTrial:
         began, earlier = time.monotonic(), len(self._list_hold_ends())
         with self._stall(fault):
             time.sleep(BELOW_LIMIT)
-        wait_until(lambda: self._list_hold_ends()[earlier:], "the end of the hold")
+        wait_until(lambda: self._list_hold_ends()[earlier:], "the end of the hold", interval=0.5)
         assert self._list_hold_ends()[earlier:] == [HoldEnd.RETURNED]
         self._cluster.run(WAIT_UNTIL_IDLE)
         idle, client = time.monotonic(), self._client
-        wait_until(lambda: sum(a.acknowledged and a.sent > idle for a in client.history) >= WRITES_PER_OWNER, "writes")
+        wait_until(
+            lambda: sum(a.acknowledged and a.sent > idle for a in client.history) >= WRITES_PER_OWNER,
+            "writes",
+            interval=0.5,
+        )
         assert all(a.acknowledged == (a.node == self._writer) for a in client.history if a.sent > began)
         assert not any(map(self._cluster.has_been_reset, GUESTS))
 
@@ -61,7 +67,7 @@ class StallTrial:
         injected = time.monotonic()
         with self._stall(fault):
             time.sleep(ABOVE_LIMIT)
-        wait_until(lambda: self._find_events(EventId.FENCING_REQUESTED), "a fencing request")
+        wait_until(lambda: self._find_events(EventId.FENCING_REQUESTED), "a fencing request", interval=0.5)
         assert self._list_hold_ends()[-1] == HoldEnd.EXPIRED
         return self._wait_for_failover(injected)
 
@@ -96,7 +102,7 @@ class StallTrial:
                 assert self._find_events(EventId.FENCING_FAILED), "the fencing of a running node did not fail"
                 self._cluster.inject("cut", victim)
         wait_for_writer(self._client, excluded=victim)
-        wait_until(lambda: self._cluster.has_been_reset(victim), f"{victim} to be reset")
+        wait_until(lambda: self._cluster.has_been_reset(victim), f"{victim} to be reset", interval=0.5)
         return Failover(victim, injected, self._cluster.find_fencing_time(victim, since=injected))
 
     def _list_hold_ends(self) -> list[str]:

@@ -10,7 +10,8 @@ from contextlib import closing, contextmanager
 from dataclasses import replace
 from itertools import pairwise
 
-from tests.vm.guests import PORT, wait_until
+from tests.patience import wait_until
+from tests.vm.guests import PORT
 from tests.vm.pair import CLIENT, NODES, POWER_SWITCH, RECOVERY_TIMEOUT, REPLICATION_NET, Pair, find_peer
 from tests.vm.workloads import DRBD, GFS2, NFS, VIRTUAL_IP
 from tests.writecheck.client import Client
@@ -153,7 +154,7 @@ class Trial:
         """Kill dlm_controld, which leaves a lockspace that only fencing can release."""
         node = self._choose_victim()
         self.pair.run("kill -KILL $(cat /run/dlm_controld/dlm_controld.pid)", node)
-        wait_until(lambda: self.pair.has_been_reset(node), f"{node} to be fenced")
+        wait_until(lambda: self.pair.has_been_reset(node), f"{node} to be fenced", interval=0.5)
         self.pair.inject("kill", node)
         self._fenced.append(node)
         self._wait_for_writes(find_peer(node))
@@ -172,7 +173,7 @@ class Trial:
         self.pair.inject(fault, node)
         injected = time.monotonic()
         self._fenced.append(node)
-        wait_until(lambda: len(self.pair.list_fenced()) >= len(self._fenced), f"{node} to be fenced")
+        wait_until(lambda: len(self.pair.list_fenced()) >= len(self._fenced), f"{node} to be fenced", interval=0.5)
         self._wait_for_writes(find_peer(node))
         self.pair.wait_until_idle()
         self._failovers.append(Failover(node, injected, self.pair.find_fencing_time(node, since=injected)))
@@ -187,7 +188,7 @@ class Trial:
             recent = [a.node for a in self.client.history if a.acknowledged and a.sent > since]
             return all(recent.count(node) >= _WRITES_PER_STEP for node in writers)
 
-        wait_until(have_written, f"writes through {' and '.join(writers)}", timeout=RECOVERY_TIMEOUT)
+        wait_until(have_written, f"writes through {' and '.join(writers)}", interval=0.5, timeout=RECOVERY_TIMEOUT)
 
     def _check(self) -> None:
         pair, history, owners = self.pair, self.client.history, self.pair.list_owners()

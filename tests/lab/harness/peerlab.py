@@ -7,13 +7,13 @@ import shutil
 import socket
 import subprocess
 import sys
-import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 from typing import TypeVar
 
+from tests.patience import WaitTimeout, wait_until
 from tests.prerequisites import describe_missing
 
 HARNESS = Path(__file__).resolve().parent
@@ -81,14 +81,10 @@ def boot(number: int, image: str = "") -> None:
 
 def wait_for(what: str, probe: Callable[[], T | None], seconds: float = 120.0, step: float = 0.2) -> T:
     """Return the first true value of `probe()`, or raise LabError with `what` at the deadline."""
-    deadline = time.monotonic() + seconds
-    while True:
-        value = probe()
-        if value:
-            return value
-        if time.monotonic() > deadline:
-            raise LabError(f"not reached in {seconds:.0f} s: {what}")
-        time.sleep(step)
+    try:
+        return wait_until(probe, what, interval=step, timeout=seconds)
+    except WaitTimeout as error:
+        raise LabError(str(error)) from None
 
 
 def _compile(layer: Path, folder: Path) -> None:

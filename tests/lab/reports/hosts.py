@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from tests.lab.harness.peerlab import HOME, NET, LabError, peerlab
+from tests.lab.harness.peerlab import HOME, NET, peerlab, wait_for
 
 _LAYER = """
 set -e
@@ -95,15 +95,6 @@ def build_layer(image: Path, packages: list[str]) -> str:
     return f"{layer}:{image.resolve()}"
 
 
-def wait_for(condition: Callable[[], object], what: str, seconds: float = 300) -> None:
-    """Poll until the condition holds. Raises LabError on timeout."""
-    deadline = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > deadline:
-            raise LabError(f"timed out waiting for {what}")
-        time.sleep(2)
-
-
 class Cluster:
     """The nodes db1, db2 and so on, on consecutive lab hosts. db1 always survives."""
 
@@ -177,7 +168,7 @@ class Cluster:
 
     def await_status(self, text: str) -> None:
         """Wait until db1's crm_mon prints the text."""
-        wait_for(lambda: text in self.run("db1", "crm_mon -1r"), text)
+        wait_for(text, lambda: text in self.run("db1", "crm_mon -1r"), 300, step=2)
 
     def settle(self) -> None:
         """Wait until the scheduler has nothing left to do."""
@@ -186,7 +177,7 @@ class Cluster:
     def fence(self, node: str, before: Callable[[], object] = lambda: None) -> None:
         """Act as the power switch for db1's next request, then let the node rejoin."""
         request = self.path("db1", f"/run/switch.{node}")
-        wait_for(request.exists, f"the request to fence {node}")
+        wait_for(f"the request to fence {node}", request.exists, 300, step=2)
         before()
         time.sleep(3)
         if node in self.powered:

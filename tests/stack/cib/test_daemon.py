@@ -7,7 +7,7 @@ import random
 import signal
 import sys
 import threading
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from dataclasses import replace
 from pathlib import Path
 from typing import cast
@@ -31,7 +31,7 @@ from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.pacemaker.ipc_server import PacemakerServer
 from tests.model.randomcib import BASE, mutate
-from tests.patience import DEADLINE
+from tests.patience import DEADLINE, until
 from tests.stack.wire.fakering import FakeRing
 
 DUMMY = '<primitive id="{}" class="ocf" provider="pacemaker" type="Dummy"/>'
@@ -78,12 +78,6 @@ async def connected(stack: Stack, name: str = "test", **options) -> CibClient:
     client = CibClient(stack.settings, name, **options)
     await client.connect(DEADLINE)
     return client
-
-
-async def until(condition: Callable[[], bool]) -> None:
-    async with asyncio.timeout(DEADLINE):
-        while not condition():
-            await asyncio.sleep(0.005)
 
 
 async def test_change_is_acknowledged_notified_and_written_to_disk(stack):

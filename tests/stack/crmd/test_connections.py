@@ -26,19 +26,13 @@ from hashell.stack.wire.cib.client import CibClient
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request
 from hashell.stack.wire.stonithd.messages import BACK_SINCE, CAME_SINCE
-from tests.patience import DEADLINE
+from tests.patience import DEADLINE, until
 
 
 @pytest.fixture
 def settings(tmp_path: Path) -> NodeSettings:
     prefix = f"hap{os.getpid()}-{tmp_path.name}-"
     return NodeSettings(name="n1", state_dir=tmp_path, run_dir=tmp_path, ipc_prefix=prefix, user="")
-
-
-async def until(condition: Callable[[], bool]) -> None:
-    async with asyncio.timeout(DEADLINE):
-        while not condition():
-            await asyncio.sleep(0.01)
 
 
 async def serve(

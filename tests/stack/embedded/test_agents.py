@@ -15,7 +15,7 @@ from hashell.client.sources import LiveSource
 from hashell.stack.embedded import EmbeddedCluster
 from hashell.stack.embedded.plan import own_agents
 from hashell.status.dashboard.board_builder import read_board
-from tests.stack.embedded.test_daemon_kills import until
+from tests.patience import until
 
 #: Answers unless the node is cut off.
 PING = '#!/bin/sh\n[ ! -e "{base}/cut-$HASHELL_NODE_NAME" ]\n'
@@ -89,10 +89,10 @@ async def test_a_resource_leaves_a_node_without_network(tmp_path: Path, monkeypa
         assert 'required parameter "colour"' in refused.stderr
         loaded = await asyncio.to_thread(_crm, base, "configure", "load", "update", "-", text=CONFIG.format(page=page))
         assert loaded.returncode == 0, loaded.stderr
-        await until("the resource is on node1", lambda: runs_on("node1"))
-        await until("the page shows it", written)
+        await until(lambda: runs_on("node1"), "the resource is on node1", interval=0.2)
+        await until(written, "the page shows it", interval=0.2)
         (tmp_path / "cut-node1").touch()
-        await until("it has gone to node2", lambda: runs_on("node2"))
+        await until(lambda: runs_on("node2"), "it has gone to node2", interval=0.2)
     finally:
         for name in nodes.names:
             await nodes.kill_node(name)

@@ -28,8 +28,8 @@ from hashell.stack.supervisor.state_machine import DAEMONS
 from hashell.stack.wire.ipc.client import IpcClient
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.board_builder import read_board
+from tests.patience import until
 from tests.stack.embedded import hostile, variations
-from tests.stack.embedded.test_daemon_kills import until
 
 SEED = 20261123
 CONFIG = """property stonith-enabled=false
@@ -183,9 +183,9 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
 
     async def begin() -> None:
         await site.start()
-        await until("both nodes online", site.online)
+        await until(site.online, "both nodes online", interval=0.2)
         assert site.crm("configure", "load", "update", "-", text=CONFIG).returncode == 0
-        await until("both resources started", site.steady)
+        await until(site.steady, "both resources started", interval=0.2)
 
     try:
         asyncio.run(begin())
@@ -201,7 +201,7 @@ class Calm:
         self.site = site
 
     async def __aenter__(self) -> None:
-        await until("a settled cluster", self.site.steady)
+        await until(self.site.steady, "a settled cluster", interval=0.2)
         site = self.site
         self.before = site.daemons(), site.memberships()
         assert len(self.before[0]) == 2 * len(DAEMONS)
@@ -219,7 +219,7 @@ class Calm:
                 async def known(cluster: Cluster = cluster, node: str = node) -> bool:
                     return (await cluster.attributes("asked")).get(node) == node
 
-                await until(f"an attribute of {node}", known)
+                await until(known, f"an attribute of {node}", interval=0.2)
         assert await site.steady()
         board = await site.board()
         assert board is not None and not board.failures, board
@@ -242,7 +242,7 @@ async def test_garbage_for_a_local_service_is_logged_and_disturbs_nothing(site: 
         async def told() -> bool:
             return site.complaints().get(daemon, 0) > before.get(daemon, 0)
 
-        await until(f"a complaint of {daemon}", told)
+        await until(told, f"a complaint of {daemon}", interval=0.2)
 
 
 @pytest.mark.timeout(300)
@@ -369,7 +369,7 @@ async def test_misbehaving_agents_fail_without_disturbing_the_daemons(site: Site
     (site.agents / "notscript").write_bytes(bytes(range(256)))
     (site.agents / "notscript").chmod(0o755)
     names = [*AGENTS, "locked", "garbled", "notscript", "absent"]
-    await until("a settled cluster", site.steady)
+    await until(site.steady, "a settled cluster", interval=0.2)
     before = site.daemons(), site.memberships()
     limits = {"hangs": 3}
     config = "".join(
@@ -383,7 +383,7 @@ async def test_misbehaving_agents_fail_without_disturbing_the_daemons(site: Site
         board = await site.board()
         return board is not None and {f"bad-{n}" for n in names} <= {f.resource for f in board.failures}
 
-    await until("every bad agent has failed", all_failed)
+    await until(all_failed, "every bad agent has failed", interval=0.2)
     async with site.cluster("node1") as cluster:
         assert await cluster.wait_idle(60)
     shown = site.crm("status")
@@ -396,7 +396,7 @@ async def test_misbehaving_agents_fail_without_disturbing_the_daemons(site: Site
     removed = site.crm("configure", "delete", "--force", *(f"bad-{n}" for n in names))
     assert removed.returncode == 0, removed.stderr
     site.crm("resource", "cleanup")
-    await until("a cluster without failures", lambda: _clean(site))
+    await until(lambda: _clean(site), "a cluster without failures", interval=0.2)
     assert (site.daemons(), site.memberships()) == before
     assert site.tracebacks() == []
 

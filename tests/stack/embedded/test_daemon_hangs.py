@@ -14,7 +14,8 @@ import pytest
 
 from hashell.stack.supervisor.state_machine import DAEMONS, MEMBERSHIP
 from hashell.status.dashboard.problem_detection import problems_of
-from tests.stack.embedded.test_daemon_kills import Stage, Watch, stage, until
+from tests.patience import until
+from tests.stack.embedded.test_daemon_kills import Stage, Watch, stage
 
 __all__ = ["stage"]
 
@@ -37,7 +38,7 @@ async def freeze(pids: Callable[[str], list[int]], *daemons: str) -> None:
     async def replaced() -> bool:
         return all((now := pids(daemon)) and now != before for daemon, before in frozen.items())
 
-    await until(f"{', '.join(daemons)} replaced", replaced)
+    await until(replaced, f"{', '.join(daemons)} replaced", interval=0.2)
 
 
 @pytest.mark.timeout(600)
@@ -54,16 +55,16 @@ async def test_a_service_that_dies_under_a_frozen_executor_is_served_again(stage
         board = await stage.board()
         return board is not None and any("lrmd is not responding on" in problem.what for problem in problems_of(board))
 
-    await until("a problem on the board", told)
-    await until("the page served again", lambda: asyncio.to_thread(watch.fetch))
+    await until(told, "a problem on the board", interval=0.2)
+    await until(lambda: asyncio.to_thread(watch.fetch), "the page served again", interval=0.2)
     await watch.stop()
-    await until("a settled cluster", stage.settled)
+    await until(stage.settled, "a settled cluster", interval=0.2)
     assert executor not in stage.pids(node, "lrmd")
 
     async def over() -> bool:
         return not await told()
 
-    await until("no such problem any more", over)
+    await until(over, "no such problem any more", interval=0.2)
 
 
 @pytest.mark.timeout(600)
@@ -73,7 +74,7 @@ async def test_every_daemon_that_hangs_is_replaced(stage: Stage) -> None:
     (idle,) = (name for name in stage.nodes.names if name != active)
     daemons = [spec.name for spec in DAEMONS if spec.name != MEMBERSHIP]
     await freeze(lambda daemon: stage.pids(idle, daemon), *daemons)
-    await until("a settled cluster", stage.settled)
+    await until(stage.settled, "a settled cluster", interval=0.2)
     assert await stage.active() == active
 
 

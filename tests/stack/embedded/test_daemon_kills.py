@@ -8,9 +8,8 @@ import os
 import signal
 import socket
 import sys
-import time
 import urllib.request
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
 
 import pytest
@@ -27,7 +26,7 @@ from hashell.stack.supervisor.process_cleanup import marked_processes
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.board_builder import read_board, read_with_daemon_state
 from hashell.status.dashboard.problem_detection import problems_of
-from tests.patience import DEADLINE
+from tests.patience import until
 
 ADDRESS = "127.0.0.121"
 #: A restart of a daemon must not interrupt a running service at all; these few polls allow for a busy machine.
@@ -68,13 +67,6 @@ class Watch:
         self._task.cancel()
         with contextlib.suppress(asyncio.CancelledError):
             await self._task
-
-
-async def until(what: str, probe: Callable[[], Awaitable[object]]) -> None:
-    deadline = time.monotonic() + DEADLINE
-    while not await probe():
-        assert time.monotonic() < deadline, f"not reached: {what}"
-        await asyncio.sleep(0.2)
 
 
 class Stage:
@@ -156,7 +148,7 @@ def stage(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stage]:
 
     async def begin() -> None:
         await stage.nodes.start()
-        await until("both nodes online", lambda: _online(stage))
+        await until(lambda: _online(stage), "both nodes online", interval=0.2)
         script = folder / "web.crm"
         script.write_text(CONFIG.format(address=ADDRESS, port=stage.port))
         process = await asyncio.create_subprocess_exec(
@@ -170,7 +162,7 @@ def stage(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stage]:
             env=dict(os.environ, HASHELL_EMBEDDED_DIR=str(folder / "cluster")),
         )
         assert await process.wait() == 0
-        await until("the web site started", stage.settled)
+        await until(stage.settled, "the web site started", interval=0.2)
 
     with pytest.MonkeyPatch.context() as environment:
         # What an interrupted run has left behind may still own the address on this machine.
@@ -203,8 +195,8 @@ async def test_killed_daemon_is_restarted_without_interrupting_the_service(stage
         async def replaced(node: str = node, daemon: str = daemon, old: int = pid) -> bool:
             return [p for p in stage.pids(node, daemon) if p != old] != []
 
-        await until(f"{daemon} restarted", replaced)
-        await until(f"a settled cluster after the loss of {daemon}", stage.settled)
+        await until(replaced, f"{daemon} restarted", interval=0.2)
+        await until(stage.settled, f"a settled cluster after the loss of {daemon}", interval=0.2)
         assert stage.servers() <= 1, f"served twice after the loss of {daemon}"
     await watch.stop()
     assert watch.worst <= POLLS_LOST, "the service was interrupted by the restart of a daemon"
@@ -217,7 +209,11 @@ async def test_a_daemon_that_keeps_exiting_is_shown_on_the_peer_without_a_cib_wr
     async def kill(daemon: str) -> None:
         (pid,) = stage.pids(node, daemon)
         os.kill(pid, signal.SIGKILL)
-        await until(f"{daemon} restarted", lambda: asyncio.to_thread(lambda: set(stage.pids(node, daemon)) - {pid}))
+        await until(
+            lambda: asyncio.to_thread(lambda: set(stage.pids(node, daemon)) - {pid}),
+            f"{daemon} restarted",
+            interval=0.2,
+        )
 
     async def is_published(where: str) -> bool:
         faults = await read_faults(LiveSource(stage.nodes.node_settings(where)))
@@ -231,10 +227,10 @@ async def test_a_daemon_that_keeps_exiting_is_shown_on_the_peer_without_a_cib_wr
 
     for _ in range(3):
         await kill("schedulerd")
-    await until("the problem on the peer", is_shown)
+    await until(is_shown, "the problem on the peer", interval=0.2)
     await kill("attrd")
-    await until("the fault published again", lambda: is_published(node))
-    await until("a settled cluster", stage.settled)
+    await until(lambda: is_published(node), "the fault published again", interval=0.2)
+    await until(stage.settled, "a settled cluster", interval=0.2)
 
 
 @pytest.mark.timeout(600)
@@ -253,12 +249,12 @@ async def test_cluster_recovers_after_the_membership_daemon_is_killed(stage: Sta
         assert stage.servers() <= 1
         return await replaced() and await stage.settled()
 
-    await until("a settled cluster after the loss of the ring daemon", back)
+    await until(back, "a settled cluster after the loss of the ring daemon", interval=0.2)
 
     async def served() -> bool:
         return await asyncio.to_thread(watch.fetch)
 
-    await until("the page served again", served)
+    await until(served, "the page served again", interval=0.2)
     await watch.stop()
     assert stage.servers() == 1
 

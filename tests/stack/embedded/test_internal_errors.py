@@ -9,7 +9,6 @@ import asyncio
 import contextlib
 import re
 import sys
-import time
 from collections.abc import Awaitable, Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -30,6 +29,7 @@ from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.peers.cpg_connection import ClusterLink
 from hashell.stack.wire.stonithd.client import FencerClient
 from hashell.status.dashboard.board_builder import read_board
+from tests.patience import until
 
 #: By daemon: a class, and a method of it that some usual input reaches.
 SPOILT = {
@@ -84,13 +84,6 @@ sys.exit(hashelld.main())
 #: A quorum device whose server is not there.
 DEVICE = "quorum {\ndevice {\nmodel: net\nnet {\nhost: 127.0.0.1\nport: 1\nalgorithm: ffsplit\ntls: off\n}\n}\n"
 FAILURES = (HashellError, IpcError, LrmdError, CibError, TimeoutError, OSError)
-
-
-async def until(what: str, probe: Callable[[], Awaitable[object]], seconds: float = 120.0) -> None:
-    end = time.monotonic() + seconds
-    while not await probe():
-        assert time.monotonic() < end, f"not reached: {what}"
-        await asyncio.sleep(0.2)
 
 
 class Site:
@@ -196,7 +189,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
 @pytest.mark.timeout(400)
 @pytest.mark.parametrize("daemon", SPOILT)
 async def test_internal_error_terminates_the_daemon_and_it_is_restarted(site: Site, daemon: str) -> None:
-    await until("both nodes online", site.online)
+    await until(site.online, "both nodes online", interval=0.2, timeout=120)
     before = site.daemons(daemon)
     assert all(before), before
     failed = site.log().count("internal error, exiting")
@@ -210,21 +203,21 @@ async def test_internal_error_terminates_the_daemon_and_it_is_restarted(site: Si
         await site.touch(f"{daemon}-{count}")
         return not trigger.exists()
 
-    await until("the fault", broken)
+    await until(broken, "the fault", interval=0.2, timeout=120)
 
     async def anew() -> bool:
         after = site.daemons(daemon)
         return all(after) and after != before
 
-    await until("the next process of the daemon", anew)
-    await until("both nodes online again", site.online)
+    await until(anew, "the next process of the daemon", interval=0.2, timeout=120)
+    await until(site.online, "both nodes online again", interval=0.2, timeout=120)
     assert site.log().count("internal error, exiting") == failed + 1
     assert re.search(rf"\b{daemon} exited with code 70\b", site.log())
 
 
 @pytest.mark.timeout(400)
 async def test_message_that_crashes_all_nodes_is_refused_when_repeated(site: Site) -> None:
-    await until("both nodes online", site.online)
+    await until(site.online, "both nodes online", interval=0.2, timeout=120)
     link = ClusterLink(site.settings["node1"], "cib", on_message=lambda *_: None, on_peers=lambda *_: None)
     await link.connect()
     seen = [site.daemons("cib")]
@@ -235,11 +228,13 @@ async def test_message_that_crashes_all_nodes_is_refused_when_repeated(site: Sit
             now = site.daemons("cib")
             return all(now) and not set(now) & set(seen[-1])
 
-        await until("new CIB managers", both_anew)
-        await until("both nodes online again", site.online)
+        await until(both_anew, "new CIB managers", interval=0.2, timeout=120)
+        await until(site.online, "both nodes online again", interval=0.2, timeout=120)
         seen.append(site.daemons("cib"))
     link.send(etree.Element(POISON, t="cib", cib_callid="2"))
     await site.set_property("wholesome")
-    await until("the refusal", lambda: asyncio.sleep(0, site.log().count("refused a CPG message from node") == 2))
+    await until(
+        lambda: site.log().count("refused a CPG message from node") == 2, "the refusal", interval=0.2, timeout=120
+    )
     assert site.daemons("cib") == seen[-1] and await site.online()
     await link.close()

@@ -10,7 +10,6 @@ import signal
 import socket
 import subprocess
 import sys
-import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -22,7 +21,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.stack.embedded import EmbeddedCluster
 from hashell.stack.supervisor.startup_checks import running_pid
 from hashell.stack.wire.ipc import frame as qbframe
-from tests.patience import DEADLINE
+from tests.patience import DEADLINE, wait_until
 
 
 class OneNode:
@@ -59,7 +58,7 @@ class OneNode:
         pid = self.pid()
         if pid:
             os.kill(pid, signal.SIGTERM)
-        wait("the node to end", lambda: not self.pid())
+        wait_until(lambda: not self.pid(), "the node to end")
 
     def log(self) -> str:
         return (self.settings.log_dir / "hashell.log").read_text()
@@ -80,13 +79,6 @@ class OneNode:
         with contextlib.suppress(HashellError):
             return asyncio.run(ask())
         return ""
-
-
-def wait(what: str, condition) -> None:  # type: ignore[no-untyped-def]
-    end = time.monotonic() + DEADLINE
-    while not condition():
-        assert time.monotonic() < end, f"waited in vain for {what}"
-        time.sleep(0.05)
 
 
 @pytest.fixture
@@ -169,9 +161,9 @@ def test_start_handles_a_stale_pid_file_a_second_start_and_a_killed_supervisor(n
     for count, code in (("0", 64), ("17", 64), ("two", 64), ("2", 108), ("1", 0)):
         assert node.hashell("cluster", "start", "--embedded", count).returncode == code, count
     os.kill(node.pid(), signal.SIGKILL)
-    wait("the end of the killed node", lambda: not node.pid())
+    wait_until(lambda: not node.pid(), "the end of the killed node")
     assert node.hashelld().returncode == 0
-    wait("a configuration after the restart", lambda: node.configuration() != "")
+    wait_until(lambda: node.configuration() != "", "a configuration after the restart")
     stopped = node.hashell("cluster", "stop")
     assert stopped.returncode == 0 and not node.pid()
 
@@ -179,7 +171,7 @@ def test_start_handles_a_stale_pid_file_a_second_start_and_a_killed_supervisor(n
 @pytest.mark.timeout(300)
 def test_a_damaged_cib_is_set_aside_and_the_newest_backup_used(node: OneNode) -> None:
     assert node.hashelld().returncode == 0
-    wait("a configuration", lambda: node.configuration() != "")
+    wait_until(lambda: node.configuration() != "", "a configuration")
     node.configuration("11")
     assert node.configuration("12") == "12"
     node.stop()
@@ -193,7 +185,7 @@ def test_a_damaged_cib_is_set_aside_and_the_newest_backup_used(node: OneNode) ->
         started = node.hashelld()
         assert started.returncode == 0 and reason in started.stderr and "cib.auto.000000" in started.stderr
         assert "was read from the backup" in started.stderr
-        wait("the configuration of the backup", lambda: node.configuration() != "")
+        wait_until(lambda: node.configuration() != "", "the configuration of the backup")
         assert node.configuration() == wanted
         assert (folder / "cib.auto.000000").read_bytes() == data
         assert "is not usable" in node.log()
@@ -203,6 +195,6 @@ def test_a_damaged_cib_is_set_aside_and_the_newest_backup_used(node: OneNode) ->
     (folder / "cib.xml").write_bytes((saved / "cib.xml").read_bytes().replace(b"<nvpair ", b"<nvbear "))
     (folder / "cib.xml.sig").unlink()
     assert "is not valid" in node.hashelld().stderr
-    wait("the CIB manager's refusal", lambda: node.hashell("status").returncode == 78)
+    wait_until(lambda: node.hashell("status").returncode == 78, "the CIB manager's refusal")
     assert "not valid" in node.hashell("status").stderr
     node.stop()

@@ -11,7 +11,6 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import Callable
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from unittest.mock import patch
@@ -22,6 +21,7 @@ from hashell.stack.fencing_lease.interface_watcher import DuplicateAddresses, In
 from hashell.stack.fencing_lease.lease_guard import LeaseGuard
 from hashell.stack.fencing_lease.network_interfaces import has_filter, list_interfaces
 from hashell.stack.fencing_lease.packet_filter import HOME, Filter, pin_directory
+from tests.patience import until
 from tests.stack.fencing_lease.frames import FLOATING, FLOATING6, FRAMES, STATE, ipv4, marked, state_frame
 
 FAR = 10**12
@@ -125,12 +125,6 @@ def balance(found: Filter) -> None:
     print(json.dumps(found.knows(FLOATING)))
 
 
-async def _until(condition: Callable[[], object]) -> None:
-    async with asyncio.timeout(20):
-        while not condition():
-            await asyncio.sleep(0.005)
-
-
 async def _make_again(found: Filter) -> None:
     """Delete an interface and create one with the same index."""
     new = "link add card0 index 77 type veth peer name card1"
@@ -143,16 +137,16 @@ async def _make_again(found: Filter) -> None:
 async def _keep(found: Filter) -> None:
     """Remove the filter's pins, an interface and a qdisc while the interface watcher runs."""
     keeper = InterfaceWatcher(found, NOTES)
-    await _until(lambda: not keeper.failure)
+    await until(lambda: not keeper.failure, timeout=20)
     subprocess.run(["umount", HOME], check=True)
     send_all("without names")
     keeper.check()
-    await _until(found.is_pinned)
-    await _until(lambda: not keeper.failure)
+    await until(found.is_pinned, timeout=20)
+    await until(lambda: not keeper.failure, timeout=20)
     await asyncio.wait_for(_make_again(found), 20)
     for words in ("qdisc replace dev wire0 clsact", "qdisc del dev wire0 clsact"):  # an administrator's own
         subprocess.run(["tc", *words.split()], check=True)
-    await _until(lambda: _is_on(found, socket.if_nametoindex("wire0")))
+    await until(lambda: _is_on(found, socket.if_nametoindex("wire0")), timeout=20)
     send_all("on its cards")
     await keeper.close()
 
@@ -187,7 +181,7 @@ def _list_unresolved() -> list[str]:
 
 async def _resume(found: Filter, notes: Path) -> None:
     keeper = InterfaceWatcher(found, notes)
-    await _until(lambda: not keeper.failure)
+    await until(lambda: not keeper.failure, timeout=20)
     before = now()
     found.next_epoch()
     keeper.resume(["v4", "v6"], before)
@@ -200,8 +194,8 @@ async def _resume(found: Filter, notes: Path) -> None:
     assert _list_unresolved() == ["10.9.9.77"]
     keeper.resume(["v4"], now())
     print(json.dumps(found.stale()))
-    await _until(lambda: not _list_unresolved())
-    await _until(lambda: keeper._announcer._repeating)
+    await until(lambda: not _list_unresolved(), timeout=20)
+    await until(lambda: keeper._announcer._repeating, timeout=20)
     await keeper.close()
 
 
@@ -222,10 +216,10 @@ async def _police(found: Filter) -> None:
     interface = socket.if_nametoindex("wire0")
     keeper = InterfaceWatcher(found, NOTES)
     # A worker thread that is still running would add the clsact qdisc again.
-    await _until(lambda: not keeper.failure and keeper._work is not None and keeper._work.done())
+    await until(lambda: not keeper.failure and keeper._work is not None and keeper._work.done(), timeout=20)
     _replace_qdisc("del dev wire0 clsact", "add dev wire0 ingress")  # the keeper's loop does not run in between
     assert not found.covers(interface)
-    await _until(lambda: keeper.failure)
+    await until(lambda: keeper.failure, timeout=20)
     print(keeper.failure)
     await keeper.close()
 
@@ -238,12 +232,12 @@ async def _police(found: Filter) -> None:
         )  # as release 1.0.0 did
     assert not has_filter(interface)
     keeper = InterfaceWatcher(found, NOTES)
-    await _until(lambda: "wire0" in keeper.failure)
+    await until(lambda: "wire0" in keeper.failure, timeout=20)
     assert not subprocess.check_output(["tc", "filter", "show", "dev", "wire0", "ingress"])
     await asyncio.wait_for(_make_again(found), 20)
 
     _replace_qdisc("del dev wire0 ingress")
-    await _until(lambda: not keeper.failure)
+    await until(lambda: not keeper.failure, timeout=20)
     send_all("recovered")
     await keeper.close()
 

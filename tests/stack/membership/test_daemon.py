@@ -36,13 +36,7 @@ from hashell.stack.wire.corosync.ipc_clients import (
 )
 from hashell.stack.wire.ipc import send_queue
 from hashell.stack.wire.ipc.frame import Credentials
-from tests.patience import DEADLINE
-
-
-async def until(condition: Callable[[], bool]) -> None:
-    async with asyncio.timeout(DEADLINE):
-        while not condition():
-            await asyncio.sleep(0.005)
+from tests.patience import DEADLINE, until
 
 
 def free_port() -> int:

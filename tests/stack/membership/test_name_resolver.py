@@ -10,7 +10,8 @@ from typing import Any
 
 import pytest
 
-from tests.stack.membership.test_daemon import Lab, until
+from tests.patience import until
+from tests.stack.membership.test_daemon import Lab
 
 
 class NameServer:

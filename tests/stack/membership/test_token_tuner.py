@@ -13,7 +13,8 @@ from hashell.stack.membership import token_tuner
 from hashell.stack.membership.auto_token_timeout.common_token import CommonToken
 from hashell.stack.membership.auto_token_timeout.estimator import TokenEstimator
 from hashell.stack.membership.token_tuner import ALARMS
-from tests.stack.membership.test_daemon import Lab, until
+from tests.patience import until
+from tests.stack.membership.test_daemon import Lab
 
 WISH = "  hashell_token: auto\n"
 

@@ -9,7 +9,6 @@ import signal
 import subprocess
 import sys
 import textwrap
-import time
 import uuid
 from pathlib import Path
 
@@ -24,7 +23,7 @@ from hashell.stack.supervisor.startup_checks import running_pid
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.pacemaker.envelope import Envelope, payload
-from tests.patience import DEADLINE
+from tests.patience import DEADLINE, wait_until
 
 REPO = Path(__file__).resolve().parents[3]
 CONF = """totem {
@@ -39,14 +38,6 @@ nodelist {
     }
 }
 """
-
-
-def until(condition, what: str = "") -> object:
-    end = time.monotonic() + DEADLINE
-    while not (value := condition()):
-        assert time.monotonic() < end, f"not reached: {what}"
-        time.sleep(0.02)
-    return value
 
 
 class Node:
@@ -130,17 +121,17 @@ def test_attribute_snapshot_outlives_its_daemon_but_not_the_node(node):
     snapshot.parent.mkdir(parents=True)
     snapshot.touch()
     node.start("--foreground", membership="ring", attrd="idle")
-    (first,) = until(node.idle)
+    (first,) = wait_until(node.idle)
     assert not snapshot.exists()
     snapshot.touch()
     os.kill(first, signal.SIGKILL)
-    until(lambda: node.idle() not in ([], [first]))
+    wait_until(lambda: node.idle() not in ([], [first]))
     assert snapshot.exists()
 
 
 def test_daemons_start_and_stop_in_order(node):
     process = node.start("--foreground", membership="ring", cib="idle", crmd="idle")
-    until(lambda: node.log().count("idle starts") == 2)
+    wait_until(lambda: node.log().count("idle starts") == 2)
     assert running_pid(node.settings) == process.pid
     names = {Path("/proc", str(pid), "comm").read_text().strip() for pid in node.idle()}
     assert names == {"hashelld-cib", "hashelld-crmd"}
@@ -153,18 +144,18 @@ def test_daemons_start_and_stop_in_order(node):
 
 def test_killed_daemon_is_restarted(node):
     node.start("--foreground", membership="ring", attrd="idle")
-    first = until(node.idle)
+    first = wait_until(node.idle)
     os.kill(first[0], signal.SIGKILL)
-    second = until(lambda: [pid for pid in node.idle() if pid not in first])
+    second = wait_until(lambda: [pid for pid in node.idle() if pid not in first])
     assert second and "attrd was terminated by signal 9" in node.log()
 
 
 def test_daemons_do_not_survive_a_killed_supervisor(node):
     process = node.start("--foreground", membership="ring", cib="idle", lrmd="idle")
-    until(lambda: len(node.idle()) == 2)
+    wait_until(lambda: len(node.idle()) == 2)
     process.kill()
-    until(lambda: not node.idle())
-    until(lambda: running_pid(node.settings) == 0)
+    wait_until(lambda: not node.idle())
+    wait_until(lambda: running_pid(node.settings) == 0)
 
 
 def test_daemon_with_a_fatal_error_stops_the_node_with_its_message(node):
@@ -191,7 +182,7 @@ def test_background_start_returns_when_the_ring_answers(node):
         == f"hashelld: error: this node is already running (process {pid}) (stop it first: hashell cluster stop)\n"
     )
     os.kill(pid, signal.SIGTERM)
-    until(lambda: running_pid(node.settings) == 0)
+    wait_until(lambda: running_pid(node.settings) == 0)
 
 
 def test_background_start_reports_a_failure(node):
@@ -263,7 +254,7 @@ def test_missing_configuration_or_unusable_directory_gives_a_one_line_error(node
 def test_socket_name_held_by_another_stack_is_reported(node, capsys, monkeypatch):
     monkeypatch.setattr(hashelld, "choose_daemons", lambda **options: ())
     node.start("--foreground", membership="ring")
-    until(lambda: node.settings.ipc_name("cmap").encode() in Path("/proc/net/unix").read_bytes())
+    wait_until(lambda: node.settings.ipc_name("cmap").encode() in Path("/proc/net/unix").read_bytes())
     data = json.loads(node.settings_file.read_text())
     data["run_dir"] = str(node.settings.run_dir / "other")
     node.settings_file.write_text(json.dumps(data))

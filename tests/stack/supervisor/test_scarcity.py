@@ -19,7 +19,8 @@ from hashell.settings import NodeSettings
 from hashell.stack.supervisor.node_lock import AlreadyRunning, NodeLock, pid_file
 from hashell.stack.supervisor.process_cleanup import kill_marked
 from hashell.stack.supervisor.startup_checks import running_pid
-from tests.stack.supervisor.test_node import DEADLINE, Node, until
+from tests.patience import wait_until
+from tests.stack.supervisor.test_node import DEADLINE, Node
 
 #: What fails once, and with which error, when there is a file of its name.
 SCARCE = {
@@ -81,14 +82,14 @@ def service(node: Node) -> int:
 @pytest.mark.parametrize("place", SCARCE)
 def test_failed_system_call_is_retried(node: PoorNode, place: str) -> None:
     process = node.start("--foreground", membership="ring", pacemakerd=SERVICE, cib="idle")
-    first = [*until(node.idle), until(lambda: service(node))]
-    until(lambda: running_pid(node.settings))
+    first = [*wait_until(node.idle), wait_until(lambda: service(node))]
+    wait_until(lambda: running_pid(node.settings))
     trigger = node.settings_file.parent / place
     trigger.touch()
     for pid in first:
         os.kill(pid, signal.SIGKILL)
-    until(lambda: node.idle() and node.idle() != first[:1], "the daemon again")
-    until(lambda: service(node) not in (0, first[1]), "the service again")
+    wait_until(lambda: node.idle() and node.idle() != first[:1], "the daemon again")
+    wait_until(lambda: service(node) not in (0, first[1]), "the service again")
     assert not trigger.exists() and process.poll() is None
     process.send_signal(signal.SIGTERM)
     assert process.wait(DEADLINE) == 0
@@ -96,14 +97,14 @@ def test_failed_system_call_is_retried(node: PoorNode, place: str) -> None:
 
 def test_node_is_still_found_running_after_its_directory_is_removed(node: PoorNode) -> None:
     process = node.start("--foreground", membership="ring", pacemakerd=SERVICE)
-    until(lambda: running_pid(node.settings))
-    until(lambda: node.settings.ipc_name("pacemakerd").encode() in Path("/proc/net/unix").read_bytes())
+    wait_until(lambda: running_pid(node.settings))
+    wait_until(lambda: node.settings.ipc_name("pacemakerd").encode() in Path("/proc/net/unix").read_bytes())
     process.send_signal(signal.SIGSTOP)  # so that it cannot mend that before we have looked
     shutil.rmtree(node.settings.run_dir)
     assert running_pid(node.settings) == process.pid
     process.send_signal(signal.SIGCONT)
-    until(pid_file(node.settings).exists, "the folder again")
-    until(lambda: pid_file(node.settings).read_text() == f"{process.pid}\n")
+    wait_until(pid_file(node.settings).exists, "the folder again")
+    wait_until(lambda: pid_file(node.settings).read_text() == f"{process.pid}\n")
     with pytest.raises(HashellError) as caught:
         NodeLock(node.settings).take()
     assert caught.value.diagnostics == (AlreadyRunning(pid=process.pid),)
@@ -154,7 +155,7 @@ def test_files_are_not_writable_by_others_despite_a_zero_umask(node: PoorNode) -
         node.start("--foreground", membership="ring", cib="idle")
     finally:
         os.umask(former)
-    until(node.idle)
+    wait_until(node.idle)
     base = node.settings_file.parent
     made = [path for path in base.rglob("*") if path not in (node.settings_file, node.settings.corosync_conf)]
     assert len(made) > 7 and not [path for path in made if path.lstat().st_mode & 0o022]

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import asyncio
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 
 import pytest
 
 from hashell.settings import NodeSettings
 from hashell.stack.crmd.connections.lease import LeaseConnection
+from tests.patience import until
 from tests.stack.wire.fakering import FakeRing
 
 U8, STRING = 2, 11
@@ -23,12 +23,6 @@ async def ring() -> AsyncIterator[FakeRing]:
     await ring.close()
 
 
-async def until(condition: Callable[[], object]) -> None:
-    async with asyncio.timeout(60):
-        while not condition():
-            await asyncio.sleep(0.005)
-
-
 async def test_reader_reports_blocked_nodes_and_later_changes(ring: FakeRing) -> None:
     told: Told = []
     link = LeaseConnection(ring.settings, lambda state, silent: told.append((state, silent)))
@@ -36,11 +30,11 @@ async def test_reader_reports_blocked_nodes_and_later_changes(ring: FakeRing) ->
     ring.put("runtime.lease.silent.1", U8, 1)
     ring.put("runtime.lease.silent.3", U8, 1)
     link.read([1, 4])
-    await until(lambda: told)
+    await until(lambda: told, timeout=60)
     assert told == [("held", frozenset({1}))]  # node 3 is a member again: its key may be an old one
     ring.put("runtime.lease.silent.4", U8, 1)
     ring.changed("runtime.lease.silent.4")
-    await until(lambda: told[-1] == ("held", frozenset({1, 4})))
+    await until(lambda: told[-1] == ("held", frozenset({1, 4})), timeout=60)
     await link.close()
 
 
@@ -49,7 +43,7 @@ async def test_the_ring_is_told_whether_leases_are_wanted(ring: FakeRing) -> Non
     ring.put("runtime.lease.state", STRING, "none")
     for wanted in (True, False):
         link.set_enabled(wanted)
-        await until(lambda wanted=wanted: ring.keys.get(b"lease.wanted") == (U8, bytes([wanted])))
+        await until(lambda wanted=wanted: ring.keys.get(b"lease.wanted") == (U8, bytes([wanted])), timeout=60)
     await link.close()
 
 
@@ -60,7 +54,7 @@ async def test_own_fencing_reaches_the_ring_although_the_controller_exits_at_onc
     link = LeaseConnection(ring.settings, lambda state, silent: told.append((state, silent)))
     ring.put("runtime.lease.state", STRING, "held")
     link.set_enabled(wanted)
-    await until(lambda: told)
+    await until(lambda: told, timeout=60)
     link.block_virtual_ips()
     await link.close()
     assert (b"lease.fenced" in ring.keys) == wanted
@@ -70,7 +64,7 @@ async def test_no_node_is_blocked_if_the_ring_has_no_leases(ring: FakeRing) -> N
     told: Told = []
     link = LeaseConnection(ring.settings, lambda state, silent: told.append((state, silent)))
     link.read([1])
-    await until(lambda: told)
+    await until(lambda: told, timeout=60)
     assert told == [("", frozenset())]
     await link.close()
 
@@ -82,10 +76,10 @@ async def test_unreadable_cmap_is_read_again(monkeypatch: pytest.MonkeyPatch) ->
     ring = FakeRing()
     link = LeaseConnection(ring.settings, lambda state, silent: told.append((state, silent)))
     link.read([])
-    await until(lambda: told)
+    await until(lambda: told, timeout=60)
     ring.put("runtime.lease.state", STRING, "muted")
     await ring.start()
-    await until(lambda: told[-1] == ("muted", frozenset()))
+    await until(lambda: told[-1] == ("muted", frozenset()), timeout=60)
     await link.close()
     await ring.close()
 
@@ -95,7 +89,7 @@ async def test_no_node_is_blocked_if_cmap_is_unreadable() -> None:
     settings = NodeSettings(ipc_prefix="nobody-there-", user="", name="n1")
     link = LeaseConnection(settings, lambda state, silent: told.append((state, silent)))
     link.read([1])
-    await until(lambda: told)
+    await until(lambda: told, timeout=60)
     assert told == [("", frozenset())]
     await link.close()
 
@@ -107,6 +101,6 @@ async def test_a_timeout_is_logged_with_a_cause(
     told: Told = []
     link = LeaseConnection(ring.settings, lambda state, silent: told.append((state, silent)))
     link.read([])
-    await until(lambda: told)
+    await until(lambda: told, timeout=60)
     await link.close()
     assert "no answer in time" in caplog.text

@@ -17,7 +17,7 @@ from hashell.stack.wire.ipc import client as ipcclient
 from hashell.stack.wire.ipc import frame as qbframe
 from hashell.stack.wire.ipc.client import IpcClient, IpcError
 from hashell.stack.wire.ipc.server import Connection, IpcServer
-from tests.patience import DEADLINE
+from tests.patience import DEADLINE, until
 
 
 def message(ident: int, body: bytes = b"") -> bytes:
@@ -66,12 +66,6 @@ async def echo(request):
     await server.server.start()
     yield server
     await server.server.close()
-
-
-async def until(condition) -> None:
-    async with asyncio.timeout(DEADLINE):
-        while not condition():
-            await asyncio.sleep(0.005)
 
 
 async def test_each_request_gets_its_response(echo):

@@ -12,6 +12,8 @@ from collections.abc import Callable, Hashable, Mapping
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
+__all__ = ["dataclass", "field", "replace"]
+
 
 class _Field:
     """The options passed to `field`: default, default_factory, compare and repr."""

@@ -21,8 +21,7 @@ from hashell.health.results import Check, State
 from hashell.model.release import HASHELL_MARKER
 from hashell.model.secrets import HIDDEN, is_secret
 from hashell.model.text.control_characters import strip_controls
-from hashell.model.values.dates import clamp_epoch
-from hashell.model.values.scalars import integer
+from hashell.model.values.scalars import clamp_epoch, integer
 from hashell.ra.redaction import redact_assignments
 from hashell.status.history.report_layout import Report, read_property
 from hashell.status.time_formats import format_span

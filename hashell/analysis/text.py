@@ -42,7 +42,8 @@ def describe_label(cause: Document) -> str:
 
 def locate(evidence: Document) -> str:
     """Return the file and line of a piece of evidence."""
-    return evidence["file"] + (f":{evidence['line']}" if evidence["line"] else "")
+    file: str = evidence["file"]
+    return f"{file}:{evidence['line']}" if evidence["line"] else file
 
 
 def describe_phases(incident: Document) -> str:

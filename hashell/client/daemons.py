@@ -12,10 +12,11 @@ from pathlib import Path
 from typing import TypeVar
 
 from hashell.client.diagnostics import NoAnswer, NotAllowed, NotConnected, NotPermitted, Refused
-from hashell.client.sources import LiveSource, embedded_dir, embedded_nodes
+from hashell.client.sources import LiveSource, embedded_nodes
 from hashell.model.cib.document import Rc, rc_text
 from hashell.model.diagnostics import HashellError
 from hashell.model.unresponsive_daemons import STALLED_RING
+from hashell.settings import embedded_dir
 from hashell.stack.wire.attrd.client import AttrdClient
 from hashell.stack.wire.crmd.client import CrmdClient
 from hashell.stack.wire.ipc.client import IpcError, UntrustedServerError

@@ -26,7 +26,8 @@ class LoopThread:
             self._loop = asyncio.new_event_loop()
             self._thread = threading.Thread(target=self._loop.run_forever, name="hashell-loop", daemon=True)
             self._thread.start()
-        future = self._running = asyncio.run_coroutine_threadsafe(work, self._loop)
+        future = asyncio.run_coroutine_threadsafe(work, self._loop)
+        self._running = future
         if self._is_interrupted:
             future.cancel()
         try:

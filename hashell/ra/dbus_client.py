@@ -124,7 +124,7 @@ class SystemBus:
             return self._bus
 
     async def _connect(self) -> None:
-        from dbus_next.aio import MessageBus
+        from dbus_next.aio.message_bus import MessageBus
         from dbus_next.constants import BusType
         from dbus_next.errors import AuthError, InvalidAddressError
 

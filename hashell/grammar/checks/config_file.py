@@ -6,7 +6,7 @@ When a file is checked without a CIB, references to nodes and resources that it 
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from typing import ClassVar
 
 from lxml import etree
@@ -197,13 +197,14 @@ def _word_of(statement: Statement, text: str) -> Word | None:
     `text` may match a whole word, either side of a NAME=VALUE word, or one item of a comma-separated list. Return None
     if no word matches.
     """
-    for test in (
+    tests: tuple[Callable[[str], bool], ...] = (
         lambda w: w == text,
         lambda w: re.split(r"[=:]", w, maxsplit=1)[0] == text,
         lambda w: w.lstrip("@(").rstrip(")") == text,
         lambda w: w.endswith(f"={text}"),
         lambda w: text in w.split(","),
-    ):
+    )
+    for test in tests:
         for word in statement.words[1:]:
             if test(word.text):
                 return word

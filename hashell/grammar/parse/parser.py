@@ -161,9 +161,10 @@ class CrmParser:
         texts = [w.text.replace(SEP, "") or '""' for w in rest]
         joined = SEP.join(texts)
         try:
-            return self._grammar(keyword).parse_string(joined)[0]
+            element: Elem = self._grammar(keyword).parse_string(joined)[0]
         except pp.ParseBaseException as error:
             raise HashellError(_convert_syntax_error(keyword, words[0], rest, texts, error)) from None
+        return element
 
     def _grammar(self, keyword: str) -> Any:
         if keyword not in self._grammars:

@@ -6,7 +6,8 @@ from typing import Any
 
 import pyparsing as pp
 
-from hashell.grammar.parse.fast_path import OP_ATTRIBUTES, agent_attributes
+from hashell.grammar.agent_metadata import agent_attributes
+from hashell.grammar.parse.fast_path import OP_ATTRIBUTES
 from hashell.grammar.parse.rules import keyword_set, rule, set_body
 from hashell.grammar.parse.token_parsers import (
     SEP,

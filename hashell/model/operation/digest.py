@@ -34,7 +34,8 @@ def parameters_digest(params: dict[str, str]) -> str:
     The text is built by hand, because parameter names need not be valid XML names.
     """
     text = "".join(f' {name}="{escape_attribute(value)}"' for name, value in sorted(params.items(), key=_bytes))
-    return md5(f" <parameters{text}/>\n".encode(), usedforsecurity=False).hexdigest()
+    digest: str = md5(f" <parameters{text}/>\n".encode(), usedforsecurity=False).hexdigest()
+    return digest
 
 
 def _bytes(item: tuple[str, str]) -> bytes:

@@ -23,8 +23,6 @@ Code outside the scheduler imports only from this package and from `decision_log
 below and the names in `_EXPORTS`, which it loads on first use, so that reading the status does not load every stage.
 """
 
-# ruff: noqa: F401
-
 from __future__ import annotations
 
 from functools import cached_property
@@ -74,6 +72,63 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.unpack.resources.settings import is_disabled
     from hashell.stack.pengine.unpack.schema_upgrade import upgrade
     from hashell.stack.pengine.working_set import WorkingSet
+
+__all__ = [
+    "ACTIVE",
+    "Act",
+    "Action",
+    "Colocation",
+    "Entry",
+    "INF",
+    "MultiplyActive",
+    "Needs",
+    "Node",
+    "OnFail",
+    "QuorumPolicy",
+    "Resource",
+    "ResourceChange",
+    "Role",
+    "Schedule",
+    "TicketLoss",
+    "Variant",
+    "WorkingSet",
+    "build_dot",
+    "collector_paused",
+    "compare_entries",
+    "configured_ops",
+    "current_node",
+    "effective_now",
+    "effective_quorum_policy",
+    "failcount",
+    "find_op",
+    "find_resource",
+    "health_class",
+    "health_score",
+    "is_active",
+    "is_disabled",
+    "is_node_available",
+    "name_key",
+    "new_working_set",
+    "op_meta",
+    "operation_digests",
+    "parameters",
+    "parse_on_fail",
+    "parse_role",
+    "promotion_score",
+    "recurring_ops",
+    "resource_changes",
+    "role_of",
+    "run",
+    "schedule",
+    "single_location",
+    "threshold_reached",
+    "unpack_cluster",
+    "unpack_constraint_section",
+    "unpack_location",
+    "unpack_ticket",
+    "upgrade",
+    "utilization_value",
+]
 
 # The public names by module. Type checkers find them through the imports above.
 _EXPORTS = {

@@ -11,10 +11,10 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host, all_hosts, local_hostname
-from hashell.client.sources import LiveSource, Source, embedded_dir, embedded_nodes
+from hashell.client.sources import LiveSource, Source, embedded_nodes
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
-from hashell.settings import NodeSettings
+from hashell.settings import NodeSettings, embedded_dir
 from hashell.status.history.cache import create_process_dir
 from hashell.status.history.fetcher import FetchRequest, FetchResult, HistoryFetcher, Progress
 from hashell.status.history.history_files import Records, logs_in, logs_of

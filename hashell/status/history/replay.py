@@ -7,9 +7,10 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import local_hostname, read_local_node_name
-from hashell.client.sources import FileSource, Source, embedded_dir, embedded_nodes
+from hashell.client.sources import FileSource, Source, embedded_nodes
 from hashell.lightclass import replace
 from hashell.model.values.scalars import integer
+from hashell.settings import embedded_dir
 from hashell.status.dashboard.snapshot import Snapshot, snapshot_of
 from hashell.status.history.history_files import PeInput, Records, read_input, records_in_place, stored_records
 from hashell.status.history.log_parser import nearest_lines

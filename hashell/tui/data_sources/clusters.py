@@ -18,21 +18,13 @@ from hashell.client.factory import open_cluster
 from hashell.client.faults import read_faults
 from hashell.client.fencing.history import FencingEvent
 from hashell.client.host import local_hostname, read_local_conf
-from hashell.client.sources import (
-    FileSource,
-    LiveSource,
-    Source,
-    embedded_dir,
-    embedded_nodes,
-    find_source,
-    is_crm_file,
-)
+from hashell.client.sources import FileSource, LiveSource, Source, embedded_nodes, find_source, is_crm_file
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.faults import ActiveFault
 from hashell.model.wait_reasons import Wait
 from hashell.operations.fencing import FencingReasons
-from hashell.settings import NodeSettings
+from hashell.settings import NodeSettings, embedded_dir
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.config_warnings import with_warnings
 from hashell.status.dashboard.offline_status import mark_config_only

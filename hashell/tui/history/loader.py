@@ -103,6 +103,7 @@ class HistoryLoader:
         if self._process is None or self._process.returncode is not None:
             return ["the history is not available"]
         number = max(self._answers, default=0) + 1
-        answer = self._answers[number] = asyncio.get_running_loop().create_future()
+        answer: asyncio.Future[list[str]] = asyncio.get_running_loop().create_future()
+        self._answers[number] = answer
         self._write({"number": number, **question})
         return await answer

@@ -9,7 +9,7 @@ from hashell.stack import pengine
 
 
 def test_every_exported_name_exists() -> None:
-    assert [name for names in pengine._EXPORTS.values() for name in names if not hasattr(pengine, name)] == []
+    assert [name for name in pengine.__all__ if not hasattr(pengine, name)] == []
 
 
 def test_importing_a_name_loads_only_its_module() -> None:

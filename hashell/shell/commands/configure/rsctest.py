@@ -5,12 +5,12 @@ from __future__ import annotations
 from lxml.etree import _Element as Element
 
 from hashell.client.diagnostics import failed
-from hashell.client.sources import LiveSource, embedded_dir, embedded_nodes
+from hashell.client.sources import LiveSource, embedded_nodes
 from hashell.model.exit_codes import ExitCode
 from hashell.model.operation import OperationResult
 from hashell.model.query import CibQuery
 from hashell.ra.registry import AgentRegistry
-from hashell.settings import NodeSettings
+from hashell.settings import NodeSettings, embedded_dir
 from hashell.shell.agent_calls import build_local_job
 from hashell.shell.session import Session
 

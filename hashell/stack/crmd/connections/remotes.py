@@ -160,7 +160,7 @@ class _Link(ExecutorCalls):
         return number
 
     async def request(self, element: etree._Element) -> etree._Element:
-        waiting = asyncio.get_running_loop().create_future()
+        waiting: asyncio.Future[etree._Element] = asyncio.get_running_loop().create_future()
         number = self.send(element)
         self._answers[number] = waiting
         seconds = _REPLY_TIMEOUT + self._shared.token()

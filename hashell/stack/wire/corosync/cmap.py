@@ -61,9 +61,10 @@ class CmapValue(NamedTuple):
         """
         if self.type in NUMBERS:
             try:
-                return NUMBERS[self.type].unpack(self.data)[0]
+                number: int | float = NUMBERS[self.type].unpack(self.data)[0]
             except struct.error as error:
                 raise CodecError(f"cannot decode {len(self.data)} bytes as cmap type {self.type}: {error}") from None
+            return number
         if self.type == CmapType.STRING:
             return self.data.rstrip(b"\0").decode(errors="replace")
         return self.data

@@ -41,7 +41,7 @@ class Ring:
         self._header = _map_file(f"{base}-header", HEADER_SIZE_WITH_USER if with_user_data else HEADER_SIZE)
         try:
             path = self._header[_DATA_PATH].split(b"\0", 1)[0].decode()
-            self._words = _WORD.unpack_from(self._header, 8)[0]
+            self._words: int = _WORD.unpack_from(self._header, 8)[0]
             self._data = _map_file(path, self._words * 4)
         except (OSError, ValueError):
             self._header.close()

@@ -10,7 +10,7 @@ from hashell.authoring.forms.field import Choice, Field
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.constraint_text.crm_syntax import render_constraint
 from hashell.grammar.constraint_text.descriptions import build_sentence_fragments
-from hashell.grammar.constraint_text.fields import read_constraint_fields
+from hashell.grammar.constraint_text.fields import WITH, read_constraint_fields
 from hashell.grammar.constraint_text.pieces import Piece, join_pieces
 from hashell.grammar.diagnostics import ObjectFault
 from hashell.grammar.editable_cib import object_id
@@ -202,7 +202,7 @@ def load_sentence(config: Configuration, name: str) -> Sentence | None:
     return Sentence(config, values, name, tuple(comments_of(element)), before=values)
 
 
-def new_sentence(config: Configuration, resource: str, relation: str = edits.WITH) -> Sentence:
+def new_sentence(config: Configuration, resource: str, relation: str = WITH) -> Sentence:
     """Start a new constraint for a resource, as an English sentence with fields for the user to fill in."""
     values = edits.initial_values(relation, resource)
     return Sentence(config, values | {"id": _suggest_id(config, values)})

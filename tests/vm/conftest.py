@@ -45,19 +45,20 @@ class ClusterCache:
         if isinstance(self.cluster, Cluster) and self.cluster.method == method:
             self.cluster.restore(token_ms)
             return self.cluster
-        lab, logs = self._open_lab(method.packages)
+        lab, logs = self.create_lab(method.packages)
         self.cluster = self._cleanup.enter_context(closing(Cluster(lab, method, logs)))
         self.cluster.create(token_ms)
         return self.cluster
 
     def create_pair(self, workload: Workload) -> Pair:
         """Return a new two-node cluster that runs `workload`."""
-        lab, logs = self._open_lab(workload.packages, DOMAIN)
+        lab, logs = self.create_lab(workload.packages, DOMAIN)
         self.cluster = self._cleanup.enter_context(closing(Pair(lab, workload, logs)))
         self.cluster.create()
         return self.cluster
 
-    def _open_lab(self, packages: Sequence[str], domain: str = "") -> tuple[Lab, Path]:
+    def create_lab(self, packages: Sequence[str], domain: str = "") -> tuple[Lab, Path]:
+        """Return a new lab without guests, whose image has these Debian packages, and a directory for its logs."""
         self.close()
         image = ensure_image(self._home, self._source, packages)
         lab = self._cleanup.enter_context(open_lab(self._home, image, domain))

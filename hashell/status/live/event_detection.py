@@ -23,6 +23,8 @@ if TYPE_CHECKING:
 
     from hashell.client.fencing.history import FencingEvent
 
+# Maximum difference in seconds between two fencers' timestamps for the same event.
+CLOCK_TOLERANCE = 2
 # The order in which one transition applies these actions to a resource.
 _TASKS = ("demote", "migrate_to", "migrate_from", "stop", "start", "promote")
 # The `Problem.state` that each event begins.
@@ -44,11 +46,35 @@ def events_between(old: Board, new: Board, when: float, cib: etree._Element | No
             text = failure_text(f.operation, f.resource, f.node, f.result, f.reason)
             fields = {"resource": f.resource, "action": f.operation, "node": f.node, "result": f.result}
             found.append(Event(EventId.OPERATION_FAILED, fields, text, min(f.when or when, when), True))
-    past = {(f.target, f.when, f.state) for f in old.fencing}
-    for event in new.fencing:
-        if (event.target, event.when, event.state) not in past:
-            found.append(_fencing(event, min(event.moment or when, when)))
+    added, _ = compare_fencing(old.fencing, new.fencing)
+    found += [_fencing(event, min(event.moment or when, when)) for event in added]
     return found
+
+
+def compare_fencing(
+    old: Iterable[FencingEvent], new: Iterable[FencingEvent]
+) -> tuple[list[FencingEvent], list[FencingEvent]]:
+    """Return the entries that were added to a fencing history and those that were removed, oldest first.
+
+    Entries have no id, and each fencer records its own completion time. An entry that replaces an equal one of nearly
+    the same time is therefore the same fencing. An entry that appears beside it is another fencing.
+    """
+    before = {(event.moment, _fencing_key(event)): event for event in old}
+    after = {(event.moment, _fencing_key(event)): event for event in new}
+    removed = sorted(before.keys() - after.keys())
+    added = []
+    for moment, key in sorted(after.keys() - before.keys()):
+        for old_moment, old_key in removed:
+            if old_key == key and abs(moment - old_moment) <= CLOCK_TOLERANCE:
+                removed.remove((old_moment, old_key))
+                break
+        else:
+            added.append(after[moment, key])
+    return added, [before[entry] for entry in removed]
+
+
+def _fencing_key(event: FencingEvent) -> tuple[str, str, str, str, bool]:
+    return event.target, event.action, event.state, event.origin, event.by_hand
 
 
 def _fencing(event: FencingEvent, when: float) -> Event:

@@ -8,12 +8,10 @@ from hashell.lightclass import replace
 from hashell.model.events import Event
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.snapshot import Snapshot
-from hashell.status.live.event_detection import events_between, events_of
+from hashell.status.live.event_detection import CLOCK_TOLERANCE, compare_fencing, events_between, events_of
 
 # Maximum number of events kept.
 MAX_EVENTS = 2_000
-# Maximum difference in seconds between two fencers' timestamps for the same event.
-_CLOCK_TOLERANCE = 2
 
 
 def is_settled(board: Board) -> bool:
@@ -50,17 +48,24 @@ class ObservedEvents:
             return
         else:
             self._add(events_between(self._last, shot.board, shot.when, shot.cib))
-        self._last, self._reconnected = shot.board, False
+        self._last = self._keep_fencing(shot.board)
+        self._reconnected = False
+
+    def _keep_fencing(self, board: Board) -> Board:
+        """Return the cluster status, extended by the completed fencings that only earlier snapshots had.
+
+        The history is empty while a fencer restarts, and its entries must not count as new when they return.
+        """
+        _, removed = compare_fencing(self._last.fencing if self._last else (), board.fencing)
+        completed = [event for event in removed if event.state != "pending"]
+        return replace(board, fencing=(*board.fencing, *completed[-MAX_EVENTS:]))
 
     def _add(self, events: list[Event]) -> None:
         if not events:
             return
         known = set(self._events)
         fencing = [event for event in self._events if event.kind == "fencing"]
-        new = [
-            event for event in events if event not in known and not any(_is_duplicate(event, old) for old in fencing)
-        ]
-        new = [_fix_fencing_order(event, fencing) for event in new]
+        new = [_fix_fencing_order(event, fencing) for event in events if event not in known]
         self._events = sorted([*self._events, *new], key=lambda event: event.when)[-MAX_EVENTS:]
 
 
@@ -71,11 +76,5 @@ def _fix_fencing_order(event: Event, before: list[Event]) -> Event:
     """
     latest = max((old.when for old in before if old.subject == event.subject), default=0.0)
     return (
-        replace(event, when=latest)
-        if event.kind == "fencing" and 0 < latest - event.when <= _CLOCK_TOLERANCE
-        else event
+        replace(event, when=latest) if event.kind == "fencing" and 0 < latest - event.when <= CLOCK_TOLERANCE else event
     )
-
-
-def _is_duplicate(one: Event, other: Event) -> bool:
-    return one.text == other.text and abs(one.when - other.when) <= _CLOCK_TOLERANCE

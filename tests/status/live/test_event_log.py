@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+import pytest
 from lxml import etree
 
 from hashell.client.fencing.history import FencingEvent
+from hashell.model.events import EventId
+from hashell.stack.wire.stonithd.operation import A_HUMAN
 from hashell.status.dashboard.snapshot import Snapshot, snapshot_of
 from hashell.status.live.event_log import ObservedEvents
 from tests.status.clusters import cluster
@@ -57,3 +60,41 @@ def test_a_fencing_ends_after_it_began() -> None:
     chronicle.take(look(cluster(), 0.8, replace(FENCED, state="pending", when=0)))
     chronicle.take(look(cluster(), 1.2, replace(FENCED, when=int(NOW))))
     assert ["began" in event.text for event in chronicle if event.kind == "fencing"] == [True, False]
+
+
+def list_fencing_events(*histories: list[FencingEvent]) -> list[EventId]:
+    """Return the fencing events that are logged for a quick series of snapshots with these histories."""
+    log = ObservedEvents()
+    for index, history in enumerate([[], *histories]):
+        log.take(look(cluster(), index / 10, *history))
+    return [event.id for event in log if event.kind == "fencing"]
+
+
+@pytest.mark.parametrize("seconds", [0, 1])
+@pytest.mark.parametrize("first", [FENCED, replace(FENCED, state="failed"), replace(FENCED, delegate=A_HUMAN)])
+def test_equal_fencings_in_quick_succession_are_both_logged(first: FencingEvent, seconds: int) -> None:
+    second = replace(first, when=first.when + seconds, microseconds=500_000)
+    assert len(list_fencing_events([first], [second, first])) == 2
+
+
+@pytest.mark.parametrize("difference", [{"action": "on"}, {"delegate": A_HUMAN}, {"origin": "node2"}])
+def test_different_fencings_with_one_timestamp_are_both_logged(difference: dict[str, str]) -> None:
+    assert len(list_fencing_events([FENCED], [replace(FENCED, **difference), FENCED])) == 2
+
+
+def test_a_prompt_retry_is_logged_as_a_new_request() -> None:
+    pending, failed = replace(FENCED, state="pending", when=0), replace(FENCED, state="failed", when=int(NOW))
+    events = list_fencing_events([pending], [failed], [pending, failed])
+    assert events == [EventId.FENCING_REQUESTED, EventId.FENCING_FAILED, EventId.FENCING_REQUESTED]
+
+
+@pytest.mark.parametrize("skew", [-2, -1, 0, 1])
+def test_another_fencers_history_adds_only_the_fencing_that_was_missed(skew: int) -> None:
+    local = [replace(FENCED, when=FENCED.when + seconds) for seconds in (2, 1, 0)]
+    other = [replace(each, when=each.when + skew, microseconds=300) for each in local]
+    assert len(list_fencing_events(local[1:], [], other[1:])) == 2
+    assert len(list_fencing_events(local[1:], [], other, [], local)) == 3
+
+
+def test_requests_that_the_fencer_merged_are_one_fencing() -> None:
+    assert len(list_fencing_events([FENCED], [replace(FENCED, client="stonith_admin.7"), FENCED])) == 1

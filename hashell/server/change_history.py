@@ -78,7 +78,8 @@ class Authors:
         action = _FENCING_VERBS.get(event.id), event["node"]
         with self._lock:
             requests = [each for each in self._fencing if (each.verb, each.node) == action]
-        return next((each.token for each in requests if each.began <= event.when <= each.ended), "")
+        when = event.recorded or event.when
+        return next((each.token for each in requests if each.began <= when <= each.ended), "")
 
 
 @dataclass(frozen=True)

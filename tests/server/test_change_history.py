@@ -1,9 +1,13 @@
 """The attribution of configuration changes and fencing."""
 
 import time
+from dataclasses import replace
 
+from hashell.client.fencing.history import FencingEvent
 from hashell.model.events import EventId
 from hashell.server.change_history import Authors, observe_change
+from hashell.status.dashboard.snapshot import snapshot_of
+from hashell.status.live.event_log import ObservedEvents
 from tests.status.clusters import cluster
 from tests.status.dashboard.test_inactive_resources import with_meta
 
@@ -36,3 +40,14 @@ def test_only_a_fencing_during_a_request_for_it_names_the_token():
         EventId.NODE_CHANGED.create("", when=now, node="node2"),
     ):
         assert authors.find_requester(other) == ""
+
+
+def test_a_fencing_keeps_its_token_if_a_slow_query_reports_it_as_pending_after_its_end(monkeypatch) -> None:
+    authors, log, ended = Authors(), ObservedEvents(), 1_700_000_100
+    monkeypatch.setattr(time, "time", lambda: ended)
+    with authors.record_fencing("oncall", "fence", "node2"):
+        done = FencingEvent("node2", "reboot", "success", "node1", "node1", "hashell.7", ended)
+    log.take(snapshot_of(cluster(), when=ended - 5))
+    log.take(snapshot_of(cluster(), (replace(done, state="pending", when=0),), when=ended + 1.5))
+    log.take(snapshot_of(cluster(), (done,), when=ended + 4))
+    assert [authors.find_requester(event) for event in log if event.id is EventId.FENCING_SUCCEEDED] == ["oncall"]

@@ -72,9 +72,12 @@ class ObservedEvents:
 def _fix_fencing_order(event: Event, before: list[Event]) -> Event:
     """Return a fencing event with its time corrected so that the result does not sort before the request.
 
-    This is needed because fencing results have whole-second timestamps. Other events are returned unchanged.
+    A request has the time at which it was observed, and a result may have only whole seconds. Other events are
+    returned unchanged.
     """
     latest = max((old.when for old in before if old.subject == event.subject), default=0.0)
     return (
-        replace(event, when=latest) if event.kind == "fencing" and 0 < latest - event.when <= CLOCK_TOLERANCE else event
+        replace(event, when=latest, recorded=event.when)
+        if event.kind == "fencing" and 0 < latest - event.when <= CLOCK_TOLERANCE
+        else event
     )

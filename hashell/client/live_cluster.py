@@ -523,7 +523,7 @@ class LiveCluster(Cluster):
         began = time.monotonic()
         deadline = began + seconds
         calm = 0
-        while calm < 2:
+        while True:
             left = deadline - time.monotonic()
             if left <= 0:
                 return False
@@ -533,11 +533,12 @@ class LiveCluster(Cluster):
             except HashellError:
                 state = "no DC"
             calm = calm + 1 if state == "S_IDLE" else 0
+            if calm == 2:
+                return True
             if on_wait and state != "S_IDLE":
                 followed = self._cib.cib if time.monotonic() - began > _PROGRESS_SECONDS else None
                 on_wait((describe_pending_operations(followed) if followed is not None else "") or state)
             await asyncio.sleep(0.25)
-        return True
 
 
 def _build_patch(current: etree._Element, new: etree._Element) -> etree._Element | None:

@@ -72,6 +72,13 @@ def source_of(site: Site) -> LiveSource:
     return LiveSource(site.cluster.node_settings("node1"))
 
 
+def load(site: Site, configuration: str) -> None:
+    """Add statements to the configuration, without the cost of a new process."""
+    path = site.directory / "more.crm"
+    path.write_text(configuration)
+    assert main(["-F", "configure", "load", "update", str(path)]) == 0
+
+
 def run_in_shell(site: Site, action: Action, plan: api.Plan) -> Report:
     output = io.StringIO()
     with contextlib.redirect_stdout(output), contextlib.redirect_stderr(output):
@@ -122,10 +129,20 @@ def run_in_monitor(site: Site, action: Action, plan: api.Plan) -> Report:
     return Report(preview, [])
 
 
+FRONT_ENDS = (run_in_api, run_in_shell, run_in_server, run_in_monitor)
+
+
 @pytest.fixture(scope="module")
-def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
+def served_site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     with served_cluster(tmp_path_factory.mktemp("site"), 2, CONFIGURATION) as running:
         yield running
+
+
+@pytest.fixture
+def site(served_site: Site, monkeypatch: pytest.MonkeyPatch) -> Site:
+    """The cluster, which a shell in this process also uses."""
+    monkeypatch.setenv("HASHELL_EMBEDDED_DIR", str(served_site.cluster.base))
+    return served_site
 
 
 @pytest.fixture(scope="module")
@@ -138,14 +155,10 @@ def test_the_round_trip_has_every_action() -> None:
     assert {action.verb for action in [*(step[0] for step in STEPS), *FENCING]} == set(api.ACTIONS)
 
 
-@pytest.mark.parametrize("run", [run_in_api, run_in_shell, run_in_server, run_in_monitor])
+@pytest.mark.parametrize("run", FRONT_ENDS)
 def test_front_ends_agree_on_plan_warnings_and_outcome(
-    site: Site,
-    history: dict[int, object],
-    monkeypatch: pytest.MonkeyPatch,
-    run: Callable[[Site, Action, api.Plan], Report],
+    site: Site, history: dict[int, object], run: Callable[[Site, Action, api.Plan], Report]
 ) -> None:
-    monkeypatch.setenv("HASHELL_EMBEDDED_DIR", str(site.cluster.base))
     with api.connect(source=source_of(site)) as cluster:
         for index, (action, warnings, is_reached) in enumerate(STEPS):
             plan = cluster.plan_action(action.verb, action.subject, action.argument)
@@ -165,13 +178,10 @@ def test_front_ends_agree_on_plan_warnings_and_outcome(
             assert history.setdefault(index, found) == found, action
 
 
-def test_the_monitor_reports_a_typed_command_and_an_undo_that_miss_their_goal(
-    site: Site, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setenv("HASHELL_EMBEDDED_DIR", str(site.cluster.base))
+def test_the_monitor_reports_a_typed_command_and_an_undo_that_miss_their_goal(site: Site) -> None:
     source = source_of(site)
     monitor = ClusterChangeExecutor(source)
-    site.load("primitive homeless ocf:pacemaker:Dummy\nlocation nowhere homeless rule -inf: defined #uname", wait=False)
+    load(site, "primitive homeless ocf:pacemaker:Dummy\nlocation nowhere homeless rule -inf: defined #uname")
     with pytest.raises(api.HashellError, match="homeless is not running"):
         asyncio.run(monitor.run("resource start homeless", print))
     assert asyncio.run(monitor.run("resource stop homeless", print)) == ""
@@ -183,17 +193,27 @@ def test_the_monitor_reports_a_typed_command_and_an_undo_that_miss_their_goal(
 
 
 def test_a_wait_lasts_until_a_dampened_attribute_has_had_its_effect(site: Site) -> None:
-    site.load("primitive gate ocf:pacemaker:Dummy\nlocation needs-link gate rule -inf: not_defined link", wait=False)
-    site.wait_until_idle()
+    load(site, "primitive gate ocf:pacemaker:Dummy\nlocation needs-link gate rule -inf: not_defined link")
+    assert main(["cluster", "wait_for_startup", "90"]) == 0
     with contextlib.closing(Connection(place=lambda: source_of(site))) as connection:
         connection.run(connection.cluster().set_attribute("node1", "link", "1", dampen="4s"))
-        site.shell("cluster", "wait_for_startup")
+        assert main(["cluster", "wait_for_startup"]) == 0
         assert list(build_board(connection.run(connection.cluster().newest())).places("gate")) == ["node1"]
 
 
-def test_front_ends_agree_on_fencing(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+def wait_for_timeline(site: Site, words: str, count: int) -> list[str]:
+    """Wait until the server's timeline has `count` events with these words, and return them, oldest first."""
+
+    def find() -> list[str]:
+        episodes = site.serve().get("/v1/console/timeline", site.reader_token).json["episodes"]
+        return [event["text"] for each in reversed(episodes) for event in each["events"] if words in event["text"]]
+
+    wait_until(lambda: len(find()) >= count, interval=0.1, timeout=90)
+    return find()
+
+
+def test_front_ends_agree_on_fencing(site: Site) -> None:
     """This test comes last, because it leaves node2 off. Rebooting it for each front end would take too long."""
-    monkeypatch.setenv("HASHELL_EMBEDDED_DIR", str(site.cluster.base))
     assert main(["-w", "resource", "param", "fencing", "set", "pcmk_reboot_action", "off"]) == 0
     with (
         api.connect(source=source_of(site)) as cluster,
@@ -206,8 +226,7 @@ def test_front_ends_agree_on_fencing(site: Site, monkeypatch: pytest.MonkeyPatch
             cluster.run_action("fence", "node2", confirm="node2", expect=cluster.plan_action("fence", "node1").id)
         assert any("refused" in each.text for each in cluster.plan_action("confirm", "node2").diagnostics)
         assert connection.run(connection.cluster().fencing_history()) == []
-        # The server comes first, because its timeline drops a fencing that repeats another within two seconds.
-        for run in (run_in_server, run_in_api, run_in_shell, run_in_monitor):
+        for run in FRONT_ENDS:
             for action in FENCING:
                 known = connection.run(connection.cluster().fencing_history())
                 assert run(site, action, cluster.plan_action(action.verb, action.subject)).errors == []
@@ -216,8 +235,6 @@ def test_front_ends_agree_on_fencing(site: Site, monkeypatch: pytest.MonkeyPatch
                     ("node2", "success", action.verb == "confirm")
                 ]
                 assert cluster.status().nodes[1].state == "offline"
-    wait_until(
-        lambda: site.serve().get("/v1/console/timeline", site.reader_token).text.count("(token oncall)") >= 2,
-        interval=0.1,
-        timeout=90,
-    )
+    for result in ("of node2 succeeded", "node2 was confirmed"):
+        by_front_end = dict(zip(FRONT_ENDS, wait_for_timeline(site, result, len(FRONT_ENDS)), strict=True))
+        assert "(token oncall)" in by_front_end[run_in_server], by_front_end

@@ -38,4 +38,9 @@ def format_program_help(words: list[str]) -> str:
         parsers = [build_parser()]
     else:
         return ""
-    return next((parser.format_help().rstrip() for parser in parsers if parser.prog.split()[1:] == words), "")
+    for parser in parsers:
+        if parser.prog.split()[1:] == words:
+            if sys.version_info >= (3, 14):
+                parser.color = False  # the shell would print the escape sequences as visible characters
+            return parser.format_help().rstrip()
+    return ""

@@ -187,7 +187,8 @@ def test_the_version_names_a_known_build(
 
 
 @pytest.mark.parametrize("program", [*sorted(PROGRAMS), "serve token", "serve token create"])
-def test_help_describes_every_program(hashell: Hashell, program: str) -> None:
+def test_help_describes_every_program(hashell: Hashell, monkeypatch: pytest.MonkeyPatch, program: str) -> None:
+    monkeypatch.setenv("PYTHON_COLORS", "1")  # as on a terminal, where argparse uses colours since Python 3.14
     result = hashell("help", *program.split())
     assert result.code == 0 and result.out.startswith((f"{program}: ", f"usage: hashell {program} [-h]"))
 

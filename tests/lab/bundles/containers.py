@@ -25,10 +25,9 @@ pivot_root . .machine
 exec chroot . sh -c 'umount -l /.machine && rmdir /.machine'
 """
 #: There are no control groups to manage, and layers over a host's own layers need another file system. A real machine
-#: that had no power has an empty /run, and neither bridge nor address rules of the containers that it had.
+#: that had no power has an empty /run, and no address rules of the containers that it had.
 _PODMAN = """
 rm -rf /run/containers /run/crun /run/runc /run/libpod /run/netns
-ip link delete podman0 2>/dev/null || true
 nft delete table inet netavark 2>/dev/null || true
 mkdir -p /etc/containers /var/lib/containers
 mount -t tmpfs tmpfs /var/lib/containers

@@ -105,7 +105,7 @@ class Guarded:
     # --- what is done to the victim
 
     def processes(self, name: str) -> list[str]:
-        """Return the victim's live processes of that name. Zombies are not reaped on these hosts."""
+        """Return the victim's live processes of that name."""
         return self.victim.run("pgrep", "-r", "S,R,D,T", "-x", name[:15]).stdout.split()
 
     def signal(self, signal: str, name: str) -> None:

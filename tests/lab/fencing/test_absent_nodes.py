@@ -130,8 +130,7 @@ class Cluster:
 
 def _alive(host: Host, process: str) -> bool:
     lines = host.run("sh", "-c", "cat /proc/[0-9]*/stat 2>/dev/null").stdout.splitlines()
-    # Process 1 of a host reaps nobody: who has ended stays there as a zombie.
-    return any(f"({process}" in line and ") Z" not in line for line in lines)
+    return any(f"({process}" in line for line in lines)
 
 
 @pytest.fixture(scope="module", params=["original", "ours"])

@@ -85,7 +85,7 @@ def status(host: Host) -> str:
 
 
 def process(host: Host, name: str) -> str:
-    """Return the oldest live process of that name. Zombies are not reaped on these hosts."""
+    """Return the oldest live process of that name."""
     return host.run("pgrep", "-o", "-r", "S,R,D,T", name).stdout.strip()
 
 

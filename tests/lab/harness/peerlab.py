@@ -207,9 +207,8 @@ class Host:
             return ""
 
     def kill(self) -> None:
-        """Simulate a power loss. The addresses are flushed too, because the namespace outlives its processes."""
+        """Simulate a power loss. The host's peers receive no FIN or RST."""
         peerlab("kill", str(self.number))
-        subprocess.run(["ip", "-n", f"{PREFIX}{self.number}", "addr", "flush", "dev", "eth0"], check=True)
 
 
 def up_real(count: int, token: int = 1000, transport: str = "udpu") -> list[Host]:

@@ -94,9 +94,7 @@ class RingHost(Host):
         """Return whether the membership daemon has a live process."""
         name = "hashelld" if self.ours else "corosync"
         lines = self.run("sh", "-c", "cat /proc/[0-9]*/stat 2>/dev/null").stdout.splitlines()
-        # Process 1 of a host does not reap children, so an exited daemon remains as a zombie.
-        alive = [line for line in lines if not line.rpartition(") ")[2].startswith("Z")]
-        return any(f"({name}" in line for line in alive)
+        return any(f"({name}" in line for line in lines)
 
     def see(self) -> Seen | None:
         """Return the node's view of the ring, or None if the daemon does not answer."""

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
-from tests.lab.harness.peerlab import HOME, Host, LabError
+from tests.lab.harness.peerlab import HOME, PEERLAB, Host, LabError
 
 _WATCHDOG = Path(__file__).with_name("watchdog.py")
 _BYTES = 8 << 20
@@ -54,7 +54,7 @@ def watchdogs(hosts: Sequence[Host], seconds: int) -> Iterator[None]:
         for host in hosts:
             first = (HOME / "nodes" / str(host.number) / "init.pid").read_text().strip()
             words = [sys.executable, str(_WATCHDOG), first, str(seconds), str(HOME / f"watchdog-{host.number}.log")]
-            running.append(subprocess.Popen(words))
+            running.append(subprocess.Popen([*words, str(PEERLAB), "kill", str(host.number)]))
             if host.read("/etc/default/sbd"):  # it is no device of the kernel, whose timeout could be set
                 host.run("sed", "-i", "s/^SBD_OPTS=.*/SBD_OPTS=-T/", "/etc/default/sbd", check=True)
         yield

@@ -1,14 +1,15 @@
 """A lab host's watchdog: a FIFO at /dev/watchdog that kills the host if feeding starts and then stops.
 
-    watchdog.py PID SECONDS LOG
+    watchdog.py PID SECONDS LOG COMMAND...
 
-PID is the host's first process. It runs outside the host, whose processes end with that one.
+PID is the host's first process, and COMMAND cuts the host's power. The watchdog runs outside the host.
 """
 
 from __future__ import annotations
 
 import os
 import select
+import subprocess
 import sys
 import time
 from pathlib import Path
@@ -19,7 +20,7 @@ def write_log(log: TextIO, text: str) -> None:
     print(time.strftime("%H:%M:%S"), text, file=log, flush=True)
 
 
-def watch(pid: int, seconds: float, log: TextIO) -> None:
+def watch(pid: int, seconds: float, log: TextIO, power_off: list[str]) -> None:
     path = Path(f"/proc/{pid}/root/dev/watchdog")
     if not path.exists():
         os.mkfifo(path, 0o600)
@@ -34,13 +35,14 @@ def watch(pid: int, seconds: float, log: TextIO) -> None:
                 deadline = None if b"V" in data else time.monotonic() + seconds
             else:
                 time.sleep(0.05)  # no process has it open
-        if deadline is not None and time.monotonic() >= deadline:
+        # The host may have been powered off and on during the wait.
+        if deadline is not None and time.monotonic() >= deadline and Path(f"/proc/{pid}/root").exists():
             write_log(log, f"silent for {seconds} s: power off")
-            os.kill(pid, 9)
+            subprocess.run(power_off, check=True)
             return
     write_log(log, "the host is gone")
 
 
 if __name__ == "__main__":
     with open(sys.argv[3], "a") as log:
-        watch(int(sys.argv[1]), float(sys.argv[2]), log)
+        watch(int(sys.argv[1]), float(sys.argv[2]), log, sys.argv[4:])

@@ -7,10 +7,12 @@ password could land in the field above, or the first letters of a name could run
 from __future__ import annotations
 
 import asyncio
+import math
 import time
 from collections import deque
 from typing import Any
 
+from rich.console import RenderableType
 from textual import events
 from textual.app import App
 from textual.message_pump import MessagePump
@@ -33,10 +35,13 @@ class ConfirmationMixin:
 
     Keys that were typed before the screen appeared are discarded, so that they cannot confirm the change by accident.
     There is one exception. If the user opened the screen with a key and then pressed Esc, the Esc is delivered and
-    cancels the change.
+    cancels the change. Keys that were typed later are always delivered, however long they have been queued.
     """
 
     is_asked_for = True  # whether the screen is opened by a key press
+
+    def note_frame(self, now: float) -> None:
+        """Handle the drawing of the screen's current content at the monotonic time `now`."""
 
 
 class TypeAhead(App[int]):
@@ -46,7 +51,22 @@ class TypeAhead(App[int]):
         super().__init__()
         self._typed: deque[events.Event] = deque()
         self._unread_until = 0.0
+        self._visible: Screen[Any] | None = None  # the screen that was drawn last
+        self._visible_since = math.inf
         self.is_dealing = False
+
+    def _display(self, screen: Screen[Any], renderable: RenderableType | None) -> None:
+        """Record when a screen becomes visible, and draw it.
+
+        Textual's public callbacks run after the frame is written, when the answer may already have been typed.
+        """
+        if renderable is not None and not self._batch_count:
+            now = time.monotonic()
+            if screen is not self._visible:
+                self._visible, self._visible_since = screen, now
+            if isinstance(screen, ConfirmationMixin):
+                screen.note_frame(now)
+        super()._display(screen, renderable)
 
     def notify_failure(self, text: str) -> None:
         """Show the error of a slow operation, and briefly protect it from being dismissed by an unrelated key press."""
@@ -61,7 +81,7 @@ class TypeAhead(App[int]):
             await super().on_event(event)
         elif self.is_dealing:
             self._typed.append(event)
-        else:
+        elif not self._is_premature(event):
             place, before = self._place(), self.screen
             if time.monotonic() >= self._unread_until:
                 self.clear_notifications()  # further typing implies that the user has read them
@@ -83,9 +103,10 @@ class TypeAhead(App[int]):
                     async with asyncio.timeout(KEY_TIMEOUT_SECONDS):
                         await (_drain_messages(place) if _is_text(event, place) else self._wait_for_key_effect(place))
                 except TimeoutError:
-                    self._typed.clear()  # their intended widget never appeared
-                if isinstance(self.screen, ConfirmationMixin) and self.screen is not before:
-                    self._drop_answers(self.screen)
+                    if self.screen is before or not isinstance(self.screen, ConfirmationMixin):
+                        self._typed.clear()  # their intended widget never appeared
+                while self._typed and self._is_premature(self._typed[0]):
+                    self._typed.popleft()
                 if not self._typed:
                     return
                 event, place, before = self._typed.popleft(), self._place(), self.screen
@@ -93,13 +114,14 @@ class TypeAhead(App[int]):
         finally:
             self.is_dealing = False
 
-    def _drop_answers(self, question: ConfirmationMixin) -> None:
-        """Discard keys typed before a confirmation dialog appeared, so that they cannot answer it.
-
-        If a key opened the dialog, the first Esc and the keys after it are kept, so that it can be cancelled.
-        """
-        while self._typed and not (question.is_asked_for and _is_escape(self._typed[0])):
-            self._typed.popleft()
+    def _is_premature(self, event: events.Event) -> bool:
+        """Return whether a key would answer a confirmation that was not visible when the key was typed."""
+        screen = self.screen
+        if not isinstance(screen, ConfirmationMixin):
+            return False
+        if screen.is_asked_for and _is_escape(event):
+            return False
+        return screen is not self._visible or event.time < self._visible_since
 
     async def _wait_for_key_effect(self, place: MessagePump) -> None:
         """Wait until a key's messages and workers have finished and the focus has moved."""

@@ -26,7 +26,7 @@ from hashell.status.membership.ring_status import LinkView, RingView, Votes
 from hashell.tui.app import Monitor
 from hashell.tui.cluster_changes.executor import ProgressCallback
 from hashell.tui.data_sources.clusters import MonitorTarget
-from hashell.tui.type_ahead import TypeAhead
+from hashell.tui.type_ahead import ConfirmationMixin, TypeAhead
 from tests import patience
 from tests.status.clusters import cluster
 
@@ -180,6 +180,8 @@ def rows(app: Monitor) -> dict[str, list[str]]:
 async def press(pilot: Pilot[Any], *keys: str) -> None:
     """Press each key when the one before it has had its effect, and wait for the effect of the last."""
     for key in keys:
+        if isinstance(pilot.app.screen, ConfirmationMixin):
+            await drawn(pilot)
         pilot.app.post_message(key_event(key))
         await _at_rest()
         while isinstance(pilot.app, TypeAhead) and pilot.app.is_dealing:

@@ -7,15 +7,18 @@ from pathlib import Path
 
 import pytest
 from textual import events
+from textual.pilot import Pilot
 
 from hashell.tui import type_ahead
 from hashell.tui.app import Monitor
+from hashell.tui.config_editor.conflict_dialog import ConflictDialog
 from hashell.tui.config_editor.form_view import FormView
 from hashell.tui.config_editor.review import Review
 from hashell.tui.config_editor.screen import Studio
+from hashell.tui.draft.conflicts import DraftConflict
 from hashell.tui.screens.dialogs import Confirm, TypeName
 from tests.tui.config_editor.desk import cib_file, monitor, shown, studio
-from tests.tui.stage import Stage, press, until
+from tests.tui.stage import Stage, key_event, press, until
 
 
 @pytest.fixture(autouse=True)
@@ -90,6 +93,77 @@ async def test_keys_typed_ahead_do_not_answer_a_confirmation(tmp_path: Path) -> 
         await press(pilot, "y")
         await until(pilot, lambda: app.screen is screen)
         assert path.read_text() != before
+
+
+def delay_next_key(app: Monitor) -> asyncio.Event:
+    """Keep the next key's effect unfinished, as on a busy host, until the returned event is set."""
+    finished = asyncio.Event()
+    app.run_worker(finished.wait(), group=type_ahead.OPENING)
+    return finished
+
+
+@pytest.mark.parametrize(
+    ("cell", "key", "answer"), [(["db"], "T", ["y"]), (["(nodes)", "node2"], "f", [*"node2", "enter"])]
+)
+async def test_visible_dialog_accepts_its_answer_while_it_opens(cell: list[str], key: str, answer: list[str]) -> None:
+    stage = Stage()
+    async with stage.open() as (app, pilot):
+        app.grid().go_to(*cell)
+        opened = delay_next_key(app)
+        type_at_once(app, key, "n")
+        await until(pilot, lambda: isinstance(app.screen, (Confirm, TypeName)))
+        dialog = app.screen
+        type_at_once(app, *answer)
+        opened.set()
+        await until(pilot, lambda: not app.is_dealing)
+        assert app.screen is not dialog
+        await until(pilot, lambda: bool(stage.operator.actions))
+
+
+async def test_visible_review_accepts_its_answer_while_it_opens(tmp_path: Path) -> None:
+    path = cib_file(tmp_path)
+    async with monitor(path) as (app, pilot):
+        screen = await studio(app, pilot)
+        await screen.change(lambda draft: draft.delete("db", force=True))
+        before = path.read_text()
+        opened = delay_next_key(app)
+        type_at_once(app, "ctrl+s")
+        await until(pilot, lambda: "y Save" in shown(app))
+        type_at_once(app, "y")
+        opened.set()
+        await wait_for_keys_and_commit(app, pilot)
+        assert path.read_text() != before
+
+
+async def wait_for_keys_and_commit(app: Monitor, pilot: Pilot[int]) -> None:
+    await until(pilot, lambda: not app.is_dealing and all(worker.group != "commit" for worker in app.workers))
+
+
+async def test_key_typed_before_a_preview_is_drawn_does_not_commit_it(tmp_path: Path) -> None:
+    path = cib_file(tmp_path)
+    async with monitor(path) as (app, pilot):
+        screen = await studio(app, pilot)
+        await screen.change(lambda draft: draft.delete("db", force=True))
+        before = path.read_text()
+        await press(pilot, "ctrl+s")
+        await until(pilot, lambda: "y Save" in shown(app))
+        early = key_event("y")
+        await screen.change(lambda draft: draft.put("primitive unseen ocf:pacemaker:Dummy"))
+        await until(pilot, lambda: "unseen" in shown(app))
+        app.post_message(early)
+        await wait_for_keys_and_commit(app, pilot)
+        assert path.read_text() == before
+        await press(pilot, "y")
+        await until(pilot, lambda: "unseen" in path.read_text())
+
+
+async def test_key_typed_before_an_unexpected_dialog_does_not_answer_it() -> None:
+    async with Stage().open() as (app, pilot):
+        early, dialog = key_event("t"), ConflictDialog(DraftConflict("db", ()), {})
+        await app.push_screen(dialog)
+        app.post_message(early)
+        await until(pilot, lambda: not app.is_dealing)
+        assert app.screen is dialog
 
 
 async def test_escape_cancels_a_confirmation_that_is_still_opening() -> None:

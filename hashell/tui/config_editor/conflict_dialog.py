@@ -13,10 +13,11 @@ from textual.widgets import Label, Static
 
 from hashell.tui.config_editor.colours import difference_text
 from hashell.tui.draft.conflicts import DraftConflict
+from hashell.tui.type_ahead import ConfirmationMixin
 from hashell.tui.widgets.key_hints import KeyHints
 
 
-class ConflictDialog(ModalScreen[bool | None]):
+class ConflictDialog(ConfirmationMixin, ModalScreen[bool | None]):
     """The conflict dialog. Its result is whether the draft's version wins, or None if cancelled."""
 
     DEFAULT_CSS = """

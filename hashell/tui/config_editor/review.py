@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import math
 import time
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
@@ -12,6 +13,7 @@ from typing import TypeVar
 from lxml import etree
 from rich.style import Style
 from rich.text import Text
+from textual import events
 from textual.app import ComposeResult
 from textual.binding import Binding
 from textual.containers import VerticalScroll
@@ -66,6 +68,7 @@ _IN_PROGRESS = "Committed. In progress: {}"
 _WRONG = "Committed, with new problems:"
 _STILL_WRONG = "New problems since the change:"
 _PREVIEW_PENDING = "wait for the preview: it is being computed …"
+_PREVIEW_UNSEEN = "The preview was updated after you pressed y. Read it, then press y again."
 _READING_KEYS = "↑↓ Scroll  Esc Back to the draft"
 _KEYS = f"y {{}}  w What if a node is lost  {_READING_KEYS}"
 _DONE_KEYS = "↑↓ Scroll  Esc Back to the configuration"
@@ -99,6 +102,8 @@ class Review(ConfirmationMixin, Screen[None]):
         self._known = desk.picture.config.root, known
         self._seen: etree._Element | None = None  # the draft last examined
         self._shown: etree._Element | None = None  # the draft whose preview is on screen
+        self._drawn_at = math.inf  # when that preview was first drawn
+        self._typed_at = 0.0  # when the key that is being handled was typed
         self._news = ""  # message to show once the preview is current again
         self._engine = SimulationProcess()
         self._asking = asyncio.Lock()  # the simulation process handles one request at a time
@@ -120,6 +125,12 @@ class Review(ConfirmationMixin, Screen[None]):
     def on_mount(self) -> None:
         self.query_one(VerticalScroll).focus()
         self.run_worker(self._keep_preview_current(), group="look")
+
+    def note_frame(self, now: float) -> None:
+        self._drawn_at = min(self._drawn_at, now)
+
+    def on_key(self, event: events.Key) -> None:
+        self._typed_at = event.time
 
     async def _keep_preview_current(self) -> None:
         """Keep the draft's predicted effects up to date until it is committed, prompting to resolve any conflicts."""
@@ -165,6 +176,8 @@ class Review(ConfirmationMixin, Screen[None]):
         risks = await asyncio.to_thread(describe_risks, before, seen, self._place())
         if self._busy or not self._is_shown(seen):  # a commit has started, or the draft has changed
             return
+        if self._forecast is None or not self._is_shown(self._shown):
+            self._drawn_at = math.inf
         self._findings, self._shown = findings, seen
         alone = isinstance(self._usual, LiveSource) and before.get("have-quorum") == "0"
         place = self._place()
@@ -193,6 +206,7 @@ class Review(ConfirmationMixin, Screen[None]):
         """Mark the draft's predicted effects as outdated, which blocks commits until they are recomputed."""
         self._seen = self._forecast = None
         self._news = news
+        self._set_key_hints(_READING_KEYS)
         self._show_status(_PREVIEW_PENDING, "warn")
 
     def _show_status(self, text: str, word: str = "") -> None:
@@ -246,6 +260,9 @@ class Review(ConfirmationMixin, Screen[None]):
             return
         if not self._is_shown(self._shown):
             self._invalidate_preview(_CONCURRENT_CHANGE)
+            return
+        if self._typed_at < self._drawn_at:
+            self._show_status(_PREVIEW_UNSEEN, "warn")
             return
         errors = [finding for finding in self._findings if finding.is_error]
         if fatal := next((finding.diagnostic for finding in errors if finding.is_fatal), None):

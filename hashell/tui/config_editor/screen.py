@@ -207,6 +207,7 @@ class Studio(ConstraintCommands):
         if edited and not self._is_typed:  # unchanged, so do not create an undo step
             await self.on_editor_left()
             return True
+        await self.follow()
         known = {entry.id for entry in self.desk.picture.entries}
         if not await self.change(lambda draft: overlaps.append(draft.put(text, edited, written))):
             return False
@@ -347,6 +348,7 @@ class Studio(ConstraintCommands):
                 return
         if not self.may_edit():
             return
+        await self.follow()  # the commit would refuse a preview that is based on an older CIB
         if not self.desk.picture.changed:
             self.notify("the draft has no changes")
             return

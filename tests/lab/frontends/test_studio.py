@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from contextlib import suppress
 
 import pytest
 
@@ -12,7 +11,7 @@ from tests.lab.frontends import theirs
 from tests.lab.frontends.terminal import Terminal, terminal
 from tests.lab.frontends.theirs import Shell
 from tests.lab.harness import peerlab
-from tests.lab.harness.peerlab import LabError, wait_for
+from tests.lab.harness.peerlab import wait_for
 
 pytestmark = [pytest.mark.timeout(900), pytest.mark.programs({"tmux": "tmux"})]
 OURS = "hashell"
@@ -49,13 +48,18 @@ def crm(shells: list[Shell], *words: str) -> None:
     shells[1].host.run("crm", "-F", *words, check=True)
 
 
-def open_text(studio: Terminal, name: str) -> None:
-    """Open the text of an object."""
+def select(studio: Terminal, name: str) -> None:
+    """Move the cursor to an object."""
     studio.press("/")
     studio.until("Find an object")
     studio.type(name)
     studio.press("Enter")
     studio.until(f"│ primitive {name}")
+
+
+def open_text(studio: Terminal, name: str) -> None:
+    """Open the text of an object."""
+    select(studio, name)
     studio.press("v")
     studio.until("Enter Done", f"primitive {name}")
 
@@ -63,12 +67,7 @@ def open_text(studio: Terminal, name: str) -> None:
 def commit(studio: Terminal) -> None:
     studio.press("C-s")
     studio.until("Configuration changes", "y Commit")
-    # The review discards a key that arrives while it opens, and asks again if the other user's change arrives late.
-    for _ in range(3):
-        studio.press("y")
-        with suppress(LabError):
-            wait_for("the commit", lambda: re.search("committing|Committed|done", studio.screen), 10)
-            break
+    studio.press("y")
     studio.until("configuration", "done")
 
 
@@ -82,6 +81,8 @@ def test_commit_starts_the_new_resource_and_keeps_crms_concurrent_change(shells:
     studio.press("Enter")
     studio.until("mine +")
     crm(shells, "resource", "param", "d3", "set", "fake", "theirs")
+    select(studio, "d3")
+    studio.until("fake=theirs")  # A change that arrives during the review needs a new confirmation.
     commit(studio)
     assert re.search(r"mine\s.*Started", shells[0].resources())
     assert 'name="fake" value="theirs"' in shells[0].cib()

@@ -24,6 +24,7 @@ from hashell.tui.config_editor.scheduler_preview import SimulationProcess
 from hashell.tui.config_editor.screen import Studio
 from hashell.tui.draft.draft import Draft
 from hashell.tui.screens.commit_confirm import TOO_LATE, PendingRollback
+from tests.patience import DEADLINE
 from tests.status.clusters import cluster
 from tests.tui.config_editor.desk import cib_file, monitor, said, shown, studio, write
 from tests.tui.stage import press, until
@@ -73,6 +74,34 @@ async def test_conflict_found_at_commit_opens_the_conflict_dialog(tmp_path: Path
         assert screen.desk.picture.changed, "who does not decide keeps his draft"
 
 
+async def test_review_includes_a_change_that_has_just_arrived(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("hashell.tui.config_editor.screen.FOLLOW_SECONDS", DEADLINE)
+    path = cib_file(tmp_path)
+    async with monitor(path) as (app, pilot):
+        await studio(app, pilot)
+        await write(app, pilot, "primitive mine ocf:pacemaker:Dummy")
+        becomes(path, 'id="db-m" name="monitor" interval="10s"', 'id="db-m" name="monitor" interval="22s"')
+        await until(pilot, lambda: app.view.live.cib.get("epoch") == "8")
+        await press(pilot, "ctrl+s")
+        await until(pilot, lambda: "y Save" in shown(app))
+        await press(pilot, "y")
+        await until(pilot, lambda: all(worker.group != "commit" for worker in app.workers))
+        assert 'id="mine"' in path.read_text() and 'interval="22s"' in path.read_text()
+
+
+async def test_id_that_has_just_been_deleted_can_be_reused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("hashell.tui.config_editor.screen.FOLLOW_SECONDS", DEADLINE)
+    path = cib_file(tmp_path)
+    old = '<primitive id="old" class="ocf" provider="pacemaker" type="Dummy"/>'
+    becomes(path, "</resources>", f"{old}</resources>", epoch=7)
+    async with monitor(path) as (app, pilot):
+        screen = await studio(app, pilot)
+        becomes(path, old, "")
+        await until(pilot, lambda: app.view.live.cib.get("epoch") == "8")
+        await write(app, pilot, "primitive old ocf:pacemaker:Dummy")
+        assert screen.desk.picture.changed
+
+
 async def test_commit_is_retried_after_a_lost_connection(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     path = cib_file(tmp_path)
     commit, tries = Draft.commit, []
@@ -87,7 +116,7 @@ async def test_commit_is_retried_after_a_lost_connection(tmp_path: Path, monkeyp
     async with monitor(path) as (app, pilot):
         screen = await studio(app, pilot)
         await screen.change(lambda draft: draft.delete("db", force=True))
-        await press(pilot, "ctrl+s", "y")
+        await press(pilot, "ctrl+s")
         await until(pilot, lambda: "What would happen" in said(app.screen, "review-text"))
         await press(pilot, "y")
         await until(pilot, lambda: "does not answer: trying the next" in said(app.screen, "review-state"))

@@ -51,7 +51,7 @@ async def _build(app: Monitor, camera: Camera, address: str) -> None:
     camera.title = "Preview the effects, then commit"
     await camera.press("ctrl+s")
     await camera.see(lambda: isinstance(app.screen, Review) and "starts 2" in shown(app), 4.0)
-    await until(camera.pilot, lambda: not app.is_dealing)  # what is typed ahead answers nothing
+    await until(camera.pilot, lambda: not app.is_dealing)
     await camera.press("y")
     await until(camera.pilot, lambda: isinstance(app.screen, Studio))
     await press(camera.pilot, "escape")

@@ -16,9 +16,9 @@ from hashell.linuxcalls import open_memory, open_process, signal_process
 @pytest.fixture(params=["of this Python", "by ctypes"])
 def calls(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     if request.param == "by ctypes":
-        monkeypatch.delattr(os, "pidfd_open")
-        monkeypatch.delattr(os, "memfd_create")
-        monkeypatch.delattr(signal, "pidfd_send_signal")
+        monkeypatch.delattr(os, "pidfd_open", raising=False)
+        monkeypatch.delattr(os, "memfd_create", raising=False)
+        monkeypatch.delattr(signal, "pidfd_send_signal", raising=False)
 
 
 @pytest.mark.usefixtures("calls")

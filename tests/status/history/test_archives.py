@@ -25,7 +25,7 @@ def packed(*names: str, kind: bytes = tarfile.REGTYPE) -> io.BytesIO:
 @pytest.fixture(params=["of this Python", "of Debian 12's"])
 def library(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     if request.param != "of this Python":
-        monkeypatch.delattr(tarfile, "data_filter", raising=False)
+        monkeypatch.setattr(tarfile, "data_filter", lambda member, _path: member, raising=False)  # filters nothing
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")

@@ -5,6 +5,7 @@ from __future__ import annotations
 import bz2
 import gzip
 import lzma
+import math
 import os
 import re
 import shutil
@@ -13,7 +14,7 @@ import time
 import zipfile
 import zlib
 from collections.abc import Callable, Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path, PurePosixPath
 from typing import IO, Any, NamedTuple, cast
@@ -27,7 +28,7 @@ DAMAGE = (OSError, EOFError, ValueError, RuntimeError, lzma.LZMAError, zlib.erro
 _GIB = 1 << 30
 _COMPRESSIONS: dict[bytes, Any] = {b"\x1f\x8b": gzip.open, b"BZh": bz2.open, b"\xfd7zXZ\0": lzma.open}
 _ZSTANDARD = b"\x28\xb5\x2f\xfd"
-_LONGEST_READ = 4 << 20
+_LONGEST_HEADER = 4 << 20
 _NESTED = re.compile(r"(?i)(?:sos|report|pcmk|scc_|nts_)[^/]*\.(?:tar(?:\.(?:gz|bz2|xz))?|t[gbx]z2?|zip)\Z")
 
 
@@ -50,15 +51,26 @@ class _Member(NamedTuple):
 
 
 class _TarStream:
-    """The decompressed content of a tar archive. It refuses the long reads that `tarfile` makes for huge headers."""
+    """The decompressed content of a tar archive. It refuses huge headers, which `tarfile` would keep in memory."""
 
     def __init__(self, file: IO[bytes]) -> None:
         self._file, self.seek, self.tell = file, file.seek, file.tell
         self.last_read = b""
+        self._allowed_bytes = math.inf
+
+    @contextmanager
+    def reading_header(self) -> Iterator[None]:
+        """Limit the sum of all reads, because newer versions of `tarfile` read a long header in pieces."""
+        self._allowed_bytes = _LONGEST_HEADER
+        try:
+            yield
+        finally:
+            self._allowed_bytes = math.inf
 
     def read(self, size: int) -> bytes:
-        if not 0 <= size <= _LONGEST_READ:
+        if not 0 <= size <= self._allowed_bytes:
             raise tarfile.HeaderError("a member's header is too long")
+        self._allowed_bytes -= size
         self.last_read = self._file.read(size)
         return self.last_read
 
@@ -96,8 +108,14 @@ def _list_members(path: Path) -> Iterator[_Member]:
                     yield _Member(info.filename, info.file_size, time.mktime((*info.date_time, 0, 0, -1)), opener)
             return
         stream = _TarStream(file)
-        with tarfile.TarFile(fileobj=cast("IO[bytes]", stream)) as tar:
-            while (member := tar.next()) is not None:
+        with stream.reading_header():
+            tar = tarfile.TarFile(fileobj=cast("IO[bytes]", stream))
+        with tar:
+            while True:
+                with stream.reading_header():
+                    member = tar.next()
+                if member is None:
+                    break
                 if member.size < 0:
                     raise tarfile.HeaderError(f"{member.name} has a negative size")
                 opener = partial(tar.extractfile, member) if member.isfile() else None

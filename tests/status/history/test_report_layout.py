@@ -89,10 +89,16 @@ def test_only_needed_members_are_extracted_and_links_are_not_followed(tmp_path: 
     assert [log.path.name for log in open_report([tmp_path / "out"], tmp_path).logs] == ["messages"]
 
 
-def declare(size: int, kind: bytes = tarfile.REGTYPE) -> bytes:
+def declare(size: int, kind: bytes = tarfile.REGTYPE, stored: int = 1024) -> bytes:
     member = tarfile.TarInfo("r/n1/pacemaker.log")
     member.size, member.type = size, kind
-    return gzip.compress(member.tobuf(tarfile.GNU_FORMAT) + bytes(1024))
+    return gzip.compress(member.tobuf(tarfile.GNU_FORMAT) + bytes(stored))
+
+
+def test_header_limit_does_not_apply_to_content(tmp_path: Path) -> None:
+    (path := tmp_path / "r.tar").write_bytes(declare(8 << 20, stored=9 << 20))
+    Extraction(is_needed).extract(path, tmp_path / "out")
+    assert (tmp_path / "out/r/n1/pacemaker.log").stat().st_size == 8 << 20
 
 
 def nest(depth: int) -> bytes:
@@ -104,7 +110,7 @@ def nest(depth: int) -> bytes:
     [
         (lambda: declare(100 << 30), "unpacked bytes"),
         (lambda: declare(9 << 30), "extracted bytes"),
-        (lambda: declare(1 << 30, tarfile.XHDTYPE), "header is too long"),
+        (lambda: declare(1 << 30, tarfile.XHDTYPE, stored=8 << 20), "header is too long"),
         (lambda: nest(3), "nested"),
         (lambda: pack({"../pacemaker.log": b"x"}), "outside"),
         (lambda: find_recording("healthy").read_bytes()[:9000], "ended before"),

@@ -1,6 +1,6 @@
 """Whole clusters in virtual time: nodes with the real cores of all daemons, over the network of `network.py`.
 
-All random choices come from the network's generator, so a seed determines the run.
+All jitter comes from the network's random stream, so a seed and the injected faults determine the run.
 """
 
 from __future__ import annotations
@@ -37,9 +37,10 @@ from tests.simulation.network import RingNetwork, converged
 from tests.simulation.node import Node
 from tests.simulation.power import Power
 from tests.simulation.remote_node import RemoteNode
+from tests.simulation.script import Settings
 
 SLOW = 0.3
-#: Lower seeds start each daemon in one step, so recorded ones keep their meaning.
+#: Lower seeds start each daemon in one step.
 FIRST_SLOW_START_SEED = 240_000
 _SLOW_STEPS = 0.3
 #: One cluster of so many passes its token on as often as the product. In the others an idle ring does not hurry for
@@ -56,6 +57,12 @@ class Layout:
     nodes: int
     voters: int = 0
     has_remote: bool = False
+
+
+def choose_timing(seed: int) -> Settings:
+    """Return settings with the seed's token timeout, token pace and start-up speed."""
+    token = 1000 if seed % 3 else 300
+    return Settings(token=token, true_pace=not seed % _TRUE_PACE, slow_starts=seed >= FIRST_SLOW_START_SEED)
 
 
 class Configurations:
@@ -115,10 +122,12 @@ class Cluster:
         verbose: bool = False,
         voters: int = 0,
         has_remote: bool = False,
+        timing: Settings | None = None,
     ) -> None:
+        timing = timing or choose_timing(seed)
         self.seed, self.verbose = seed, verbose
-        self.token_ms = 1000 if seed % 3 else 300  #: what corosync.conf says now
-        self._true_pace = not seed % _TRUE_PACE
+        self.token_ms = timing.token  #: what corosync.conf says now
+        self._true_pace = timing.true_pace
         members = tuple(range(1, size + 1))
         voter_ids = tuple(range(size + 1, size + voters + 1))
         self.net = ClusterNetwork(seed, members + voter_ids, self._config, on_effect=self._ring_effect)
@@ -141,7 +150,7 @@ class Cluster:
         self.heard: list[tuple[str, list[int]]] = []  #: by life of a CIB manager, what it heard in which order
         self.log: list[str] = []
         self.slow = SLOW  #: the part of all actions that take seconds
-        self.has_slow_starts = seed >= FIRST_SLOW_START_SEED
+        self.has_slow_starts = timing.slow_starts
         self.changes = 0  #: by users, each with its number
         self.kept = 0  #: the last change of the CIB that must not be lost any more
         self.net.after = self._after_packet

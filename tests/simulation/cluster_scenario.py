@@ -1,28 +1,40 @@
 """Rounds of random faults in whole clusters. After each round, all resources must run again.
 
 Starting a cluster takes a third of a run, so many seeds share an initial cluster that a batch starts only once
-(`forks.py`).
+(`forks.py`). A seed records its steps as a script (`script.py`), which replays without the generator.
 """
 
 from __future__ import annotations
 
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from pathlib import Path
+from random import Random
 from typing import ClassVar
 
+from hashell.atomicfile import write_atomically
 from hashell.model.cib.document import CallOption, empty_cib
 from hashell.model.cib_requests.processing import CibRequest, RequestContext, perform
 from hashell.model.text.xml_format import parse
-from tests.simulation.cluster import Cluster, Layout, Violation
+from tests.simulation.choices import Choices, list_signatures
+from tests.simulation.cluster import Cluster, Layout, Violation, choose_timing
 from tests.simulation.consistency import find_inconsistency, mark
 from tests.simulation.fault_scenarios import FaultScenarios
 from tests.simulation.random_faults import RandomFaults
-from tests.simulation.sites import COLD, DATABASE, JOB, REMOTE, WARM, Site, add_guest, add_remote_node, pairs
+from tests.simulation.script import Script, Settings, Step, parse_script
+from tests.simulation.sites import COLD, JOB, REMOTE, Site, add_remote_node, pairs
 
+REGRESSIONS = Path(__file__).resolve().parent / "regressions"
+FAILED = REGRESSIONS.parents[2] / "build" / "scenarios"
+_SIGNATURES = {"story": list_signatures(FaultScenarios), "fault": list_signatures(RandomFaults, "wait")}
 _PAUSES = (0.005, 0.02, 0.1, 0.3, 1.0, 2.0, 4.0, 12.0)
 DRIFT = 0.015  #: what a clock gains or loses of a second
 KINDS = 30  #: of clusters: sizes, clocks, tokens
 _GENERATION = 3000  #: seeds after which each kind begins otherwise
-_COLD_ONLY = 28 * _GENERATION  #: seeds that were recorded before there were other sites, and stay what they were
-FIRST_MIXED_SEED = 40 * _GENERATION  #: lower seeds have three to five full nodes, so recorded ones keep their meaning
+_COLD_ONLY = 28 * _GENERATION  #: lower seeds have only the cold site
+FIRST_MIXED_SEED = 40 * _GENERATION  #: lower seeds have three to five full nodes
 FIRST_GUEST_SEED = 100 * _GENERATION  #: lower seeds have no live migration
 PAIR, WITH_VOTER, WITH_REMOTE = Layout(2), Layout(2, voters=1), Layout(3, has_remote=True)
 _PATIENCE = 110.0  #: seconds until all has to be well; an election that waits for the dead takes 120
@@ -50,12 +62,11 @@ def configuration(
     )
 
 
-def site_of(seed: int) -> Site:
-    """Return the resources for this seed. Each generation assigns another site to a kind."""
+def choose_site(seed: int) -> str:
+    """Return the name of this seed's site. Each generation assigns another site to a kind."""
     if seed < _COLD_ONLY:
-        return COLD
-    site = (WARM, DATABASE, COLD)[(seed % KINDS // 3 + seed // _GENERATION) % 3]
-    return add_guest(site) if seed >= FIRST_GUEST_SEED else site
+        return "cold"
+    return ("warm", "database", "cold")[(seed % KINDS // 3 + seed // _GENERATION) % 3]
 
 
 def choose_layout(seed: int) -> Layout:
@@ -73,14 +84,32 @@ def origin(seed: int) -> int:
     return seed // _GENERATION * _GENERATION + seed % KINDS
 
 
+def choose_settings(seed: int, layout: Layout | None = None) -> Settings:
+    """Return the cluster of a seed. Seeds of one origin differ only in `jitter`."""
+    first = origin(seed)
+    layout = layout or choose_layout(first)
+    return replace(
+        choose_timing(first),
+        nodes=layout.nodes,
+        voters=layout.voters,
+        remote=layout.has_remote,
+        site=choose_site(first),
+        guest=first >= FIRST_GUEST_SEED,
+        no_quorum_policy="freeze" if first % 5 == 3 else "stop",
+        drift=DRIFT if first % 2 else 0.0,
+        boot_jitter=first,
+        jitter=seed,
+    )
+
+
 class ClusterScenario:
-    """One seed. Raises Violation with the seed in its text."""
+    """One run in the cluster of a seed, or of a script's settings. Raises Violation with the seed in its text."""
 
     told: ClassVar[float] = 0.7  #: how many rounds begin with a story
 
     def __init__(
         self,
-        seed: int,
+        source: int | Settings,
         rounds: int = 4,
         *,
         drift: float | None = None,
@@ -88,57 +117,93 @@ class ClusterScenario:
         site: Site | None = None,
         layout: Layout | None = None,
     ) -> None:
-        self.rounds, self.site = rounds, site or site_of(seed)
-        self._last, seed = seed, origin(seed)
-        layout = layout or choose_layout(seed)
-        if layout.has_remote:
+        settings = source if isinstance(source, Settings) else choose_settings(source, layout)
+        if drift is not None:
+            settings = replace(settings, drift=drift)
+        self.script = Script(settings)  #: the steps so far; it describes neither `site` nor a subclass's additions
+        self.rounds, self.site = rounds, site or settings.build_site()
+        if settings.remote:
             self.site = add_remote_node(self.site)
-        self._alone = "freeze" if seed % 5 == 3 else "stop"
-        covered = self.site.covered if self._alone == "stop" and layout != PAIR else frozenset()
-        if drift is None:
-            drift = DRIFT if seed % 2 else 0.0
+        self._alone = settings.no_quorum_policy
+        has_leases = self._alone == "stop" and settings.nodes + settings.voters > 2
         self.cluster = Cluster(
-            seed,
-            layout.nodes,
-            voters=layout.voters,
-            has_remote=layout.has_remote,
-            covered=covered,
-            drift=drift,
+            settings.boot_jitter,
+            settings.nodes,
+            voters=settings.voters,
+            has_remote=settings.remote,
+            covered=self.site.covered if has_leases else frozenset(),
+            drift=settings.drift,
             verbose=verbose,
+            timing=settings,
         )
+        self._choices = Choices(self.cluster)
         self.net, self.random = self.cluster.net, self.cluster.random
         self.cluster.judge.copied = frozenset(self.site.cloned)
-        self.trouble = RandomFaults(self.cluster, self.site.single + self.site.cloned)
-        self.scenarios = FaultScenarios(self.cluster, self.site.single, "vip")
+        self.trouble = RandomFaults(self.cluster, self.site.single + self.site.cloned, self._choices)
+        self.scenarios = FaultScenarios(self.cluster, self.site.single, "vip", self._choices)
         self.stretch = 1.0  #: scales the length of faults and the time allowed for recovery, for long tokens
         self.longest = 0.0  #: seconds that it took until all was calm
 
     def run(self) -> None:
         self.begin()
-        self.run_faults(self._last)
+        self.run_faults(self.script.settings.jitter)
 
     def run_faults(self, seed: int) -> None:
         """Inject this seed's faults into a stable cluster of its origin."""
         self.cluster.seed = seed
-        self.random.seed(seed)
+        generator = self._start_generating(seed)
         for _ in range(self.rounds):
-            if self.random.random() < self.told:
-                self.scenarios.play()
-            self._round()
+            if generator.random() < self.told:
+                self._perform(Step("story", self.scenarios.choose(generator)), generator)
+            self._round(generator)
         self._check_order()
 
     def run_numbered_round(self, number: int) -> None:
         """Run one more round in a stable cluster. The number selects the faults."""
-        self.random.seed(number)
-        self.scenarios.play(number)
-        self._round()
+        generator = self._start_generating(number)
+        self._perform(Step("story", self.scenarios.choose(generator, number)), generator)
+        self._round(generator)
         self._check_order()
 
-    def _round(self) -> None:
-        for _ in range(self.random.choice((0, 1, 1, 2, 4))):
-            self.trouble.inject()
-            self.net.run(self.stretch * self.random.choice(_PAUSES))
-        self.recover()
+    def _start_generating(self, seed: int) -> Random:
+        """Seed the jitter, and return a separate stream for the steps, so that a replay has the same jitter."""
+        self.script.settings = replace(self.script.settings, jitter=seed)
+        self.random.seed(seed)
+        return Random(f"steps {seed}")
+
+    def _round(self, generator: Random) -> None:
+        for _ in range(generator.choice((0, 1, 1, 2, 4))):
+            self._perform(Step("fault", self.trouble.choose(generator)), generator)
+        self._perform(Step("recover"))
+
+    def replay(self, steps: list[Step]) -> None:
+        """Start the cluster and run the steps. It recovers before each story and at the end, even without that step."""
+        self.begin()
+        self.cluster.seed = self.script.settings.jitter
+        self.random.seed(self.script.settings.jitter)
+        for step in steps:
+            if step.kind == "story":
+                self._ensure_recovered()
+            self._perform(step)
+        self._ensure_recovered()
+        self._check_order()
+
+    def _ensure_recovered(self) -> None:
+        if self.script.steps and self.script.steps[-1].kind != "recover":
+            self._perform(Step("recover"))
+
+    def _perform(self, step: Step, generator: Random | None = None) -> None:
+        """Run one step. With a generator, its arguments are drawn and added as it needs them."""
+        self.script.steps.append(step)
+        if step.kind == "recover":
+            self.recover()
+            return
+        with self._choices.supply(step, _SIGNATURES[step.kind][step.name], generator):
+            if step.kind == "story":
+                getattr(self.scenarios, step.name)()
+            else:
+                getattr(self.trouble, step.name)()
+                self.net.run(self.stretch * self._choices.choice("wait", _PAUSES))
 
     def begin(self) -> None:
         """Start the cluster from a configuration that is already on each node's disk."""
@@ -211,10 +276,32 @@ class ClusterScenario:
                     self.cluster.violated(f"{name} and {other} heard the CIB messages in different order")
 
 
+def read_script(path: Path) -> Script:
+    """Read a stored scenario, or raise ScriptError with the file and line."""
+    return parse_script(path.read_text(encoding="utf-8"), str(path), _SIGNATURES)
+
+
+@contextmanager
+def save_on_failure(script: Script) -> Iterator[None]:
+    """Print and save the script if the run that records it fails or is interrupted."""
+    try:
+        yield
+    except BaseException as error:
+        seed = script.settings.jitter
+        failure = " ".join(f"{type(error).__name__}: {error}".split())
+        text = f"# {failure}\n{script}"
+        path = FAILED / f"seed-{seed}.scenario"
+        print(f"Saving the scenario of seed {seed} as {path}:\n{text}", file=sys.stderr, flush=True)
+        FAILED.mkdir(parents=True, exist_ok=True)
+        write_atomically(path, text)
+        raise
+
+
 def run_seed(seed: int) -> ClusterScenario:
-    """Run one seed to its end."""
+    """Run one seed to its end, and save its script if it fails."""
     scenario = ClusterScenario(seed)
-    scenario.run()
+    with save_on_failure(scenario.script):
+        scenario.run()
     return scenario
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from tests.simulation.choices import step
 from tests.simulation.disk import BROKEN, FULL
 from tests.simulation.ledger import Write
 from tests.simulation.node import Node
@@ -12,13 +13,14 @@ _ISOLATION_SECONDS = 8.0
 
 
 class DurabilityScenarios(ScenarioSteps):
+    @step("node other wait")
     def revocation_during_isolation(self) -> None:
         """The majority revokes a ticket while a node that cannot be fenced counts more updates."""
         isolated, other = self._choose_nodes()
         self._await_acknowledgement(self._cluster.ledger.set_ticket(other, "T", granted=True))
         self._cluster.power.failing = 1.0
         self._cut_off(isolated)
-        self._net.run(self._pick.choice((0.0, 1.0, 4.0)))
+        self._net.run(self._pick.choice("wait", (0.0, 1.0, 4.0)))
         self._await_acknowledgement(self._cluster.ledger.set_ticket(other, "T", granted=False))
         self._net.run(3.0)
         for _ in range(60):
@@ -26,6 +28,7 @@ class DurabilityScenarios(ScenarioSteps):
             self._net.run(0.05)
         self._reunite()
 
+    @step("node other")
     def isolation_after_reboot(self) -> None:
         """A node boots without its network, so it has lost the tickets, and counts updates of its own."""
         isolated, other = self._choose_nodes()
@@ -38,6 +41,7 @@ class DurabilityScenarios(ScenarioSteps):
             self._net.run(0.05)
         self._reunite()
 
+    @step("node other")
     def edits_without_quorum(self) -> None:
         """An isolated node makes more commits than the quorate partition."""
         isolated, other = self._choose_nodes()
@@ -49,14 +53,16 @@ class DurabilityScenarios(ScenarioSteps):
         if any(edit.rc == 0 and all(cib.find(edit.xpath) is None for cib in copies) for edit in edits):
             self._cluster.violated(f"{isolated.name} has not kept the configuration that lost the merge")
 
+    @step("disk_seconds node other")
     def power_cut_with_slow_disks(self) -> None:
         """All nodes lose power at the moment of an acknowledgement."""
         node, _ = self._choose_nodes()
         for each in self._cluster.nodes.values():
-            each.machine.disk.seconds = self._pick.uniform(0.5, 3.0)
+            each.machine.disk.seconds = self._pick.uniform("disk_seconds", 0.5, 3.0)
         self._await_acknowledgement(self._cluster.ledger.commit(node))
         self._cut_all_power()
 
+    @step("node other")
     def power_cut_with_full_disks(self) -> None:
         """No node can store a commit."""
         node, _ = self._choose_nodes()
@@ -66,6 +72,7 @@ class DurabilityScenarios(ScenarioSteps):
         self._expect(5.0, lambda: write.rc is not None, "a commit on full disks is not answered")
         self._cut_all_power()
 
+    @step("node other")
     def edits_on_node_that_missed_a_write(self) -> None:
         """One disk fails to store a commit. After a power cut that node starts first, and is edited."""
         stale, other = self._choose_nodes()
@@ -77,18 +84,20 @@ class DurabilityScenarios(ScenarioSteps):
         self._net.run(2.0)
         self._edit_repeatedly(stale)
 
+    @step("blackout cut disk_full disk_seconds node other through wait")
     def commits_across_changing_partitions(self) -> None:
         """Users commit on all nodes while the partitions change and disks misbehave."""
         self._choose_nodes()
         self._cluster.power.failing = 1.0
         for _ in range(4):
             disk = self._other().machine.disk
-            disk.seconds, disk.error = self._pick.choice((0.01, 0.3, 2.0)), self._pick.choice(("", "", FULL))
-            self._cut_off(self._other())
+            disk.seconds = self._pick.choice("disk_seconds", (0.01, 0.3, 2.0))
+            disk.error = FULL if self._pick.choice("disk_full", (False, False, True)) else ""
+            self._cut_off(self._other(argument="cut"))
             for _ in range(3):
-                self._cluster.ledger.commit(self._other())
-                self._net.run(self._pick.choice((0.005, 0.3, 1.0, 2.5)))
-        if self._pick.random() < 0.5:
+                self._cluster.ledger.commit(self._other(argument="through"))
+                self._net.run(self._pick.choice("wait", (0.005, 0.3, 1.0, 2.5)))
+        if self._pick.chance("blackout", 0.5):
             self._cut_all_power()
 
     def _choose_nodes(self) -> tuple[Node, Node]:

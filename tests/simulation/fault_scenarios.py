@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable, Iterator
+from random import Random
 
+from tests.simulation.choices import Choices, step
 from tests.simulation.cluster import Cluster
 from tests.simulation.consistency import find_attribute_difference
 from tests.simulation.durability import DurabilityScenarios
@@ -22,10 +24,10 @@ _SOON = 15.0  #: seconds within which all services of one lost node run elsewher
 
 
 class FaultScenarios(Interference, Switchovers, Migrations, LayoutScenarios, DurabilityScenarios):
-    """`play()` runs one scenario, chosen by the seed."""
+    """The `story` steps of scripts, and their weights in generated runs."""
 
-    def __init__(self, cluster: Cluster, resources: tuple[str, ...], address: str) -> None:
-        super().__init__(cluster, resources, address)
+    def __init__(self, cluster: Cluster, resources: tuple[str, ...], address: str, choices: Choices) -> None:
+        super().__init__(cluster, resources, address, choices)
         self._kinds: tuple[tuple[int, Callable[[], None]], ...] = (
             (3, self.plain_loss),
             (5, self.moving_cut),
@@ -80,25 +82,25 @@ class FaultScenarios(Interference, Switchovers, Migrations, LayoutScenarios, Dur
         self._kinds += self._list_layout_scenarios()
 
     def numbers(self, name: str) -> Iterator[int]:
-        """Return the numbers for which `play` runs this scenario."""
+        """Return the numbers for which `choose` returns this scenario."""
         place = [kind.__name__ for _, kind in self._kinds].index(name)
         return itertools.count(place, len(self._kinds))
 
-    def play(self, number: int | None = None) -> None:
-        """Run a random scenario, or the one that the number selects."""
+    def choose(self, generator: Random, number: int | None = None) -> str:
+        """Return the name of a random scenario, or of the one that the number selects."""
+        names = [kind.__name__ for _, kind in self._kinds]
         if number is not None:
-            self._kinds[number % len(self._kinds)][1]()
-            return
-        weights = [weight for weight, _ in self._kinds]
-        self._pick.choices([kind for _, kind in self._kinds], weights)[0]()
+            return names[number % len(names)]
+        return generator.choices(names, [weight for weight, _ in self._kinds])[0]
 
     # -- scenarios-------------------------------------------------------------------------------------------
 
+    @step("attribute node other resource")
     def plain_loss(self) -> None:
         """Power off one node. Its resources must fail over soon."""
-        lost = self._holder(self._pick.choice(self._resources)) or self._other()
+        lost = self._holder(self._pick.choice("resource", self._resources)) or self._other()
         self._cluster.slow = 0.0
-        if self._pick.random() < 0.5:  # each change makes standing orders void for a while
+        if self._pick.chance("attribute", 0.5):  # each change makes standing orders void for a while
             self._cluster.set_attribute(self._other(lost), lost)
             self._net.run(0.5)
         self._note(f"only {lost.name} loses its power")
@@ -120,25 +122,27 @@ class FaultScenarios(Interference, Switchovers, Migrations, LayoutScenarios, Dur
                 self._cluster.violated(difference)
         self._is_fenced_once(lost)
 
+    @step("failing hit_heir moment node resource wait")
     def moving_cut(self) -> None:
         """Isolate a node until its resource starts elsewhere, reconnect it, and perhaps isolate the other node.
 
         The fence device is slow or fails, so that the node can return.
         """
-        resource = self._pick.choice((self._address, *self._resources))
+        resource = self._pick.choice("resource", (self._address, *self._resources))
         holder = self._holder(resource) or self._other()
-        self._cluster.power.failing = self._pick.choice((0.0, 0.7, 1.0))
+        self._cluster.power.failing = self._pick.choice("failing", (0.0, 0.7, 1.0))
         self._cut_off(holder)
         heir = self._begins_elsewhere(resource, holder, 5.0)
         self._wait_a_moment()
-        if heir is not None and self._pick.random() < 0.5:
+        if heir is not None and self._pick.chance("hit_heir", 0.5):
             self._cut_off(heir)
             self._wait_a_moment()
             self._net.run(1.0)
         self._net.heal()
         self._cluster.power.failing = 0.0
-        self._net.run(self._pick.choice((1.0, 4.0)))
+        self._net.run(self._pick.choice("wait", (1.0, 4.0)))
 
+    @step("freeze_crmd node resource wait")
     def refusing_device(self) -> None:
         """Isolate a node that cannot be fenced. Resources that no lease covers must not start elsewhere."""
         resource = self._uncovered()
@@ -146,24 +150,26 @@ class FaultScenarios(Interference, Switchovers, Migrations, LayoutScenarios, Dur
         holder = self._holder(resource) or self._other()
         self._cut_off(holder)
         self._maybe_freeze_controller(holder)
-        self._net.run(self._pick.choice((3.0, 8.0)))
+        self._net.run(self._pick.choice("wait", (3.0, 8.0)))
         self._cluster.power.failing = 0.0
 
+    @step("daemon freeze hit hit_heir moment node resource wait")
     def loss_after_a_move(self) -> None:
         """Put a node in standby, and fail the source or target node as soon as a resource starts there."""
-        resource = self._pick.choice((self._address, *self._resources))
+        resource = self._pick.choice("resource", (self._address, *self._resources))
         holder = self._holder(resource) or self._other()
         self._note(f"{holder.name} goes to standby")
         self._cluster.judge.touch(holder.id)
         self._cluster.set_standby(holder, True)
         heir = self._begins_elsewhere(resource, holder, 15.0)
         self._wait_a_moment()
-        victim = heir if heir is not None and self._pick.random() < 0.5 else holder
-        fault = self._pick.choice((self._power_off, self._power_off, self._cut_off, self._kill_one, self._freeze))
+        victim = heir if heir is not None and self._pick.chance("hit_heir", 0.5) else holder
+        fault = self._choose_hit(self._power_off, self._power_off, self._cut_off, self._kill_one, self._freeze)
         self._note(f"{victim.name} is hit by {fault.__name__[1:]}")
         fault(victim)
-        self._net.run(self._pick.choice((0.5, 3.0)))
+        self._net.run(self._pick.choice("wait", (0.5, 3.0)))
 
+    @step("node other")
     def loss_after_a_change(self) -> None:
         """Put a node in standby, then lose another. The earlier failover plan must not be used."""
         holder = self._holder(self._address) or self._other()
@@ -177,6 +183,7 @@ class FaultScenarios(Interference, Switchovers, Migrations, LayoutScenarios, Dur
         self._net.run(4.0)
         self._cluster.judge.spared = None
 
+    @step("node other wait")
     def loss_beside_a_broken_node(self) -> None:
         """Kill one node's controller repeatedly while its resources run, and lose another node meanwhile.
 
@@ -194,11 +201,12 @@ class FaultScenarios(Interference, Switchovers, Migrations, LayoutScenarios, Dur
 
         again()
         self._cluster.power.failing = 1.0
-        self._net.run(self._pick.uniform(2.0, 5.0))
+        self._net.run(self._pick.uniform("wait", 2.0, 5.0))
         self._power_off(lost)
         self._net.run(4.0)
         self._cluster.power.failing = 0.0
 
+    @step("node wait")
     def loss_without_lease(self) -> None:
         """Isolate a node whose kernel has no lease filter. It transmits until the device powers it off."""
         holder = self._holder(self._address) or self._other()
@@ -206,42 +214,46 @@ class FaultScenarios(Interference, Switchovers, Migrations, LayoutScenarios, Dur
         ring = holder.processes.get("membership")
         if ring is not None and ring.ready:
             ring.refuse("the kernel has no filter")  # type: ignore[attr-defined]
-        self._net.run(self._pick.uniform(2.0, 4.0))
+        self._net.run(self._pick.uniform("wait", 2.0, 4.0))
         self._cut_off(holder)
         self._net.run(3.0)
 
+    @step("daemon freeze hit moment node other resource")
     def loss_during_a_loss(self) -> None:
         """Fail two nodes in succession, and bring the first back at once."""
-        first = self._holder(self._pick.choice(self._resources)) or self._other()
+        first = self._holder(self._pick.choice("resource", self._resources)) or self._other()
         second = self._other(first)
         self._note(f"{first.name} and {second.name} are hit")
-        self._pick.choice((self._power_off, self._cut_off))(first)
+        self._choose_hit(self._power_off, self._cut_off)(first)
         self._wait_a_moment()
-        self._pick.choice((self._power_off, self._kill_one, self._freeze))(second)
+        self._choose_hit(self._power_off, self._kill_one, self._freeze)(second)
         self._wait_a_moment()
         self._net.heal()
         first.boot()
         self._net.run(3.0)
 
+    @step("node resource wait")
     def short_absence(self) -> None:
         """Reboot a node before the others notice its absence."""
-        node = self._holder(self._pick.choice(self._resources)) or self._other()
+        node = self._holder(self._pick.choice("resource", self._resources)) or self._other()
         self._note(f"{node.name} starts anew at once")
         self._power_off(node)
-        self._net.run(self._pick.uniform(0.0, 0.4))
+        self._net.run(self._pick.uniform("wait", 0.0, 0.4))
         node.boot()
         self._net.run(3.0)
 
+    @step("node other wait")
     def loss_at_a_return(self) -> None:
         """Isolate a node just as the return of another triggers a new membership."""
         back = self._other()
         lost = self._other(back)
         self._power_off(back)
-        self._net.run(self._pick.uniform(1.0, 6.0))
+        self._net.run(self._pick.uniform("wait", 1.0, 6.0))
         back.boot()
         self._cut_off(lost)
-        self._net.run(self._pick.choice((0.3, 3.0)))
+        self._net.run(self._pick.choice("wait", (0.3, 3.0)))
 
+    @step("node")
     def blackout(self) -> None:
         """Power off all nodes at once. A change made a second earlier must be on disk."""
         self._cluster.change(self._other().id)

@@ -11,7 +11,7 @@ from functools import partial
 from select import select
 from types import FrameType
 
-from tests.simulation.cluster_scenario import KINDS, ClusterScenario, origin
+from tests.simulation.cluster_scenario import KINDS, ClusterScenario, origin, save_on_failure
 
 LONGEST = 20.0  #: seconds of computing; what takes longer goes round in circles
 _LONGEST_SEED = 300.0
@@ -95,7 +95,13 @@ class ClusterPool:
             if len(self._calm) == KINDS:
                 self._calm.clear()
             self._calm[first] = ClusterScenario(first)
-            self._calm[first].begin()
+            with save_on_failure(self._calm[first].script):
+                self._calm[first].begin()
             gc.collect()
             gc.freeze()
-        return partial(self._calm[first].run_faults, seed)
+        return partial(_run_faults, self._calm[first], seed)
+
+
+def _run_faults(scenario: ClusterScenario, seed: int) -> None:
+    with save_on_failure(scenario.script):
+        scenario.run_faults(seed)

@@ -5,6 +5,7 @@ result.
 from __future__ import annotations
 
 from hashell.stack.wire.pacemaker import envelope
+from tests.simulation.choices import step
 from tests.simulation.component_faults import ComponentFaults
 from tests.simulation.consistency import MARK
 from tests.simulation.node import Node
@@ -13,6 +14,7 @@ from tests.simulation.node import Node
 class Interference(ComponentFaults):
     """Each method is one scenario."""
 
+    @step("node")
     def change_at_a_loss(self) -> None:
         """Put a node in standby as it starts a resource from a failover plan, while its CIB manager is too busy to
         record the start. The resource must stop there before it starts elsewhere.
@@ -37,11 +39,12 @@ class Interference(ComponentFaults):
         ring = self._net.hosts[teller.id].node
         return teller.up and ring is not None and other.id in ring.members
 
+    @step("node other resource")
     def change_during_a_decision(self) -> None:
         """Put a node in standby while the scheduler computes a start there. The result must be discarded, even if the
         CIB manager is slow to answer the next query.
         """
-        dc, holder = self._dc(), self._holder(self._pick.choice(self._resources)) or self._other()
+        dc, holder = self._dc(), self._holder(self._pick.choice("resource", self._resources)) or self._other()
         spared = self._other(holder)
         self._note(f"{holder.name} goes to standby, and during the decision {spared.name}")
         self._cluster.judge.touch(holder.id, spared.id)
@@ -62,9 +65,10 @@ class Interference(ComponentFaults):
         asked = dc.processes["schedulerd"].asked.values()  # type: ignore[attr-defined]
         return any(not question.get(envelope.UNHURRIED) for question in asked)
 
+    @step("node other resource wait")
     def stop_at_a_start(self) -> None:
         """Shut a node down just as the DC orders a start there. The node must not start anything."""
-        name = self._pick.choice((self._address, *self._resources))
+        name = self._pick.choice("resource", (self._address, *self._resources))
         holder = self._holder(name) or self._other()
         heir = self._other(holder)
         self._note(f"{name} is to move from {holder.name} to {heir.name}, which is to stop")
@@ -74,13 +78,14 @@ class Interference(ComponentFaults):
             if node is not heir:
                 self._cluster.set_standby(node, True)
         self._net.run_until(lambda: name not in holder.machine.active, 15.0)
-        self._net.run(self._pick.random() * 0.008)
+        self._net.run(self._pick.uniform("wait", 0.0, 0.008))
         heir.stop()
         self._net.run(0.005)
         self._cluster.judge.spared = heir
         self._net.run(3.0)
         self._cluster.judge.spared = None
 
+    @step("node other whole_node")
     def pause_at_a_start(self) -> None:
         """Pause the DC or its membership daemon as it orders a start. Meanwhile a user reverts the change, so the
         virtual IP must stay where it was.
@@ -96,7 +101,7 @@ class Interference(ComponentFaults):
         orders, wanted = dc.processes["crmd"].core.te, f"{self._address}_start_0"
         self._net.run_until(lambda: any(action.key == wanted for action in orders.graph.pending()), 15.0)
         self._cluster.power.failing = 1.0
-        (dc if self._pick.random() < 0.3 else dc.processes["membership"]).freeze(5.0)
+        (dc if self._pick.chance("whole_node", 0.3) else dc.processes["membership"]).freeze(5.0)
         if holder is not dc:
             self._cluster.set_standby(holder, False, holder.id)
             for node in others:
@@ -104,6 +109,7 @@ class Interference(ComponentFaults):
         self._net.run(10.0)
         self._cluster.power.failing = 0.0
 
+    @step("node other")
     def loss_in_a_busy_cluster(self) -> None:
         """Lose the virtual IP's node while constant attribute changes prevent failover plans. The fence device hangs,
         and the DC learns late that the lost node is blocked.
@@ -127,6 +133,7 @@ class Interference(ComponentFaults):
         self._address_is_taken_over()
         self._cluster.power.hanging = 0.0
 
+    @step("daemon freeze hit hit_dc node other slow wait")
     def loss_behind_a_slow_action(self) -> None:
         """Fail the virtual IP's node while the DC waits for an action on another node and no failover plan is valid. A
         second fault may follow while the DC computes new plans.
@@ -140,14 +147,17 @@ class Interference(ComponentFaults):
         self._cluster.judge.touch(busy.id)
         self._cluster.set_standby(busy, True)
         self._net.run_until(lambda: bool(busy.machine.changing), 3.0)
-        self._cluster.slow = self._pick.choice((0.0, 1.0))
-        self._pick.choice((self._power_off, self._cut_off, self._freeze))(holder)
+        self._cluster.slow = self._pick.choice("slow", (0.0, 1.0))
+        self._choose_hit(self._power_off, self._cut_off, self._freeze)(holder)
         self._wait_for_the_loss(holder, busy)
-        self._net.run(self._pick.uniform(0.0, 0.2))
-        if fault := self._pick.choice((None, self._kill_one, self._freeze)):
-            fault(self._pick.choice((self._dc(), self._other(holder))))
+        self._net.run(self._pick.uniform("wait", 0.0, 0.2))
+        fault = self._choose_hit(self._spare, self._kill_one, self._freeze)
+        if fault != self._spare:
+            dc, other = self._dc(), self._other(holder)
+            fault(dc if self._pick.choice("hit_dc", (True, False)) else other)
         self._net.run(3.0)
 
+    @step("isolate node resource wait")
     def loss_before_the_answer(self) -> None:
         """Report a fencing only after the node has returned, started a resource and perhaps been isolated again. That
         resource must keep running or wait for another fencing, which is refused.
@@ -160,27 +170,29 @@ class Interference(ComponentFaults):
         self._net.run_until(lambda: any(name in lost.machine.active for name in guarded), 25.0)
         self._cluster.slow = 1.0
         self._cluster.power.failing = 1.0
-        if self._pick.random() < 0.7:
+        if self._pick.chance("isolate", 0.7):
             self._cut_off(lost)
-            self._net.run(self._pick.uniform(1.0, 3.0))
+            self._net.run(self._pick.uniform("wait", 1.0, 3.0))
         self._note("now the device says it")
         self._cluster.power.release_results()
         self._net.run(4.0)
         self._cluster.power.failing = 0.0
 
+    @step("late node other resource")
     def fencing_by_a_user(self) -> None:
         """Fence a node manually and delay the result. The DC sees the loss first and must not fence it again."""
-        victim = self._holder(self._pick.choice(self._resources)) or self._other()
+        victim = self._holder(self._pick.choice("resource", self._resources)) or self._other()
         self._cluster.slow = 0.0
         self._cluster.judge.touch(victim.id)
         links = [node.processes["crmd"].fencer for node in self._cluster.nodes.values()]  # type: ignore[attr-defined]
         for link in links:
-            link.late = self._pick.uniform(0.0, 1.0)
+            link.late = self._pick.uniform("late", 0.0, 1.0)
         self._cluster.fence(victim, self._other(victim))
         self._is_fenced_once(victim)
         for link in links:
             link.late = 0.0
 
+    @step("node")
     def return_before_the_next_try(self) -> None:
         """Hang the fence device, and bring the lost node back long before another node retries."""
         node, power = self._other(), self._cluster.power
@@ -195,6 +207,7 @@ class Interference(ComponentFaults):
         if self._cluster.judge.fencings[node.name] > 0:
             self._cluster.violated(f"{node.name} is fenced, which was back for long")
 
+    @step("node resource wait")
     def loss_of_the_fencing_node(self) -> None:
         """Lose the DC permanently while it fences another node. The rest continue if they have quorum."""
         self._cluster.power.delay = 2.0
@@ -206,6 +219,7 @@ class Interference(ComponentFaults):
         if 2 * (len(self._net.members) - 2) > len(self._net.members):
             self._expect(60.0, lambda: self._holder(name), f"{name} is not taken over from {lost.name}")
 
+    @step("node other")
     def own_value(self) -> None:
         """Set an attribute of an isolated node both locally and from another node. The local value wins."""
         node = self._other()

@@ -2,45 +2,45 @@
 
 from __future__ import annotations
 
-from tests.simulation.node import Node
+from tests.simulation.choices import step
 from tests.simulation.scenario_steps import ScenarioSteps
 from tests.simulation.sites import GUEST
 
 
 class Migrations(ScenarioSteps):
+    @step("after_handover daemon earlier end_standby fails freeze hit hits moment node seconds victim wait", guest=True)
     def fault_during_migration(self) -> None:
         """Put the guest's node in standby, and hit the target, the source or the DC before or after the handover."""
         cluster, pick = self._cluster, self._pick
         cluster.judge.touch(*self._net.members)
         cluster.slow = 0.0
-        for _ in range(pick.choice((0, 0, 1, 2))):  # earlier migrations leave entries in the history
+        for _ in range(pick.choice("earlier", (0, 0, 1, 2))):  # earlier migrations leave entries in the history
             cluster.set_standby(self._holder(GUEST) or self._other(), True)
             self._net.run(4.0)
             cluster.end_standby()
             self._net.run(2.0)
         source = self._holder(GUEST) or self._other()
         machine = source.machine
-        machine.takes[GUEST, "migrate_to"] = pick.choice((0.3, 3.0, 10.0))
-        machine.broken[GUEST, "migrate_to"] = int(pick.random() < 0.2)
+        machine.takes[GUEST, "migrate_to"] = pick.choice("seconds", (0.3, 3.0, 10.0))
+        machine.broken[GUEST, "migrate_to"] = int(pick.chance("fails", 0.2))
         machine.migration_target = None
         cluster.set_standby(source, True)
         self._net.run_until(lambda: machine.migration_target is not None, 10.0)
         del machine.takes[GUEST, "migrate_to"]
         if (target := machine.migration_target) is None:
             return
-        if pick.random() < 0.6:
+        if pick.chance("after_handover", 0.6):
             self._net.run_until(lambda: GUEST not in machine.active, 10.0)
-        if pick.random() < 0.5:
+        if pick.chance("end_standby", 0.5):
             cluster.end_standby()
         faults = (self._cut_off, self._cut_off, self._freeze, self._kill_one, self._kill_controller, self._power_off)
-        for _ in range(pick.choice((1, 1, 2))):
-            victim, fault = pick.choice((target, target, source, self._dc())), pick.choice(faults)
+        for _ in range(pick.choice("hits", (1, 1, 2))):
+            roles = {"target": target, "source": source, "dc": self._dc()}
+            victim = roles[pick.choice("victim", ("target", "target", "source", "dc"))]
+            fault = self._choose_hit(*faults)
             self._note(f"{victim.name} is hit by {fault.__name__[1:]} during {source.name} -> {target.name}")
             fault(victim)
             self._wait_a_moment()
-        self._net.run(pick.choice((1.0, 4.0, 8.0)))
+        self._net.run(pick.choice("wait", (1.0, 4.0, 8.0)))
         self._net.heal()
         self._net.run(5.0)
-
-    def _kill_controller(self, node: Node) -> None:
-        node.kill("crmd")

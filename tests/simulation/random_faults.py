@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from random import Random
 
+from tests.simulation.choices import Choices, step
 from tests.simulation.cluster import SLOW, Cluster
 from tests.simulation.node import Node
 from tests.simulation.sites import REPLICATED
@@ -13,11 +15,11 @@ _LONG = (2.0, 8.0, 40.0)
 
 
 class RandomFaults:
-    """`inject()` injects one fault, chosen by the seed."""
+    """The `fault` steps of scripts, and their weights in generated runs."""
 
-    def __init__(self, cluster: Cluster, resources: tuple[str, ...]) -> None:
+    def __init__(self, cluster: Cluster, resources: tuple[str, ...], choices: Choices) -> None:
         self._ended = 0  #: how often
-        self._cluster, self._net, self._pick = cluster, cluster.net, cluster.random
+        self._cluster, self._net, self._pick = cluster, cluster.net, choices
         self._resources = resources
         self._kinds: tuple[tuple[int, Callable[[], None]], ...] = (
             (3, self.power_loss),
@@ -43,9 +45,10 @@ class RandomFaults:
         if cluster.remote:
             self._kinds += ((6, self.remote_fault),)
 
-    def inject(self) -> None:
+    def choose(self, generator: Random) -> str:
+        """Return the name of a random fault."""
         weights = [weight for weight, _ in self._kinds]
-        self._pick.choices([kind for _, kind in self._kinds], weights)[0]()
+        return generator.choices([kind.__name__ for _, kind in self._kinds], weights)[0]
 
     def end(self) -> None:
         """Clear all faults of the network, the fence device and the agents."""
@@ -67,24 +70,26 @@ class RandomFaults:
     def _repair_device(self) -> None:
         self._cluster.power.repair()
 
-    def _some_node(self, *, up: bool = True) -> Node | None:
+    def _some_node(self, argument: str = "node", *, up: bool = True) -> Node | None:
         nodes = [node for node in self._cluster.nodes.values() if node.up is up]
-        return self._pick.choice(nodes) if nodes else None
+        return self._pick.node(argument, nodes)
 
     def _note(self, text: str) -> None:
         self._cluster.note(f"TROUBLE {text}")
 
     def _later(self, undo: Callable[[], None]) -> None:
-        self._net.at(self._pick.choice(_SHORT + _LONG), undo)
+        self._net.at(self._pick.choice("seconds", _SHORT + _LONG), undo)
 
     # -- nodes -----------------------------------------------------------------------------------------------
 
+    @step("node")
     def power_loss(self) -> None:
         if node := self._some_node():
             self._note(f"{node.name} loses its power")
             self._cluster.judge.touch(node.id)
             node.power_off()
 
+    @step()
     def loss_of_the_dc(self) -> None:
         for core in self._cluster.controllers(self._cluster.up()):
             if core.ctx.is_dc:
@@ -94,109 +99,135 @@ class RandomFaults:
                 node.power_off()
                 return
 
+    @step("node")
     def boot(self) -> None:
         if node := self._some_node(up=False):
             node.boot()
 
+    @step("node seconds")
     def frozen_node(self) -> None:
         if node := self._some_node():
-            seconds = self._pick.choice(_SHORT + _LONG)
+            seconds = self._pick.choice("seconds", _SHORT + _LONG)
             self._note(f"{node.name} is frozen for {seconds}")
             self._cluster.judge.touch(node.id)
             node.freeze(seconds)
 
+    @step("node")
     def orderly_stop(self) -> None:
         if node := self._some_node():
             self._note(f"{node.name} is to stop")
             self._cluster.judge.touch(node.id)
             node.stop()
 
+    @step("node shift")
     def clock_jump(self) -> None:
         if node := self._some_node():
-            node.machine.clock_shift = self._pick.choice((-3600.0, 0.0, 3600.0))
+            node.machine.clock_shift = self._pick.choice("shift", (-3600.0, 0.0, 3600.0))
             self._note(f"time of day of {node.name} {node.machine.clock_shift:+.0f}")
 
+    @step("seconds voter voter_hit", voters=1)
     def voter_fault(self) -> None:
-        voter = self._pick.choice(list(self._cluster.voters.values()))
-        fault = self._pick.choice((voter.power_off, voter.stop))
+        voter = self._pick.node("voter", list(self._cluster.voters.values()))
+        fault = getattr(voter, self._pick.choice("voter_hit", ("power_off", "stop")))
         self._note(f"{fault.__name__} of the voter {voter.name}")
         self._cluster.judge.touch(voter.id)
         fault()
-        voter.boot_later(self._pick.choice(_SHORT + _LONG))
+        voter.boot_later(self._pick.choice("seconds", _SHORT + _LONG))
 
+    @step("remote_hit", remote=True)
     def remote_fault(self) -> None:
         remote = self._cluster.remote
-        fault = self._pick.choice((remote.power_off, remote.restart_executor, remote.crash_job))
+        fault = getattr(remote, self._pick.choice("remote_hit", ("power_off", "restart_executor", "crash_job")))
         self._note(f"{fault.__name__} on {remote.name}")
         fault()
 
     # -- network ---------------------------------------------------------------------------------------------
 
+    def _draw_side(self, generator: Random) -> str:
+        names = [host.name for host in self._cluster.hosts.values()]
+        generator.shuffle(names)
+        return "+".join(sorted(names[: generator.randrange(1, len(names))]))
+
+    @step("seconds side")
     def cut(self) -> None:
-        order = list(self._net.members)
-        self._pick.shuffle(order)
-        at = self._pick.randrange(1, len(order))
-        cells = sorted((order[:at], order[at:]), key=len)
+        names = self._pick.draw("side", self._draw_side).split("+")
+        side = [n for n, host in self._cluster.hosts.items() if host.name in names]
+        rest = [n for n in self._net.members if n not in side]
+        cells = sorted((side, rest), key=len)
         self._note(f"cut into {cells}")
-        self._cluster.judge.touch(*cells[0], *(cells[1] if 2 * len(cells[1]) <= len(order) else ()))
+        self._cluster.judge.touch(*cells[0], *(cells[1] if len(side) == len(rest) else ()))
         self._net.partition(*(tuple(cell) for cell in cells))
         self._later(self._net.heal)
 
+    @step("link seconds")
     def inbound_loss(self) -> None:
-        source, target = self._pick.sample(self._net.members, 2)
+        ids = {host.name: n for n, host in self._cluster.hosts.items()}
+        link = self._pick.draw("link", lambda random: ">".join(random.sample(list(ids), 2)))
+        source, target = (ids[name] for name in link.split(">"))
         self._note(f"n{target} does not hear n{source}")
         self._cluster.judge.touch(*self._net.members)
         self._net.deaf[source, target] = None
         self._later(self._net.heal)
 
+    @step("delay loss seconds")
     def bad_network(self) -> None:
-        self._net.loss = self._pick.choice((0.0, 0.02, 0.1, 0.3))
-        self._net.delay = (0.0002, self._pick.choice((0.001, 0.02, 0.1)))
+        self._net.loss = self._pick.choice("loss", (0.0, 0.02, 0.1, 0.3))
+        self._net.delay = (0.0002, self._pick.choice("delay", (0.001, 0.02, 0.1)))
         self._note(f"network loses {self._net.loss} and takes {self._net.delay[1]} s")
         self._cluster.judge.touch(*self._net.members)
         self._later(self._repair_network)
 
     # -- daemons ---------------------------------------------------------------------------------------------
 
+    @step("daemon node seconds")
     def frozen_daemon(self) -> None:
         node = self._some_node()
         if node and node.processes:
-            process = self._pick.choice(list(node.processes.values()))
-            seconds = self._pick.choice(_SHORT + _LONG)
-            self._note(f"{process.name} of {node.name} is frozen for {seconds}")
+            name = self._pick.choice("daemon", list(node.processes))
+            seconds = self._pick.choice("seconds", _SHORT + _LONG)
+            self._note(f"{name} of {node.name} is frozen for {seconds}")
             self._cluster.judge.touch(node.id)
-            process.freeze(seconds)
+            if process := node.processes.get(name):
+                process.freeze(seconds)
 
+    @step("daemon node")
     def killed_daemon(self) -> None:
         node = self._some_node()
         if node and node.processes:
-            name = self._pick.choice(list(node.processes))
+            name = self._pick.choice("daemon", list(node.processes))
             self._note(f"{name} of {node.name} is killed")
             self._cluster.judge.touch(node.id)
             node.kill(name)
 
     # -- resources and devices -------------------------------------------------------------------------------
 
+    @step("node resource")
     def dead_resource(self) -> None:
         node = self._some_node()
         if node and node.machine.active:
-            name = self._pick.choice(list(node.machine.active))
+            name = self._pick.choice("resource", list(node.machine.active))
+            if name not in node.machine.active:
+                self._cluster.note(f"SCRIPT resource={name} does not apply now")
+                return
             self._note(f"{name} dies on {node.name}")
             self._cluster.judge.touch(node.id)
             node.machine.ends(name)
 
+    @step("action node resource")
     def failing_agent(self) -> None:
         if node := self._some_node():
-            name = self._pick.choice(self._resources)
+            name = self._pick.choice("resource", self._resources)
             roles = ("promote", "demote") if name == REPLICATED else ()
-            action = self._pick.choice(("start", "stop", "monitor", *roles))
+            action = self._pick.choice("action", ("start", "stop", "monitor", *roles))
             self._note(f"{action} of {name} will fail on {node.name}")
             self._cluster.judge.touch(node.id)
             node.machine.broken[name, action] = 1
 
+    @step("failing hanging seconds")
     def bad_fence_device(self) -> None:
         power = self._cluster.power
-        power.failing, power.hanging = self._pick.choice(((0.5, 0.0), (0.0, 0.5), (0.9, 0.0)))
+        power.failing = self._pick.choice("failing", (0.5, 0.0, 0.9))
+        power.hanging = self._pick.draw("hanging", lambda _: 0.0 if power.failing else 0.5)
         self._note(f"the fence device fails {power.failing} and hangs {power.hanging}")
         ended = self._ended
         # In a later round it would mend what a story has broken.
@@ -204,18 +235,21 @@ class RandomFaults:
 
     # -- users -----------------------------------------------------------------------------------------------
 
+    @step("node")
     def changed_cib(self) -> None:
         if node := self._some_node():
             self._cluster.change(node.id)
 
+    @step("node through")
     def changed_attribute(self) -> None:
-        node, other = self._some_node(), self._some_node()
+        node, other = self._some_node("through"), self._some_node()
         if node and other:
             self._cluster.set_attribute(node, other)
 
+    @step("node token")
     def changed_corosync_conf(self) -> None:
         node = self._some_node()
         if node and node.ring_is_up:
-            token = self._pick.choice((300, 500, 1000))
+            token = self._pick.choice("token", (300, 500, 1000))
             self._note(f"token: {token}, told through {node.name}")
             self._cluster.reload(node.id, token)

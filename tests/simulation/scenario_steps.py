@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from tests.simulation.choices import Choices, shorten
 from tests.simulation.cluster import Cluster
 from tests.simulation.node import Node
 
@@ -13,8 +14,8 @@ _MOMENT = (0.0, 0.01, 0.1, 0.5, 2.0)
 class ScenarioSteps:
     """`address` is the virtual IP resource."""
 
-    def __init__(self, cluster: Cluster, resources: tuple[str, ...], address: str) -> None:
-        self._cluster, self._net, self._pick = cluster, cluster.net, cluster.random
+    def __init__(self, cluster: Cluster, resources: tuple[str, ...], address: str, choices: Choices) -> None:
+        self._cluster, self._net, self._pick = cluster, cluster.net, choices
         self._resources, self._address = resources, address
 
     def _note(self, text: str) -> None:
@@ -23,11 +24,25 @@ class ScenarioSteps:
     def _holder(self, resource: str) -> Node | None:
         return next((node for node in self._cluster.nodes.values() if resource in node.machine.active), None)
 
-    def _other(self, *than: Node | None) -> Node:
-        return self._pick.choice([node for node in self._cluster.nodes.values() if node not in than])
+    def _other(self, *than: Node | None, argument: str = "") -> Node:
+        """Choose any node but these. If a script names one of these, return the first of the rest."""
+        usable = [node for node in self._cluster.nodes.values() if node not in than]
+        return self._pick.node(argument or ("other" if than else "node"), usable) or usable[0]
 
     def _wait_a_moment(self) -> None:
-        self._net.run(self._pick.choice(_MOMENT) * self._pick.random())
+        self._net.run(self._pick.draw("moment", lambda random: shorten(random.choice(_MOMENT) * random.random())))
+
+    def _choose_hit(self, *hits: Callable[[Node], None]) -> Callable[[Node], None]:
+        """Choose a method that fails a node. Scripts name it without the underscore."""
+        name = self._pick.choice("hit", [hit.__name__[1:] for hit in hits])
+        return getattr(self, f"_{name}")
+
+    def _spare(self, node: Node) -> None:
+        """Leave the node unharmed."""
+
+    def _kill_controller(self, node: Node) -> None:
+        self._cluster.judge.touch(node.id)
+        node.kill("crmd")
 
     def _cut_off(self, node: Node) -> None:
         self._note(f"{node.name} alone is cut off")
@@ -37,7 +52,7 @@ class ScenarioSteps:
     def _maybe_freeze_controller(self, node: Node) -> None:
         """Usually freeze the node's controller, so that it cannot stop its resources after losing quorum."""
         controller = node.processes.get("crmd")
-        if controller is not None and self._pick.random() < 0.7:
+        if controller is not None and self._pick.chance("freeze_crmd", 0.7):
             controller.freeze(10.0)
 
     def _power_off(self, node: Node) -> None:
@@ -56,11 +71,11 @@ class ScenarioSteps:
 
     def _kill_one(self, node: Node) -> None:
         self._cluster.judge.touch(node.id)
-        node.kill(self._pick.choice(("crmd", "lrmd", "cib", "attrd", "stonithd", "membership")))
+        node.kill(self._pick.choice("daemon", ("crmd", "lrmd", "cib", "attrd", "stonithd", "membership")))
 
     def _freeze(self, node: Node) -> None:
         self._cluster.judge.touch(node.id)
-        node.freeze(self._pick.choice((0.4, 1.2, 3.0)))
+        node.freeze(self._pick.choice("freeze", (0.4, 1.2, 3.0)))
 
     def _expect(self, seconds: float, condition: Callable[[], object], failing: str) -> None:
         """Expect a condition within so many seconds, counted from when no fence agent hangs any more."""
@@ -78,7 +93,7 @@ class ScenarioSteps:
 
     def _uncovered(self) -> str:
         """Return a resource that no lease covers, which must wait for fencing."""
-        return self._pick.choice(self._all_uncovered())
+        return self._pick.choice("resource", self._all_uncovered())
 
     def _all_uncovered(self) -> list[str]:
         return [name for name in self._resources if name not in self._cluster.judge.covered]
@@ -86,4 +101,4 @@ class ScenarioSteps:
     def _dc(self) -> Node:
         """Return the DC."""
         cores = self._cluster.controllers(self._cluster.up())
-        return next((self._cluster.nodes[core.ctx.node_id] for core in cores if core.ctx.is_dc), self._other())
+        return next((self._cluster.nodes[core.ctx.node_id] for core in cores if core.ctx.is_dc), None) or self._other()

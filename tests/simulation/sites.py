@@ -62,6 +62,7 @@ DATABASE = Site(
     (REPLICATED,),
     frozenset({"vip"}),
 )
+SITES = {"cold": COLD, "warm": WARM, "database": DATABASE}
 
 
 def add_guest(site: Site) -> Site:

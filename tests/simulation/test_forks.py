@@ -18,7 +18,7 @@ def test_fork_that_dies_or_loops_forever_is_reported() -> None:
     assert "goes round in circles" in Fork(circles, 0.05).result()[1]
 
 
-def test_seed_fails_the_same_way_alone_and_after_other_seeds(monkeypatch) -> None:  # type: ignore[no-untyped-def]
+def test_seed_fails_the_same_way_alone_and_after_other_seeds(monkeypatch, tmp_path) -> None:  # type: ignore[no-untyped-def]
     def record_seed(scenario: ClusterScenario, seed: int) -> None:
         scenario.cluster.seed = seed
         scenario.random.seed(seed)
@@ -26,6 +26,7 @@ def test_seed_fails_the_same_way_alone_and_after_other_seeds(monkeypatch) -> Non
         raise ValueError(f"{seed} {scenario.net.now} {scenario.random.random()}")
 
     monkeypatch.setattr(ClusterScenario, "run_faults", record_seed)
+    monkeypatch.setattr("tests.simulation.cluster_scenario.FAILED", tmp_path)
     seeds = (3, 3 + KINDS)
     assert origin(seeds[0]) == origin(seeds[1])
     alone = [found for seed in seeds for found in failures(ClusterPool().trouble, [seed])]

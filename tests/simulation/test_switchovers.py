@@ -10,9 +10,9 @@ from hashell.stack.crmd.executor import history
 from hashell.stack.crmd.join.dc_side import TAKES_ORDERS, DcJoin
 from hashell.status.why.resources import explain_resource
 from tests.simulation.cluster import Violation
-from tests.simulation.cluster_scenario import KINDS, ClusterScenario, origin, site_of
+from tests.simulation.cluster_scenario import KINDS, ClusterScenario, choose_site, origin
 from tests.simulation.node import Node
-from tests.simulation.sites import COLD, DATABASE, REPLICATED, WARM, pairs
+from tests.simulation.sites import DATABASE, REPLICATED, WARM, pairs
 
 SLOW = 10.0
 
@@ -163,9 +163,9 @@ def test_an_earlier_demotion_of_a_dead_primary_does_not_delay_failover(stage: St
 
 
 def test_the_seeds_of_one_origin_have_one_site_and_each_kind_gets_all() -> None:
-    assert all(site_of(seed) is site_of(origin(seed)) for seed in range(0, 200_000, 7))
+    assert all(choose_site(seed) == choose_site(origin(seed)) for seed in range(0, 200_000, 7))
     for kind in range(KINDS):
-        assert {site_of(seed) for seed in range(90_000 + kind, 99_000, KINDS)} == {COLD, WARM, DATABASE}
+        assert {choose_site(seed) for seed in range(90_000 + kind, 99_000, KINDS)} == {"cold", "warm", "database"}
 
 
 @pytest.mark.parametrize("site", [WARM, DATABASE], ids=["warm", "database"])

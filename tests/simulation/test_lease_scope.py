@@ -92,6 +92,9 @@ def test_a_dc_without_a_lease_waits_for_fencing(calm: Scenario) -> None:
         calm.prefer("b", calm.dc)
         calm.set_maintenance("b", "true")
         assert calm.list_unleased() == [calm.dc]
+        # A failover plan from just before the end of the lease stays valid until the CIB changes.
+        calm.cluster.change(calm.dc.id)
+        calm.net.run(1.0)
         assert not calm.isolate(calm.second)
         calm.set_maintenance("b", "false")
         calm.recover()

@@ -189,7 +189,7 @@ def test_shrunk_cluster_fails_over_by_lease() -> None:
     assert net.list_senders() in ([2], [3]) and 1 in net.up() and not net.both
 
 
-@pytest.mark.parametrize("seed", sorted({*range(SEEDS), 20, 50}))
+@pytest.mark.parametrize("seed", range(SEEDS))
 def test_address_works_after_each_random_change(seed: int) -> None:
     chance = random.Random(seed)
     net = Cluster(chance.randint(2, HOSTS), seed, voter=chance.choice((0, 3)))
@@ -213,3 +213,39 @@ def test_address_works_after_each_random_change(seed: int) -> None:
             net.start(node)
         net.correct_expected_votes()
         net.check_serves()
+
+
+def change_nodes(net, conf, order, delay, added=()):
+    """Reload the nodes in `order`, start the added ones, and require a working address."""
+    net.reload(conf, order, delay)
+    for node in added:
+        net.start(node)
+    net.correct_expected_votes()
+    net.check_serves()
+
+
+def test_address_works_when_seven_nodes_shrink_to_one_with_a_temporary_quorum_device():
+    net = Cluster(7, 20)
+    for lost, stopped in ((2, 3), (4, 5)):
+        net.power_off([lost])
+        net.leave(stopped)
+        net.power_off([stopped])
+    change_nodes(net, Conf((1, 6, 7), has_device=True), [6, 7, 1], 0.02)
+    change_nodes(net, Conf((1, 6, 7)), [6, 7, 1], 0.4)
+    net.power_off([6])
+    net.leave(7)
+    net.power_off([7])
+    change_nodes(net, Conf((1,)), [1], 0.0)
+
+
+def test_address_works_when_a_survivor_with_three_votes_becomes_a_minority():
+    net = Cluster(5, 50, voter=3)
+    for node in (1, 3):
+        net.leave(node)
+        net.power_off([node])
+    change_nodes(net, Conf((2, 4, 5), first_votes=3), [2, 4, 5], 0.02)
+    net.power_off([4])
+    net.run(0.6)
+    net.power_off([5])
+    change_nodes(net, Conf((1, 2, 7)), [2, 1, 7], 0.0, added=[1, 7])
+    change_nodes(net, Conf((1, 2, 5, 6, 7)), [1, 7, 6, 5, 2], 0.4, added=[6, 5, 2])

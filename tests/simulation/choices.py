@@ -57,6 +57,9 @@ class Choices:
         self._used.clear()
         try:
             yield
+            for name, values in step.arguments.items():
+                if unused := values[self._used[name] :]:
+                    self._cluster.note(f"SCRIPT {step.name} did not use {name}={unused}")
         finally:
             self._step = None
 

@@ -278,7 +278,7 @@ class ClusterScenario:
 
 def read_script(path: Path) -> Script:
     """Read a stored scenario, or raise ScriptError with the file and line."""
-    return parse_script(path.read_text(encoding="utf-8"), str(path), _SIGNATURES)
+    return parse_script(path.read_text(encoding="utf-8-sig"), str(path), _SIGNATURES)
 
 
 @contextmanager

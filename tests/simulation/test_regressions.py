@@ -11,6 +11,7 @@ from tests.simulation.cluster_scenario import REGRESSIONS, ClusterScenario, read
 @pytest.mark.parametrize("path", sorted(REGRESSIONS.glob("*.scenario")), ids=lambda path: path.name)
 def test_stored_scenario_violates_no_invariant(path):
     script = read_script(path)
+    assert script.steps, f"{path} has no steps"
     scenario = ClusterScenario(script.settings)
     try:
         scenario.replay(script.steps)

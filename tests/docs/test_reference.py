@@ -17,6 +17,7 @@ from typing import Any
 
 import pytest
 
+from tests.patience import DEADLINE
 from tests.stack.cib.test_daemon import connected, stack  # noqa: F401
 
 REPO = Path(__file__).resolve().parents[2]
@@ -165,9 +166,9 @@ async def test_a_remote_client_and_server_understand_each_other() -> None:
     node = server.Node(b"k" * 4096)
     serving = asyncio.create_task(server.Connection(tls.PskStream(ends[0], node.key, server=True), node).serve())
     stream = tls.PskStream(ends[1], node.key)
-    await asyncio.wait_for(stream.handshake(), 10)
+    await asyncio.wait_for(stream.handshake(), DEADLINE)
     remote = client.Remote(stream)
     assert "lrmd_clientid" in await remote.ask("register", 'lrmd_clientname="x" lrmd_protocol_version="1.2"')
     assert 'lrmd_rc="-19"' in await remote.ask("lrmd_rsc_info", data='<lrmd_rsc lrmd_rsc_id="T"/>')
     stream.close()
-    await asyncio.wait_for(serving, 10)
+    await asyncio.wait_for(serving, DEADLINE)

@@ -19,6 +19,7 @@ from hashell.server.role_gate import RoleGate
 from hashell.server.routes import ROUTES
 from hashell.server.watcher import Watcher
 from hashell.settings import NodeSettings
+from tests.patience import DEADLINE
 
 
 @pytest.fixture
@@ -200,5 +201,5 @@ async def test_a_full_port_refuses_connections(client, url, monkeypatch):
 async def test_a_connection_without_a_request_is_closed(url, monkeypatch):
     monkeypatch.setattr(request_limits, "CLIENT_SECONDS", 0.05)
     reader, writer = await asyncio.open_connection("127.0.0.1", int(url.rpartition(":")[2]))
-    assert await asyncio.wait_for(reader.read(), 10) == b""
+    assert await asyncio.wait_for(reader.read(), DEADLINE) == b""
     writer.close()

@@ -9,6 +9,7 @@ import logging
 import pytest
 
 from hashell.stack.background_tasks import BackgroundTasks
+from tests.patience import DEADLINE
 
 
 async def test_task_stays_referenced_until_it_is_done() -> None:
@@ -22,7 +23,7 @@ async def test_task_stays_referenced_until_it_is_done() -> None:
 
     tasks.start(work())
     gc.collect()
-    await asyncio.wait_for(done.wait(), 10)
+    await asyncio.wait_for(done.wait(), DEADLINE)
     await asyncio.sleep(0)
     assert len(tasks) == 0
 
@@ -36,7 +37,7 @@ async def test_task_failure_is_logged_and_reported(caplog: pytest.LogCaptureFixt
 
     with caplog.at_level(logging.CRITICAL):
         tasks.start(fails())
-        await asyncio.wait_for(told.wait(), 10)
+        await asyncio.wait_for(told.wait(), DEADLINE)
     assert "fails" in caplog.text and "a test" in caplog.text
 
 
@@ -48,7 +49,7 @@ async def test_failure_of_a_vital_task_reaches_the_loops_exception_handler() -> 
         raise ZeroDivisionError("a test")
 
     BackgroundTasks(vital=True).start(fails())
-    assert isinstance((await asyncio.wait_for(told, 10))["exception"], ZeroDivisionError)
+    assert isinstance((await asyncio.wait_for(told, DEADLINE))["exception"], ZeroDivisionError)
 
 
 async def test_cancel_ends_all_tasks_without_reporting_a_failure() -> None:

@@ -11,6 +11,7 @@ import pytest
 
 from hashell.stack.membership.transport import udpu
 from hashell.stack.membership.transport.udpu import UdpuTransport
+from tests.patience import DEADLINE
 
 ADDRESSES = {1: "127.0.7.1", 2: "127.0.7.2", 3: "127.0.7.3"}
 PORT = 15405
@@ -44,7 +45,7 @@ async def ends() -> AsyncIterator[dict[int, End]]:
 
 async def test_refused_packet_is_reported_and_the_next_packet_is_sent(ends: dict[int, End]) -> None:
     """The kernel reports the ICMP error for the first packet on the next send, whatever its destination."""
-    async with asyncio.timeout(10):
+    async with asyncio.timeout(DEADLINE):
         for count in range(3):
             ends[1].transport.send(3, b"gone")
             ends[1].transport.send(2, b"%d" % count)
@@ -56,13 +57,13 @@ async def test_refused_packet_is_reported_and_the_next_packet_is_sent(ends: dict
 async def test_a_node_that_refuses_for_a_moment_gets_the_packet_again(ends: dict[int, End]) -> None:
     ends[1].transport.send(3, b"token")
     ends[3] = End(3)
-    async with asyncio.timeout(10):
+    async with asyncio.timeout(DEADLINE):
         assert await ends[3].packets.get() == b"token"
     assert ends[1].refused.empty()
 
 
 async def test_listening_node_is_never_reported_as_refusing(ends: dict[int, End]) -> None:
-    async with asyncio.timeout(10):
+    async with asyncio.timeout(DEADLINE):
         ends[1].transport.send(2, b"hello")
         assert await ends[2].packets.get() == b"hello"
         ends[2].transport.send(1, b"too")

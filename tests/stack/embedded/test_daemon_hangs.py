@@ -15,7 +15,7 @@ import pytest
 from hashell.stack.supervisor.state_machine import DAEMONS, MEMBERSHIP
 from hashell.status.dashboard.problem_detection import problems_of
 from tests.patience import until
-from tests.stack.embedded.test_daemon_kills import Stage, Watch, stage
+from tests.stack.embedded.test_daemon_kills import Stage, Watch, is_served, stage
 
 __all__ = ["stage"]
 
@@ -49,14 +49,14 @@ async def test_a_service_that_dies_under_a_frozen_executor_is_served_again(stage
     os.kill(executor, signal.SIGSTOP)
     for pid in stage.web_server(node):
         os.kill(pid, signal.SIGKILL)
-    assert not await asyncio.to_thread(watch.fetch)
+    assert not await asyncio.to_thread(is_served, watch.url)
 
     async def told() -> bool:
         board = await stage.board()
         return board is not None and any("lrmd is not responding on" in problem.what for problem in problems_of(board))
 
     await until(told, "a problem on the board", interval=0.2)
-    await until(lambda: asyncio.to_thread(watch.fetch), "the page served again", interval=0.2)
+    await until(lambda: asyncio.to_thread(is_served, watch.url), "the page served again", interval=0.2)
     await watch.stop()
     await until(stage.settled, "a settled cluster", interval=0.2)
     assert executor not in stage.pids(node, "lrmd")

@@ -41,6 +41,14 @@ group web ip site
 """
 
 
+def is_served(url: str) -> bool:
+    try:
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=3) as response:
+            return response.status == 200
+    except OSError:
+        return False
+
+
 class Watch:
     """Polls the page continuously and counts consecutive failures."""
 
@@ -51,17 +59,10 @@ class Watch:
 
     async def _run(self) -> None:
         while True:
-            served = await asyncio.to_thread(self.fetch)
+            served = await asyncio.to_thread(is_served, self.url)
             self.lost = 0 if served else self.lost + 1
             self.worst = max(self.worst, self.lost)
             await asyncio.sleep(0.1)
-
-    def fetch(self) -> bool:
-        try:
-            with urllib.request.urlopen(self.url, timeout=3) as response:
-                return response.status == 200
-        except OSError:
-            return False
 
     async def stop(self) -> None:
         self._task.cancel()
@@ -186,7 +187,7 @@ async def _online(stage: Stage) -> bool:
 @pytest.mark.timeout(600)
 async def test_killed_daemon_is_restarted_without_interrupting_the_service(stage: Stage) -> None:
     watch = Watch(stage.url)
-    assert watch.fetch()
+    assert is_served(watch.url)
     for daemon in ("pacemakerd", "cib", "stonithd", "lrmd", "attrd", "schedulerd", "crmd"):
         node = await stage.active()
         (pid,) = stage.pids(node, daemon)
@@ -252,7 +253,7 @@ async def test_cluster_recovers_after_the_membership_daemon_is_killed(stage: Sta
     await until(back, "a settled cluster after the loss of the ring daemon", interval=0.2)
 
     async def served() -> bool:
-        return await asyncio.to_thread(watch.fetch)
+        return await asyncio.to_thread(is_served, watch.url)
 
     await until(served, "the page served again", interval=0.2)
     await watch.stop()

@@ -7,14 +7,20 @@ RUNS := $(VENV)/.runs
 SITE := $(VENV)/.site
 BUILDS := $(VENV)/.builds
 BROWSER_TOOLS := $(VENV)/.browser
+ALL_TOOLS := $(VENV)/.all
 AXE := $(VENV)/axe/node_modules/axe-core/axe.min.js
 # Tests start Python hundreds of times: without bytecode on the disk half of the time would go into compiling.
 PYTEST := PYTHONDONTWRITEBYTECODE= $(BIN)/python -m pytest
 
-.PHONY: lock demo test test-slow test-all test-scheduler-cases stalls check pages site wheel packages film fuzz lab lab-smoke lab-vm lab-vm-smoke \
-    test-browser faults faults-smoke soak speakers noise bench conformance simulation simulation-noise simulation-portion simulation-ring planted model setup clean help
+.PHONY: lock demo test test-live test-offline test-slow test-all test-scheduler-cases stalls check pages site wheel packages film fuzz lab lab-smoke lab-vm lab-vm-smoke \
+    test-browser faults faults-smoke soak speakers noise bench conformance simulation simulation-noise simulation-portion simulation-ring planted model \
+    setup setup-all clean help faults-seeds simulation-smoke explain-scheduler-cases
 
 setup: $(STAMP)
+
+# Everything that `.ci/run` needs, so that no stage installs packages under another.
+setup-all: $(ALL_TOOLS)
+	@touch $(STAMP) $(SITE) $(BROWSER_TOOLS)
 
 help:
 	@echo 'make demo          start a local cluster and show a failover'
@@ -33,7 +39,8 @@ $(RUNS): EXTRA := serve
 $(SITE): EXTRA := site
 $(BUILDS): EXTRA := build
 $(BROWSER_TOOLS): EXTRA := browser
-$(STAMP) $(RUNS) $(SITE) $(BUILDS) $(BROWSER_TOOLS): pyproject.toml constraints.txt
+$(ALL_TOOLS): EXTRA := dev,site,browser
+$(STAMP) $(RUNS) $(SITE) $(BUILDS) $(BROWSER_TOOLS) $(ALL_TOOLS): pyproject.toml constraints.txt
 	@command -v $(PYTHON) >/dev/null || \
 	    { echo "there is no $(PYTHON) here; on Debian: apt-get install python3-venv" >&2; exit 5; }
 	@$(PYTHON) -c 'import sys; sys.exit(sys.platform != "linux")' || \
@@ -74,11 +81,18 @@ site: $(SITE)
 film: setup
 	@$(BIN)/python -m tests.tui.film
 
-# Four workers also suit two cores, because many tests wait for daemons.
-test: TIER := --tier=fast -m 'not scheduler_cases'
-test-slow: TIER := --tier=slow
-test test-slow test-all: setup
-	$(PYTEST) -q -n 4 --dist loadfile --no-loadscope-reorder --ignore=tests/benchmarks $(TIER) $(PYTEST_FLAGS)
+# The tiers are listed in tests/tiers.toml. To run the variants that they leave to `.ci/run --full`: MARKS=full
+MARKS := not full
+# The live tests wait for daemons two thirds of the time, so six workers suit two cores.
+test: TIER := --tier=fast -n 2
+test-live: TIER := --tier=live -n 6
+test-offline: TIER := --tier=offline -n 2
+test-slow: TIER := --tier=live --tier=offline -n 4
+test-all: TIER := -n 4
+test-all: MARKS := full or not full
+test test-live test-offline test-slow test-all: setup
+	$(PYTEST) -q --dist loadfile --no-loadscope-reorder --ignore=tests/benchmarks $(TIER) \
+	    -m '($(MARKS)) and not scheduler_cases' $(PYTEST_FLAGS)
 
 # The web console in Chromium. To keep screenshots: HASHELL_SCREENSHOTS=build/screenshots
 test-browser: setup $(BROWSER_TOOLS) $(AXE)
@@ -86,7 +100,7 @@ test-browser: setup $(BROWSER_TOOLS) $(AXE)
 
 $(AXE): | setup
 	@command -v npm >/dev/null || { echo "npm is needed to fetch axe-core; on Debian: apt-get install npm" >&2; exit 5; }
-	npm install --loglevel=error --no-audit --no-fund --ignore-scripts --prefix $(VENV)/axe axe-core@4.14.1
+	npm install --prefer-offline --loglevel=error --no-audit --no-fund --ignore-scripts --prefix $(VENV)/axe axe-core@4.14.1
 
 # Expose rare races by stalling event loops and threads. For other tests: HASHELL_PARTS=tests/client
 stalls: setup
@@ -101,6 +115,10 @@ check: setup
 # 1,000 cluster and membership seeds. For new seeds: HASHELL_MINUTES=30 make simulation-portion
 simulation: setup
 	HASHELL_SEEDS=$${HASHELL_SEEDS:-1000} $(PYTEST) -q -n $${HASHELL_JOBS:-2} --dist worksteal --timeout=3000 tests/simulation
+
+# 30 fixed seeds, which cover every layout.
+simulation-smoke: setup
+	HASHELL_SEEDS=30 $(PYTEST) -q --tier=offline tests/simulation/test_cluster.py -k mixed_seeds
 
 simulation-portion: setup
 	@$(BIN)/python -m tests.simulation --minutes $${HASHELL_MINUTES:-110} --jobs $${HASHELL_JOBS:-2} \
@@ -138,7 +156,7 @@ lab: setup
 	@$(LABRUN) --labs $(or $(HASHELL_LABS),1) tests/lab $(HASHELL_PARTS)
 
 lab-smoke: setup
-	$(PYTEST) -v --timeout=900 -m smoke tests/lab
+	$(PYTEST) -v --durations=15 --timeout=900 -m 'smoke and ($(MARKS))' tests/lab
 
 # Virtual machines with their own kernels, for watchdogs and shared file systems.
 lab-vm: setup
@@ -153,6 +171,9 @@ faults: setup
 
 faults-smoke: setup
 	@$(BIN)/python -m tests.faults --smoke
+
+faults-seeds: setup
+	@$(BIN)/python -m tests.faults --fixed-seeds
 
 # Long runs of two-node fence races, and then of scripted and random faults.
 soak: setup
@@ -176,12 +197,16 @@ noise: setup
 bench: setup
 	@$(BIN)/python -m tests.benchmarks
 
-# The part of `make test-all` that is skipped without Pacemaker's scheduler cases.
+# The tests that read Pacemaker's scheduler cases, and are skipped without them.
 test-scheduler-cases: setup
-	$(PYTEST) -q -n 2 -m scheduler_cases
+	$(PYTEST) -q -n 2 --timeout=3000 -m scheduler_cases
 
+explain-scheduler-cases: setup
+	@$(BIN)/python -c 'from tests.conformance.scheduler_runner import explain_missing_cases as explain; print(explain())'
+
+# One part: HASHELL_PARTS=vectors or HASHELL_PARTS=scheduler
 conformance: setup
-	@$(BIN)/python -m tests.conformance
+	@$(BIN)/python -m tests.conformance $(HASHELL_PARTS)
 
 clean:
 	rm -rf $(VENV) build *.egg-info .mypy_cache .ruff_cache .pytest_cache .hypothesis

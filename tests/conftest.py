@@ -5,7 +5,6 @@ from __future__ import annotations
 import fcntl
 import gc
 import os
-from collections import Counter
 from collections.abc import Generator, Iterator
 from pathlib import Path
 
@@ -13,18 +12,21 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from hashell.stack import cloud
-from tests.conformance.scheduler_runner import cases_dir
 from tests.hashellcommand import cib_file, hashell
-from tests.prerequisites import pytest_runtest_makereport
-from tests.tiers import pytest_addoption, pytest_ignore_collect
+from tests.prerequisites import pytest_runtest_makereport, pytest_runtest_setup
+from tests.tiers import pytest_addoption, pytest_configure
 
-__all__ = ["cib_file", "hashell", "pytest_addoption", "pytest_ignore_collect", "pytest_runtest_makereport"]
+__all__ = [
+    "cib_file",
+    "hashell",
+    "pytest_addoption",
+    "pytest_configure",
+    "pytest_runtest_makereport",
+    "pytest_runtest_setup",
+]
 
 #: These need Chromium, or root and hours, so they run only when named on the command line.
 collect_ignore = ["browser", "lab", "vm"]
-
-#: Folders whose tests take a second each.
-_SLOW = {"simulation", "tui"}
 
 settings.register_profile("any machine", deadline=None, derandomize=True, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("any machine")
@@ -53,28 +55,6 @@ def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, o
     with collector.path.open("rb") as file:
         fcntl.flock(file, fcntl.LOCK_EX)
         return (yield)
-
-
-def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Start the slowest files first, so that no worker is left alone with one at the end.
-
-    These are the files with extended time limits, then those with many tests. A monitor or simulation test counts as
-    many ordinary ones.
-    """
-    if not hasattr(config, "workerinput"):
-        return
-    limits, counts = Counter[Path](), Counter[Path]()
-    for item in items:
-        mark = item.get_closest_marker("timeout")
-        limits[item.path] = max(limits[item.path], mark.args[0] if mark else 0)
-        counts[item.path] += 50 if _SLOW & set(item.path.parts) else 1
-    items.sort(key=lambda item: (-limits[item.path], -counts[item.path], item.path))
-
-
-def pytest_runtest_setup(item: pytest.Item) -> None:
-    """Skip tests marked `scheduler_cases` if those third-party files are absent."""
-    if item.get_closest_marker("scheduler_cases") and not cases_dir().is_dir():
-        pytest.skip(f"Pacemaker's scheduler cases are not in {cases_dir()}")
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -1,4 +1,4 @@
-"""Checks for the privileges and programs that the lab tests need on this machine."""
+"""Checks for the privileges, programs and data that tests need on this machine."""
 
 from __future__ import annotations
 
@@ -7,6 +7,8 @@ import shutil
 from collections.abc import Generator, Mapping
 
 import pytest
+
+from tests.conformance.scheduler_runner import cases_dir, explain_missing_cases
 
 
 def describe_missing(programs: Mapping[str, str]) -> str:
@@ -32,12 +34,24 @@ def require(programs: Mapping[str, str]) -> None:
         pytest.exit(message, returncode=pytest.ExitCode.TESTS_FAILED)
 
 
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    """Skip tests marked `scheduler_cases` if those third-party files are absent."""
+    if item.get_closest_marker("scheduler_cases") and not cases_dir().exists():
+        pytest.skip(explain_missing_cases())
+
+
+def _must_run(item: pytest.Item) -> bool:
+    if item.get_closest_marker("scheduler_cases"):
+        return cases_dir().exists()
+    return item.get_closest_marker("smoke") is not None
+
+
 @pytest.hookimpl(wrapper=True, tryfirst=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    """Report a skipped smoke test as failed, so that a passing run means that all of them ran."""
+    """Report a skip as a failure for smoke tests, and for tests of scheduler cases whose directory exists."""
     report = yield
-    if report.skipped and item.get_closest_marker("smoke") and isinstance(report.longrepr, tuple):
+    if report.skipped and _must_run(item) and isinstance(report.longrepr, tuple):
         _file, _line, reason = report.longrepr
         report.outcome = "failed"
-        report.longrepr = f"a smoke test must run, but this one did not. {reason}"
+        report.longrepr = f"this test must run, but did not. {reason}"
     return report

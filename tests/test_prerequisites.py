@@ -64,3 +64,9 @@ def test_ordinary(image): pass
     summary = result.stdout.splitlines()[-1]
     assert "1 failed, 1 skipped" in summary and "2 errors" in summary
     assert "no image" in result.stdout
+
+
+@pytest.mark.parametrize(("directory", "status"), [("absent", pytest.ExitCode.OK), (".", pytest.ExitCode.TESTS_FAILED)])
+def test_scheduler_cases_may_be_skipped_only_if_absent(tmp_path, monkeypatch, directory, status):
+    monkeypatch.setenv("HASHELL_SCHEDULER_CASES", str(tmp_path / directory))
+    assert _run_pytest("tests/conformance/test_why_claims.py").returncode == status

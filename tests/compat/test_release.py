@@ -137,7 +137,7 @@ def list_paths(value: Any, path: str) -> Iterator[str]:
         yield f"{path} is {type(value).__name__.replace('float', 'int')}"
 
 
-@pytest.fixture(scope="module", params=RELEASES)
+@pytest.fixture(scope="module", params=list(reversed(RELEASES)))  # The default run takes only the first.
 def release(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a directory with the released package."""
     commit = RELEASES[request.param]

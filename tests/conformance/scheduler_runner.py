@@ -27,7 +27,7 @@ from types import FrameType
 from hashell.model.cib.feature_set import NEWEST
 
 KINDS = ("summary", "scores", "dot", "exp")
-CASE_SECONDS = 60
+CASE_SECONDS = 60  #: of CPU time, because the cases may run at the lowest priority
 
 
 #: What Pacemaker's own driver gives crm_simulate beside the input, by case.
@@ -40,13 +40,25 @@ ARGUMENTS = {
 
 
 def cases_dir() -> Path:
-    """Return the directory of the cases, which is beside the checkout."""
-    return Path(__file__).resolve().parents[3] / "shared" / "scheduler-cases"
+    """Return the directory of the cases: $HASHELL_SCHEDULER_CASES, or one beside the checkout."""
+    default = Path(__file__).resolve().parents[3] / "shared" / "scheduler-cases"
+    return Path(os.environ.get("HASHELL_SCHEDULER_CASES") or default).absolute()
 
 
 def newer_dir() -> Path:
-    """Return the directory with Pacemaker 3.0.2's outputs for the cases in which they differ."""
-    return cases_dir().with_name("scheduler-cases-3.0.2")
+    """Return the directory with Pacemaker 3.0.2's outputs."""
+    return Path(f"{cases_dir()}-3.0.2")
+
+
+def explain_missing_cases() -> str:
+    """Return the instructions for getting the cases."""
+    return (
+        "Pacemaker's scheduler cases are not part of this repository. To get them, copy the directory cts/scheduler\n"
+        "from the source at https://github.com/ClusterLabs/pacemaker:\n"
+        f"  from the tag Pacemaker-3.0.0 to {cases_dir()}\n"
+        f"  from the tag Pacemaker-3.0.2 to {newer_dir()}\n"
+        "HASHELL_SCHEDULER_CASES changes the first path, and the second with it."
+    )
 
 
 def load() -> dict[str, list[str]]:
@@ -147,8 +159,8 @@ def _expire(_number: int, _frame: FrameType | None) -> None:
 def run_case(job: tuple[str, list[str], bool]) -> tuple[str, dict[str, bool], str, float]:
     """Run a case and return its name, the matches by kind, the differences or traceback, and the seconds taken."""
     name, args, diff = job
-    signal.signal(signal.SIGALRM, _expire)
-    signal.alarm(CASE_SECONDS)
+    signal.signal(signal.SIGPROF, _expire)
+    signal.setitimer(signal.ITIMER_PROF, CASE_SECONDS)
     started, note = time.perf_counter(), ""
     try:
         got, texts, note = compare(name, args)
@@ -159,7 +171,7 @@ def run_case(job: tuple[str, list[str], bool]) -> tuple[str, dict[str, bool], st
     except (Exception, SystemExit):
         got, note = dict.fromkeys((*KINDS, "status"), False), traceback.format_exc()
     finally:
-        signal.alarm(0)
+        signal.setitimer(signal.ITIMER_PROF, 0)
     return name, got, note, time.perf_counter() - started
 
 

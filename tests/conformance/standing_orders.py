@@ -175,6 +175,9 @@ def main(argv: list[str]) -> int:
             print(f"{verdict.name}: {fault}")
     losses, orders = sum(v.losses for v in verdicts), sum(v.orders for v in verdicts)
     print(f"{losses} losses with {orders} orders in {sum(v.orders > 0 for v in verdicts)} cases")
+    if not words and orders <= 10:
+        print("too few standing orders were issued to check them", file=sys.stderr)
+        return 1
     right = sum(not verdict.faults for verdict in verdicts)
     print(f"standing orders: {right}/{len(verdicts)}")
     return 0 if right == len(verdicts) else 1

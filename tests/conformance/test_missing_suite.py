@@ -1,4 +1,4 @@
-"""Without the scheduler cases, `make conformance` reports that in its last line, and fails in CI."""
+"""`make conformance` skips absent scheduler cases, and fails on incomplete ones."""
 
 from __future__ import annotations
 
@@ -7,17 +7,19 @@ import pytest
 from tests.conformance import __main__ as conformance
 
 
-@pytest.fixture(autouse=True)
-def _others_pass(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(conformance, "load", dict)
-    monkeypatch.setattr(conformance, "run", lambda module: (1000, 1000, module))
+@pytest.mark.parametrize("exists", [False, True], ids=["absent", "empty"])
+def test_cases_are_skipped_only_without_their_directory(tmp_path, monkeypatch, capsys, exists):
+    cases = tmp_path / "cases"
+    if exists:
+        cases.mkdir()
+    monkeypatch.setenv("HASHELL_SCHEDULER_CASES", str(cases))
+    assert conformance.main(["scheduler"]) == int(exists)
+    output = capsys.readouterr().out
+    assert ("SKIPPED" in output) != exists
+    assert "cts/scheduler" in output and f"{cases}-3.0.2" in output
 
 
-@pytest.mark.parametrize(("ci", "status"), [("", 0), ("true", 1)])
-def test_missing_cases_are_reported_last_and_fail_only_in_ci(
-    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], ci: str, status: int
-) -> None:
-    monkeypatch.setenv("CI", ci)
-    assert conformance.main() == status
-    last = capsys.readouterr().out.splitlines()[-1]
-    assert last.startswith("scheduler cases: all 640 DID NOT RUN") and "`cts/scheduler`" in last
+def test_additional_cases_do_not_hide_a_failing_one(tmp_path, monkeypatch):
+    monkeypatch.setenv("HASHELL_SCHEDULER_CASES", str(tmp_path))
+    monkeypatch.setattr(conformance, "run", lambda module: (999, 1000, module))
+    assert conformance.main(["scheduler"]) == 1

@@ -19,7 +19,7 @@ from tests.faults.scripts import REPRODUCTIONS, SCRIPTS
 from tests.lab.harness import peerlab
 
 _PROGRAMS = {**peerlab.REQUIRED_PROGRAMS, "fsfreeze": "util-linux", "nft": "nftables", "prlimit": "util-linux"}
-_SMOKE_SEEDS = (11, 16, 46)  # Together they have stalls, disk faults and the loss of a remote node.
+_FIXED_SEEDS = (11, 16, 46)  # Together they have stalls, disk faults and the loss of a remote node.
 
 
 def _select_rounds(words: list[str]) -> tuple[list[plan.Round], bool]:
@@ -29,13 +29,16 @@ def _select_rounds(words: list[str]) -> tuple[list[plan.Round], bool]:
     choice.add_argument("--seed", type=int, default=int(time.time()), help="the first seed (default: the time)")
     choice.add_argument("--script", nargs="+", metavar="PATTERN", help="run the scripted rounds with these names")
     choice.add_argument("--faults", help="run one round with these faults, in the form that --list prints")
-    choice.add_argument("--smoke", action="store_true", help="run the reproductions of past bugs and a few seeds")
+    choice.add_argument("--smoke", action="store_true", help="run the reproductions of past bugs")
+    choice.add_argument("--fixed-seeds", action="store_true", help="run a few seeds that cover many kinds of fault")
     parser.add_argument("--rounds", type=int, default=1, help="the number of seeds (default: 1)")
     parser.add_argument("--topology", choices=plan.TOPOLOGIES, default="udpu", help="for --faults (default: udpu)")
     parser.add_argument("--list", action="store_true", help="print the rounds without running them")
     options = parser.parse_args(words)
     if options.smoke:
-        rounds = [*REPRODUCTIONS, *map(plan.draw_round, _SMOKE_SEEDS)]
+        rounds = list(REPRODUCTIONS)
+    elif options.fixed_seeds:
+        rounds = [plan.draw_round(seed) for seed in _FIXED_SEEDS]
     elif options.script:
         if unknown := [pattern for pattern in options.script if not fnmatch.filter(SCRIPTS, pattern)]:
             parser.error(f"no script matches {unknown[0]!r}; choose from {', '.join(SCRIPTS)}")

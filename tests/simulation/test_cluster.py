@@ -1,14 +1,13 @@
 """Whole clusters in virtual time under random faults: no resource is active twice, nothing is stopped or fenced
 needlessly, no CIB version is lost, and the cluster recovers when the faults end.
 
-`HASHELL_SEED=n` runs one seed and prints what happened; `HASHELL_SEEDS=n` runs n mixed ones. Without either, as many
-seeds are run as a few seconds of computing allow.
+`HASHELL_SEED=n` runs one seed and prints what happened; `HASHELL_SEEDS=n` runs n mixed ones.
+`make simulation-smoke` runs the first 30.
 """
 
 from __future__ import annotations
 
 import os
-import time
 from copy import deepcopy
 
 import pytest
@@ -22,15 +21,20 @@ from hashell.stack.crmd.transition.graph import Action
 from hashell.stack.effects import AskCib
 from hashell.stack.wire.cib import messages
 from tests.simulation.cluster import Cluster, Violation
-from tests.simulation.cluster_scenario import FIRST_GUEST_SEED, KINDS, ClusterScenario, configuration, run_seed
+from tests.simulation.cluster_scenario import (
+    FIRST_GUEST_SEED,
+    KINDS,
+    ClusterScenario,
+    choose_layout,
+    configuration,
+    run_seed,
+)
 from tests.simulation.consistency import MARK, find_attribute_difference
 from tests.simulation.forks import ClusterPool, failures
 from tests.simulation.node import Node
 
 ONE = os.environ.get("HASHELL_SEED")
 SEEDS = int(os.environ.get("HASHELL_SEEDS", "0"))
-BUDGET = 5.0  #: seconds of processor time
-AT_LEAST = 3
 PLACE = '<rsc_location id="h" rsc="a" node="{}" score="{}"/>'
 
 
@@ -42,12 +46,9 @@ def test_random_faults_of_mixed_seeds_violate_no_invariant(kind: int) -> None:
     assert not {seed: words for seed, words in found if words}
 
 
-@pytest.mark.skipif(ONE is not None or SEEDS > 0, reason="seeds are chosen")
-def test_random_faults_within_the_cpu_budget_violate_no_invariant() -> None:
-    began, seed = time.process_time(), 0
-    while seed < AT_LEAST or time.process_time() - began < BUDGET:
-        run_seed(seed)
-        seed += 1
+def test_the_fixed_seeds_cover_every_layout() -> None:
+    layouts = [choose_layout(seed) for seed in range(FIRST_GUEST_SEED, FIRST_GUEST_SEED + 10_000)]
+    assert set(layouts[:30]) == set(layouts)
 
 
 @pytest.mark.skipif(ONE is None, reason="HASHELL_SEED names no seed")
@@ -66,8 +67,8 @@ def test_same_seed_gives_an_identical_run() -> None:
 
 
 def test_different_seeds_give_different_runs_with_faults() -> None:
-    logs = [run_seed(seed).cluster.log for seed in (1, 2)]
-    assert logs[0] != logs[1]
+    logs = [run_seed(seed).cluster.log for seed in (0, 1, 2)]
+    assert logs[0] != logs[1] != logs[2]
     # By chance a seed has no trouble of one sort.
     sorts = [{sort for sort in ("TROUBLE", "STORY") for line in log if sort in line} for log in logs]
     assert all(sorts) and set.union(*sorts) == {"TROUBLE", "STORY"}

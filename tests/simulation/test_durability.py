@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import os
-
 import pytest
 
 from hashell.model.cib.document import Rc
@@ -15,7 +13,6 @@ from tests.simulation.forks import Fork
 THREE = Layout(3)
 MERGES = ("revocation_during_isolation", "isolation_after_reboot", "edits_without_quorum")
 POWER_CUTS = ("power_cut_with_slow_disks", "power_cut_with_full_disks", "edits_on_node_that_missed_a_write")
-long_run = pytest.mark.skipif("HASHELL_SEEDS" not in os.environ, reason="run by make simulation")
 
 
 def start(layout: Layout) -> ClusterScenario:
@@ -41,14 +38,14 @@ def test_three_nodes_keep_acknowledged_writes(three_nodes: ClusterScenario, name
     assert Fork(lambda: play(three_nodes, name)).result()[1] == ""
 
 
-@long_run
+@pytest.mark.full
 @pytest.mark.parametrize("name", [*MERGES, *POWER_CUTS])
 @pytest.mark.parametrize("layout", [PAIR, WITH_VOTER], ids=["two_node", "voter"])
 def test_two_nodes_keep_acknowledged_writes(layout: Layout, name: str) -> None:
     play(start(layout), name)
 
 
-@long_run
+@pytest.mark.full
 @pytest.mark.parametrize("name", MERGES)
 def test_remote_resource_is_known_after_a_merge(name: str) -> None:
     play(start(WITH_REMOTE), name)

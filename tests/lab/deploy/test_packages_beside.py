@@ -47,6 +47,7 @@ def _wait_online(host: Host) -> None:
 
 
 @pytest.mark.smoke
+@pytest.mark.full
 def test_join_installs_the_shell_on_a_node_of_pacemaker(hosts: list[Host]) -> None:
     """Pass: the cluster gains a node, and nothing else changes."""
     theirs, ours = hosts

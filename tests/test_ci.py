@@ -107,3 +107,11 @@ def test_callers_settings_do_not_reach_the_stages(start):
 
 def test_mistyped_directory_of_scheduler_cases_is_refused(start, tmp_path):
     assert finish(start(HASHELL_SCHEDULER_CASES=str(tmp_path / "typo"))) == (2, {})
+
+
+def test_interrupted_setup_leaves_no_process(start, tmp_path):
+    """A surviving process would keep the output open."""
+    process = start(HANG="setup-all")
+    wait_until((tmp_path / "setup-all.started").exists)
+    process.send_signal(signal.SIGTERM)
+    assert finish(process)[0] == 130

@@ -83,9 +83,9 @@ film: setup
 
 # The tiers are listed in tests/tiers.toml. To run the variants that they leave to `.ci/run --full`: MARKS=full
 MARKS := not full
-# The live tests wait for daemons two thirds of the time, so six workers suit two cores.
+# Four workers also suit two cores if many tests wait for daemons.
 test: TIER := --tier=fast -n 2
-test-live: TIER := --tier=live -n 6
+test-live: TIER := --tier=live -n 4
 test-offline: TIER := --tier=offline -n 2
 test-slow: TIER := --tier=live --tier=offline -n 4
 test-all: TIER := -n 4

@@ -266,6 +266,8 @@ async def test_message_with_one_invalid_field_gets_pacemakers_reply(site: Site) 
         assert await site.configuration() == before
         told = [line.partition("]")[2] for node in site.nodes.names for line in site.log(node)[logged[node] :]]
         complaints = [line for line in told if line.startswith((" WARNING:", " ERROR:", " CRITICAL:"))]
+        # Each run of a fence agent is a cause of its own. How many exceed their timeout depends on the host's speed.
+        complaints = [line for line in complaints if "event=fence-agent.failed" not in line]
         assert sorted(complaints) == sorted(set(complaints))
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import glob
 import os
 import socket
 import subprocess
@@ -127,7 +128,8 @@ async def test_killed_node_restarts_without_affecting_the_other(cluster):
     assert [s.running for s in cluster.status()] == [True, False]
     assert not marked_processes(marker)
     prefix = cluster.node_settings("node2").ipc_prefix
-    assert not list(Path("/dev/shm").glob(f"qb-*/qb-control-{prefix}*"))
+    # Path.glob fails if another cluster removes a directory meanwhile.
+    assert not glob.glob(f"/dev/shm/qb-*/qb-control-{prefix}*")
     await cluster.start_node("node2")
     after = cluster.status()
     assert after[1].running and after[1].pid != before[1].pid and after[0].pid == before[0].pid

@@ -105,7 +105,7 @@ class Event:
     text: str = ""  #: the message for display
     when: float = 0.0  #: epoch seconds; daemons leave the time to the log
     bad: bool = False
-    recorded: float = 0.0  #: the original time, if `when` was adjusted to keep events in order
+    original_time: float = 0.0  #: set if `when` was adjusted to keep events in order
 
     def __getitem__(self, name: str) -> str:
         """Return the value of one of this event's fields, or "" if it is not set."""

@@ -78,7 +78,7 @@ class Authors:
         action = _FENCING_VERBS.get(event.id), event["node"]
         with self._lock:
             requests = [each for each in self._fencing if (each.verb, each.node) == action]
-        when = event.recorded or event.when
+        when = event.original_time or event.when
         return next((each.token for each in requests if each.began <= when <= each.ended), "")
 
 

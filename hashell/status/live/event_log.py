@@ -77,7 +77,7 @@ def _fix_fencing_order(event: Event, before: list[Event]) -> Event:
     """
     latest = max((old.when for old in before if old.subject == event.subject), default=0.0)
     return (
-        replace(event, when=latest, recorded=event.when)
+        replace(event, when=latest, original_time=event.when)
         if event.kind == "fencing" and 0 < latest - event.when <= CLOCK_TOLERANCE
         else event
     )

@@ -136,7 +136,7 @@ def _read(path: str) -> str:
         return ""
 
 
-def _free_port() -> int:
+def find_free_port() -> int:
     with socket.socket() as probe:
         probe.bind((ADDRESS, 0))
         return probe.getsockname()[1]
@@ -145,7 +145,7 @@ def _free_port() -> int:
 @pytest.fixture(scope="module")
 def stage(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stage]:
     folder = tmp_path_factory.mktemp("kills")
-    stage = Stage(folder / "cluster", _free_port())
+    stage = Stage(folder / "cluster", find_free_port())
 
     async def begin() -> None:
         await stage.nodes.start()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import fcntl
 import os
 import shutil
@@ -75,8 +76,11 @@ def service(node: Node) -> int:
     """Return the process id of the pacemakerd service, or 0 if there is none."""
     pid = node.process.pid if node.process else 0
     children = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
-    names = {Path(f"/proc/{child}/comm").read_text().strip(): int(child) for child in children}
-    return names.get("hashelld-pacema", 0)
+    for child in children:
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # The supervisor has just reaped it.
+            if Path(f"/proc/{child}/comm").read_text().strip() == "hashelld-pacema":
+                return int(child)
+    return 0
 
 
 @pytest.mark.parametrize("place", SCARCE)

@@ -38,6 +38,14 @@ def install(directory: Path, requirements: list[str], progress: Progress) -> str
     return ""
 
 
+def compile_packages(directory: Path) -> None:
+    """Write the bytecode of the installed packages on all cores; pip would use only one.
+
+    Like pip, this ignores files that do not compile, such as templates.
+    """
+    run([str(directory / "bin" / "python"), "-m", "compileall", "-qq", "-j0", str(directory / "lib")])
+
+
 def main(directory: Path, extra: str = "") -> str:
     """Set up the environment of the checkout. Return an error message, or an empty string."""
     try:
@@ -46,14 +54,20 @@ def main(directory: Path, extra: str = "") -> str:
         return f"cannot create {directory.absolute()}: {error.strerror}"
     if not os.access(directory, os.W_OK):
         return f"{directory.absolute()} belongs to another user; delete it and try again"
-    # The tests need pip in the environment. The demo imports too little to gain from compiling everything.
-    checkout = [*_EDITABLE, f".[{extra}]" if extra else "."]
-    wanted = ["--no-compile", *checkout] if extra in ("", "serve") else [*checkout, "pip"]
+    is_for_development = extra not in ("", "serve")
+    wanted = ["--constraint", "constraints.txt", "--no-compile", *_EDITABLE, f".[{extra}]" if extra else "."]
+    if is_for_development:
+        wanted.append("pip")  # The tests need it in the environment.
     progress = Progress(f"setting up {directory}")
     try:
         progress.set_step("waiting for other setups")
         fcntl.flock(os.open(directory, os.O_RDONLY), fcntl.LOCK_EX)
-        return install(directory, ["--constraint", "constraints.txt", *wanted], progress)
+        error = install(directory, wanted, progress)
+        # The demo imports too little to gain from compiling everything.
+        if is_for_development and not error:
+            progress.set_step("compiling packages")
+            compile_packages(directory)
+        return error
     finally:
         progress.end()
 

@@ -17,7 +17,7 @@ from typing import Any
 
 import pytest
 
-from tests.patience import DEADLINE
+from tests.patience import DEADLINE, wait_until
 from tests.stack.cib.test_daemon import connected, stack  # noqa: F401
 
 REPO = Path(__file__).resolve().parents[2]
@@ -112,11 +112,14 @@ def test_the_booth_arbitrator_votes(tmp_path: Path) -> None:
 
 def _answer(member: socket.socket, request: bytes, to: tuple[str, int]) -> bytes:
     """Repeat a request until it is answered, and return the reply."""
-    for _ in range(150):
+
+    def ask() -> bytes | None:
         member.sendto(request, to)
         with contextlib.suppress(TimeoutError):
             return member.recv(1024)
-    raise AssertionError("no answer")
+        return None
+
+    return wait_until(ask, "an answer")
 
 
 def test_an_sbd_disk_is_written_as_sbd_does(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

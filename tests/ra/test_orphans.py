@@ -12,6 +12,7 @@ from hashell.ra.orphans import AgentRecord
 from hashell.ra.subprocess_runner import RunningProcess
 from hashell.settings import NodeSettings
 from hashell.stack.lrmd.daemon import ExecutorDaemon
+from tests.patience import DEADLINE
 
 #: Leaves a service behind, as agents do, has a helper, and hangs.
 SCRIPT = """setsid sh -c 'echo $$ >service; exec sleep 60' & sleep 60 & echo $! >helper
@@ -38,7 +39,7 @@ async def test_orphaned_agent_is_killed_with_its_group_and_its_service_survives(
     try:
         assert await AgentRecord(tmp_path / "agents").kill_orphans() == 1
         assert agent.wait(30) == -signal.SIGKILL
-        async with asyncio.timeout(30):
+        async with asyncio.timeout(DEADLINE):
             while runs(helper):
                 await asyncio.sleep(0.01)
         assert runs(service)

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import json
 import os
-import time
 from collections.abc import Iterator
 from pathlib import Path
 from unittest.mock import patch
 
 import pytest
 
-from tests.patience import DEADLINE
+from tests.patience import WaitTimeout, wait_until
 from tests.shell.test_live_tools import run
 
 AGENT = """#!/bin/sh
@@ -57,10 +56,18 @@ def base(tmp_path: Path) -> Iterator[Path]:
 
 def ask(command: str, until: str = "") -> str:
     """Return the output of a command on node1, once it contains `until`."""
-    deadline = time.monotonic() + DEADLINE
-    while until not in (result := run("-N", "node1", *command.split())).out:
-        assert time.monotonic() < deadline, f"{result}\n{run('-N', 'node1', 'history', 'log').out}"
-        time.sleep(0.5)
+    result = None
+
+    def is_shown() -> bool:
+        nonlocal result
+        result = run("-N", "node1", *command.split())
+        return until in result.out
+
+    try:
+        wait_until(is_shown, f"{until!r} in the output of {command}", interval=0.5)
+    except WaitTimeout as error:
+        error.add_note(f"{result}\n{run('-N', 'node1', 'history', 'log').out}")
+        raise
     assert result.code == 0 and "hunter22" not in result.out, result
     return result.out
 

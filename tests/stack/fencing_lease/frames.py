@@ -8,12 +8,11 @@ import shutil
 import socket
 import struct
 import subprocess
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 
-from tests.patience import DEADLINE
+from tests.patience import wait_until
 
 OWN, FLOATING = "10.9.9.1", "10.9.9.100"
 OWN6, FLOATING6 = "fd00::1", "fd00::100"
@@ -91,13 +90,12 @@ def wait_for_links() -> None:
 
     The kernel activates a link's queue and bridge port asynchronously after a carrier change. Earlier frames are lost.
     """
-    deadline = time.monotonic() + DEADLINE
-    while True:
+
+    def are_operational() -> bool:
         links = json.loads(subprocess.check_output(["ip", "-json", "link", "show"]))
-        if all(link["operstate"] in ("UP", "UNKNOWN") for link in links if "UP" in link["flags"]):
-            return
-        assert time.monotonic() < deadline, links
-        time.sleep(0.05)
+        return all(link["operstate"] in ("UP", "UNKNOWN") for link in links if "UP" in link["flags"])
+
+    wait_until(are_operational, "operational links", interval=0.05)
 
 
 @dataclass

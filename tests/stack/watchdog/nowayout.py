@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import errno
 import fcntl
 import os
@@ -13,7 +12,7 @@ from typing import Any
 from unittest.mock import patch
 
 from hashell.stack.watchdog.feeder import stop_feeder
-from tests.patience import DEADLINE
+from tests.patience import DEADLINE, until
 
 _SET_OPTIONS, _SET_TIMEOUT = 4, 6
 
@@ -54,9 +53,7 @@ class Driver:
     async def wait_for_feeder(self) -> None:
         """Wait until the watchdog has been fed twice more."""
         wanted = self.path.stat().st_size + 2
-        async with asyncio.timeout(30):
-            while self.path.stat().st_size < wanted:
-                await asyncio.sleep(0.02)
+        await until(lambda: self.path.stat().st_size >= wanted, "two more feedings")
 
 
 @contextmanager

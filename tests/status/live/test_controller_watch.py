@@ -14,6 +14,7 @@ from hashell.status.dashboard.hung_controller import with_hung_controller
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.live import controller_watch
 from hashell.status.live.controller_watch import ControllerWatch
+from tests.patience import DEADLINE
 from tests.status.clusters import cluster
 
 NOW = 1_700_000_100.0
@@ -30,7 +31,7 @@ async def test_a_dc_that_hangs_is_the_first_problem(monkeypatch: pytest.MonkeyPa
     board = build_board(cluster(lost=3), now=NOW)
     assert watch.told(board) == board
     task = asyncio.ensure_future(watch.run())
-    async with asyncio.timeout(30):
+    async with asyncio.timeout(DEADLINE):
         await changed.wait()
     task.cancel()
     with contextlib.suppress(asyncio.CancelledError):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import functools
 import http.server
 import threading
@@ -12,6 +11,7 @@ from urllib.parse import urlsplit
 
 import pytest
 
+from tests.patience import until
 from tests.tui.browser import Browser, chromium
 from tools.site.__main__ import build
 
@@ -42,15 +42,17 @@ def site(tmp_path: Path) -> Iterator[str]:
         server.shutdown()
 
 
+async def _shows(browser: Browser, words: str) -> bool:
+    return words in str(await browser.value("document.body && document.body.innerText"))
+
+
 @pytest.mark.skipif(not chromium(), reason="there is no Chromium here")
 @pytest.mark.timeout(400)
 async def test_pages_fit_a_phone_and_load_nothing_from_other_hosts(site: str, tmp_path: Path) -> None:
     async with Browser(tmp_path / "profile", _TELEPHONE) as browser:
         for page, words in _PAGES.items():
             await browser.open(f"{site}/{page}")
-            async with asyncio.timeout(60):
-                while words not in str(await browser.value("document.body && document.body.innerText")):
-                    await asyncio.sleep(0.1)
+            await until(functools.partial(_shows, browser, words), f"{words!r} on {page}", interval=0.1)
             root = "document.documentElement"
             assert await browser.value(f"{root}.scrollWidth <= {root}.clientWidth"), f"{page} is too wide"
         hosts = {urlsplit(one).hostname for one in browser.requests if not one.startswith("data:")}

@@ -21,7 +21,7 @@ from hashell.stack.wire.remote.connection import RemoteStream, make_server_facto
 from hashell.stack.wire.remote.credentials import Credentials
 from hashell.stack.wire.remote.gnutls import Tls
 from hashell.stack.wire.remote.messages import NOTIFY, REPLY, from_remote, number_of, with_remote_header
-from tests.patience import DEADLINE
+from tests.patience import DEADLINE, until
 
 KEY = b"k" * 4096
 DUMMY = AgentId("ocf", "pacemaker", "Dummy")
@@ -93,9 +93,7 @@ class Bench:
 
     async def until(self, *kinds: str) -> None:
         """Wait until exactly these callbacks have been recorded."""
-        async with asyncio.timeout(DEADLINE):
-            while len(self.news) < len(kinds):
-                await asyncio.sleep(0.005)
+        await until(lambda: len(self.news) >= len(kinds), f"the callbacks {kinds}")
         assert [told[0] for told in self.news] == list(kinds)
 
 

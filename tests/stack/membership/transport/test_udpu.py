@@ -93,7 +93,7 @@ async def test_unreachable_host_does_not_cause_packet_loss_to_another_node(monke
     monkeypatch.setattr(udpu, "bind_udp_socket", bound)
     end = End(1)
     try:
-        async with asyncio.timeout(60):
+        async with asyncio.timeout(DEADLINE):
             end.transport.send(2, b"token")
             assert await healthy.packets.get() == b"token"
     finally:

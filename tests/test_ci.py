@@ -99,6 +99,7 @@ def test_interrupted_run_lets_its_stages_clean_up_and_starts_no_more(start, tmp_
     status, results = finish(process)
     assert status == 130 and len(list(tmp_path.glob("*.cleaned"))) == 3
     assert {name for name in results if results[name] == "passed"} == {"setup", "test", "live", "browser"}
+    assert {name for name in results if results[name] == "interrupted"} == {"faults", "check", "offline"}
 
 
 def test_callers_settings_do_not_reach_the_stages(start):

@@ -57,7 +57,7 @@ def explain_missing_cases() -> str:
         "from the source at https://github.com/ClusterLabs/pacemaker:\n"
         f"  from the tag Pacemaker-3.0.0 to {cases_dir()}\n"
         f"  from the tag Pacemaker-3.0.2 to {newer_dir()}\n"
-        "HASHELL_SCHEDULER_CASES changes the first path, and the second with it."
+        "To use another directory, set HASHELL_SCHEDULER_CASES. The second path is the first with the suffix -3.0.2."
     )
 
 

@@ -44,6 +44,7 @@ class Cluster(ABC):
         self.purpose = ""  # a short form of the command that makes the next changes
         self.takes_back: tuple[str, ...] = ()  # ids of the recorded changes that the next commit reverts
         self.change_count = 0  #: requests through this connection that changed the configuration or state
+        self.is_committing = False  #: a change may be visible to other clients, but is not in the rollback record yet
         self._record: Record | None = None
         self._is_recording = True
         #: Takes the diagnostics for changes that are in effect but may be lost. By default errors are raised; a caller
@@ -94,10 +95,14 @@ class Cluster(ABC):
         from hashell.client.undo.failed_resource_detection import find_prior_failures
 
         then = old if not self.live or self.is_newest(old) else await self.newest()  # the status may have changed
-        await self._commit(old, new)
-        self._count_commit(old, new)
-        if self._is_recording:
-            self.record.note(old, new, self.purpose, self.takes_back, find_prior_failures(old, new, then))
+        self.is_committing = True
+        try:
+            await self._commit(old, new)
+            self._count_commit(old, new)
+            if self._is_recording:
+                self.record.note(old, new, self.purpose, self.takes_back, find_prior_failures(old, new, then))
+        finally:
+            self.is_committing = False
         self._report_caveats()
 
     def _report_caveats(self) -> None:

@@ -92,6 +92,9 @@ class Recorder:
             self.changes.append(change_between(cluster(), cluster(), str(action), NOW, str(action)))
         return reversible
 
+    async def wait_for_commits(self) -> None:
+        pass
+
     def last(self, cib: etree._Element) -> Change | None:
         return self.changes[-1] if self.changes else None
 

@@ -15,18 +15,20 @@ from textual.widgets import Label, OptionList
 from textual.worker import WorkerFailed
 
 from hashell.client.sources import FileSource
+from hashell.client.undo.history_file import Record
 from hashell.model.text.xml_format import pretty
 from hashell.status.why.detail_report import DetailReport
 from hashell.tui.app import Monitor
 from hashell.tui.data_sources.clusters import parse_target
 from hashell.tui.key_handlers import view_actions
+from hashell.tui.screens.dialogs import Confirm
 from hashell.tui.screens.object_details import ObjectDetails
 from hashell.tui.startup import build
 from hashell.tui.widgets.grid import Grid
 from hashell.tui.widgets.wrapped_text import WrappedText
 from tests.patience import DEADLINE
 from tests.status.clusters import cluster
-from tests.tui.stage import Stage, header, press, rows, text_of, until
+from tests.tui.stage import Stage, drawn, header, key_event, press, rows, text_of, until
 
 
 async def test_follows_the_cluster_and_keeps_the_cursor() -> None:
@@ -218,6 +220,25 @@ async def test_a_file_is_followed_and_changed(tmp_path: Path) -> None:
         await until(pilot, lambda: 'value="Stopped"' in path.read_text())
         await until(pilot, lambda: "disabled" in rows(app)["db"][-2])
         await press(pilot, "z", "y")
+        await until(pilot, lambda: 'value="Stopped"' not in path.read_text())
+
+
+async def test_undo_waits_until_a_visible_change_is_recorded(tmp_path, monkeypatch):
+    path = tmp_path / "cib.xml"
+    path.write_text(pretty(cluster()))
+    may_record, note = threading.Event(), Record.note
+    monkeypatch.setattr(Record, "note", lambda *arguments: may_record.wait(DEADLINE) and note(*arguments))
+    app = Monitor([parse_target(str(path))])
+    async with app.run_test(size=(120, 34)) as pilot:
+        await until(pilot, lambda: not app.views[0].trouble and "db" in rows(app))
+        app.grid().go_to("db")
+        await press(pilot, "T", "y")
+        await until(pilot, lambda: "disabled" in rows(app)["db"][-2])
+        app.post_message(key_event("z"))
+        await drawn(pilot)
+        may_record.set()
+        await until(pilot, lambda: isinstance(app.screen, Confirm))
+        await press(pilot, "y")
         await until(pilot, lambda: 'value="Stopped"' not in path.read_text())
 
 

@@ -34,6 +34,7 @@ ProgressCallback = Callable[[str], None]  # receives the cluster's current activ
 
 #: How long an interrupted action may take to clean up before the monitor exits without it.
 _CLEANUP_SECONDS = 10.0
+_COMMIT_POLL_SECONDS = 0.01
 
 
 class ChangeExecutor(Protocol):
@@ -43,6 +44,12 @@ class ChangeExecutor(Protocol):
         """Perform a user's request, such as a move or standby, and return whether it can be undone.
 
         Progress is reported to `tell` until the request has finished.
+        """
+
+    async def wait_for_commits(self) -> None:
+        """Wait until the actions and rollbacks that are being committed are in the history that `last` reads.
+
+        The monitor can show a change before that.
         """
 
     def last(self, cib: Element) -> Change | None:
@@ -76,6 +83,11 @@ class _MonitorContext(Context):
         self.on_operations = on_operations
         self.messages: list[Diagnostic] = []
 
+    @property
+    def is_committing(self) -> bool:
+        cluster = self.connection.opened
+        return cluster is not None and cluster.is_committing
+
     def tell(self, *diagnostics: Diagnostic) -> None:
         self.messages += diagnostics
 
@@ -102,8 +114,13 @@ class _MonitorContext(Context):
         return False
 
 
-async def _run_in_thread(source: Source, work: Callable[[_MonitorContext], bool], tell: ProgressCallback) -> bool:
-    """Run a change with its own connection, and return its result. Cancelling it has the effect of Ctrl-C."""
+async def _run_in_thread(
+    source: Source, work: Callable[[_MonitorContext], bool], tell: ProgressCallback, running: set[_MonitorContext]
+) -> bool:
+    """Run a change with its own connection, and return its result. Cancelling it has the effect of Ctrl-C.
+
+    The change's context is in `running` meanwhile.
+    """
     loop = asyncio.get_running_loop()
     outcome: Future[bool] = Future()
 
@@ -121,6 +138,7 @@ async def _run_in_thread(source: Source, work: Callable[[_MonitorContext], bool]
             outcome.set_exception(error)
 
     context = _MonitorContext(source, on_operations)
+    running.add(context)
     threading.Thread(target=run, daemon=True).start()
     finished = asyncio.wrap_future(outcome)
     try:
@@ -132,6 +150,8 @@ async def _run_in_thread(source: Source, work: Callable[[_MonitorContext], bool]
         if said := [part for each in context.messages[count:] for part in (each.text(), each.remedy()) if part]:
             tell("; ".join(said))
         raise
+    finally:
+        running.remove(context)
 
 
 class ClusterChangeExecutor:
@@ -139,17 +159,24 @@ class ClusterChangeExecutor:
 
     def __init__(self, source: Source) -> None:
         self._source = source
+        self._running: set[_MonitorContext] = set()
 
     async def carry_out(self, action: Action, tell: ProgressCallback = _ignore_progress) -> bool:
         source = self._source
         fences_self = (
             action.verb == "fence" and isinstance(source, LiveSource) and action.subject == source.settings.name
         )
-        is_reversible = await _run_in_thread(source, lambda each: each.carry_out(action, wait=not fences_self), tell)
+        is_reversible = await _run_in_thread(
+            source, lambda each: each.carry_out(action, wait=not fences_self), tell, self._running
+        )
         if fences_self and isinstance(source, LiveSource) and (others := running_peers(source.settings)):
             async with connect(others[0]) as other:
                 await follow_transition(other, on_operations=tell)
         return is_reversible
+
+    async def wait_for_commits(self) -> None:
+        while any(context.is_committing for context in self._running):
+            await asyncio.sleep(_COMMIT_POLL_SECONDS)
 
     def last(self, cib: Element) -> Change | None:
         return next((change for change in effective_changes(self._changes(cib)) if change.matters(cib)), None)
@@ -167,7 +194,7 @@ class ClusterChangeExecutor:
             raise HashellError(Refused(what=f"reading {record.path}", reason=str(error.strerror))) from None
 
     async def roll_back(self, change: Change, tell: ProgressCallback = _ignore_progress) -> None:
-        await _run_in_thread(self._source, lambda context: context.roll_back(change), tell)
+        await _run_in_thread(self._source, lambda context: context.roll_back(change), tell, self._running)
 
     async def run(self, command: str, tell: ProgressCallback | None = None) -> str:
         return await run_command(self._source, command, tell if isinstance(self._source, LiveSource) else None)

@@ -401,10 +401,16 @@ class ClusterActions(MonitorBase):
     # -- undo ---------------------------------------------------------------------------------------------------
 
     def action_undo(self) -> None:
-        if not self.may_change():
-            return
-        operator, cib = self.view.watched.operator, self.view.live.cib
+        if self.may_change():
+            self.run_worker(self._ask_to_undo(self.view), group=OPENING)
+
+    async def _ask_to_undo(self, view: ClusterView) -> None:
+        operator, screen = view.watched.operator, self.screen
         assert operator is not None
+        await operator.wait_for_commits()
+        if self.view is not view or self.screen is not screen or not self.may_change():
+            return  # The commit took so long that the user has moved on.
+        cib = view.live.cib
         try:
             last = None if cib is None else operator.last(cib)
         except HashellError as error:

@@ -250,6 +250,7 @@ class PlainMonitor:
         return ""
 
     async def _undo(self, operator: ChangeExecutor) -> None:
+        await operator.wait_for_commits()
         cib = self.view.live.cib
         last = None if cib is None else operator.last(cib)
         if last is None:

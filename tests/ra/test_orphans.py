@@ -12,11 +12,11 @@ from hashell.ra.orphans import AgentRecord
 from hashell.ra.subprocess_runner import RunningProcess
 from hashell.settings import NodeSettings
 from hashell.stack.lrmd.daemon import ExecutorDaemon
-from tests.patience import DEADLINE
+from tests.patience import DEADLINE, until
 
-#: Leaves a service behind, as agents do, has a helper, and hangs.
-SCRIPT = """setsid sh -c 'echo $$ >service; exec sleep 60' & sleep 60 & echo $! >helper
-while [ ! -s service ]; do sleep 0.01; done; echo ready; sleep 60"""
+#: Leaves a service behind, as agents do, has a helper, and hangs. All outlast the deadline of a wait for their end.
+SCRIPT = """setsid sh -c 'echo $$ >service; exec sleep 600' & sleep 600 & echo $! >helper
+while [ ! -s service ]; do sleep 0.01; done; echo ready; sleep 600"""
 
 
 def runs(pid: int) -> bool:
@@ -38,10 +38,8 @@ async def test_orphaned_agent_is_killed_with_its_group_and_its_service_survives(
     agent, helper, service = leave_behind(tmp_path, AgentRecord(tmp_path / "agents"))
     try:
         assert await AgentRecord(tmp_path / "agents").kill_orphans() == 1
-        assert agent.wait(30) == -signal.SIGKILL
-        async with asyncio.timeout(DEADLINE):
-            while runs(helper):
-                await asyncio.sleep(0.01)
+        assert agent.wait(DEADLINE) == -signal.SIGKILL
+        await until(lambda: not runs(helper), "the end of the helper")
         assert runs(service)
         assert await AgentRecord(tmp_path / "agents").kill_orphans() == 0
     finally:
@@ -51,7 +49,7 @@ async def test_orphaned_agent_is_killed_with_its_group_and_its_service_survives(
 
 
 async def test_process_with_a_reused_pid_is_not_killed(tmp_path: Path) -> None:
-    stranger = subprocess.Popen(["sleep", "60"], process_group=0)
+    stranger = subprocess.Popen(["sleep", "600"], process_group=0)
     try:
         folder = tmp_path / "agents"
         AgentRecord(folder).record_start(stranger.pid)

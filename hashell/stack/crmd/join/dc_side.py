@@ -362,7 +362,8 @@ class DcJoin:
         path = f"//node_state[@uname={xpath_literal(peer.name)}]/lrm"
         if self.ctx.options.shutdown_lock:
             path += "/lrm_resources/lrm_resource[not(@shutdown-lock) or lrm_rsc_op]"
-        _add_to_transaction(transaction, "cib_delete", path, None, CallOption.XPATH | CallOption.TRANSACTION)
+        every_match = CallOption.XPATH | CallOption.MULTIPLE | CallOption.TRANSACTION
+        _add_to_transaction(transaction, "cib_delete", path, None, every_match)
         _add_to_transaction(transaction, "cib_modify", "status", state, CallOption.CAN_CREATE | CallOption.TRANSACTION)
         self._storing += 1
         self.ctx.cib(HISTORY_REPLACED, None, transaction, 0, lambda rc, _o: self._handle_history_stored(rc, peer))

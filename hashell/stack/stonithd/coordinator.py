@@ -136,7 +136,7 @@ def peer_lost(drive: OwnedOperation, host: str) -> list[Effect]:
             return _advance(drive) if drive.started else _start(drive)
     if host in drive.answers:
         drive.answers[host].offers.clear()
-    if host == drive.peer and not drive.resetting:
+    if drive.peer and host == drive.peer and not drive.resetting:  # a node that sent nothing may have no name yet
         reason = "The node that was executing the fencing left the cluster"
         return handle_action_result(drive, host, Outcome(ExecStatus.NOT_CONNECTED, 1, reason))
     return []

@@ -13,29 +13,66 @@ from datetime import date
 from functools import partial
 from pathlib import Path
 
+from hashell.atomicfile import write_atomically
+from tests.combinations import RECORDS, Meetings
 from tests.simulation import noise
 from tests.simulation.batches import Batch, Record, version
-from tests.simulation.cluster_scenario import FIRST_GUEST_SEED
-from tests.simulation.forks import ClusterPool, failures
+from tests.simulation.cluster_scenario import FAILED
+from tests.simulation.combined_scenario import FIRST_COMBINED_SEED, list_labels
+from tests.simulation.forks import MEETINGS, ClusterPool, failures
+from tests.simulation.reduction import classify, reduce_script
+from tests.simulation.scenario_files import read_script
+from tests.simulation.script import ScriptError
 
 _BLOCK = 50  #: clusters for each process before they are written down; all wait for the last of them
-_RECORDS = Path(__file__).resolve().parents[2] / "build" / "records"
 
 
-def main() -> None:
+def reduce_file(path: Path) -> bool:
+    """Write the reduced form of a failing scenario beside it, and print that. Return False if it does not fail."""
+    print(f"Reducing {path}", file=sys.stderr, flush=True)
+    script, failure = reduce_script(read_script(path))
+    if not failure:
+        print(f"{path} does not fail")
+        return False
+    target, text = path.with_name(f"{path.stem}-reduced.scenario"), f"# {failure}\n{script}"
+    write_atomically(target, text)
+    print(f"{target}:\n{text}", flush=True)
+    return True
+
+
+def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m tests.simulation", description=__doc__)
     parser.add_argument("--noise", action="store_true", help="hours in which nothing is broken, and nothing may happen")
     parser.add_argument("--minutes", type=float, default=110.0, help="how long this batch may take")
     parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1, help="processes")
     parser.add_argument("--record", type=Path, help="the file that adds the batches up (default: in build/records)")
-    parser.add_argument("--first-seed", type=int, help=f"skip lower seeds (default for clusters: {FIRST_GUEST_SEED})")
+    parser.add_argument(
+        "--first-seed", type=int, help=f"skip lower seeds (default for clusters: {FIRST_COMBINED_SEED})"
+    )
     parser.add_argument("--count", type=int, default=sys.maxsize, help="stop after this many seeds")
+    parser.add_argument("--reduce", type=Path, metavar="FILE", help="only reduce this failing scenario")
+    parser.add_argument("--pairs", action="store_true", help="only list the pairs of choices that have never met")
     given = parser.parse_args()
+    if given.pairs:
+        print(Meetings(MEETINGS).describe(list_labels()))
+        return 0
+    if given.reduce:
+        try:
+            return 0 if reduce_file(given.reduce) else 1
+        except (OSError, UnicodeError, ScriptError) as error:
+            parser.error(str(error))
+    return _run_batch(given)
+
+
+def _run_batch(given: argparse.Namespace) -> int:
+    """Run new seeds, reduce the first failure of each kind, and return the exit status."""
     if given.first_seed is None:
-        given.first_seed = 0 if given.noise else FIRST_GUEST_SEED
+        given.first_seed = 0 if given.noise else FIRST_COMBINED_SEED
     what, block = ("hours of noise", 1) if given.noise else ("clusters", _BLOCK)
     action = (lambda seed: partial(noise.hour, seed)) if given.noise else ClusterPool().trouble
-    record, code = Record(given.record or _RECORDS / ("noise.tsv" if given.noise else "portions.tsv")), version()
+    name = "noise" if given.noise else "combinations" if given.first_seed >= FIRST_COMBINED_SEED else "portions"
+    record, code = Record(given.record or RECORDS / f"{name}.tsv"), version()
+    kinds: dict[str, int] = {}
     end = time.monotonic() + 60 * given.minutes
     remaining = given.count
     while remaining > 0 and time.monotonic() < end:
@@ -46,9 +83,14 @@ def main() -> None:
         failed = tuple(seed for seed in seeds if found[seed])
         for seed in failed:
             print(f"seed {seed}: {found[seed]}", flush=True)
+            kinds.setdefault(classify(found[seed]), seed)
         record.add(Batch(first, seeds[-1], code, date.today().isoformat(), failed))
-    print(record.sum(what))
+    print(record.sum(what), flush=True)
+    for path in (FAILED / f"seed-{seed}.scenario" for seed in kinds.values()):
+        if not given.noise and path.exists():
+            reduce_file(path)
+    return 1 if kinds else 0
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main())

@@ -7,7 +7,7 @@ change a stored script.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager
 from random import Random
 from typing import Any, TypeVar
@@ -17,6 +17,7 @@ from tests.simulation.node import Node
 from tests.simulation.script import ARGUMENTS, Signature, Step
 
 T = TypeVar("T")
+_FOCUSED = 0.85
 
 
 def step(arguments: str = "", **needs: object) -> Callable[[Any], Any]:
@@ -49,6 +50,7 @@ class Choices:
         self._generator: Random | None = None
         self._signature = Signature()
         self._used: Counter[str] = Counter()
+        self.focus: Collection[object] = ()  #: the options that a generated step usually takes, if it has them
 
     @contextmanager
     def supply(self, step: Step, signature: Signature, generator: Random | None) -> Iterator[None]:
@@ -68,14 +70,18 @@ class Choices:
         if self._step is None:
             return generate(self._cluster.random)
         assert name in self._signature.arguments, f"add {name} to the @step of {self._step.name}"
-        if self._generator is not None:
+        if self._generator is not None and len(self._step.arguments.get(name, ())) == self._used[name]:
             self._step.arguments.setdefault(name, []).append(generate(self._generator))
         unused = self._step.arguments.get(name, [])[self._used[name] :]
         self._used[name] += 1
         return unused[0] if unused else ARGUMENTS[name][1]
 
     def choice(self, name: str, options: Sequence[T]) -> T:
-        return self.draw(name, lambda generator: generator.choice(options))
+        def choose(generator: Random) -> T:
+            preferred = [option for option in options if option in self.focus]
+            return generator.choice(preferred if preferred and generator.random() < _FOCUSED else options)
+
+        return self.draw(name, choose)
 
     def uniform(self, name: str, low: float, high: float) -> float:
         return self.draw(name, lambda generator: shorten(generator.uniform(low, high)))

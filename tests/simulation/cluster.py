@@ -9,13 +9,14 @@ import itertools
 import random
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from typing import NoReturn
+from typing import NamedTuple, NoReturn
 
 from lxml import etree
 
 from hashell.model.cib.document import CallOption
 from hashell.model.cib.version import CibVersion
 from hashell.stack.cib.state_machine import CibCore
+from hashell.stack.corosyncconf.timing import totem_timing_lines
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.effects import Effect, LogLine
 from hashell.stack.membership.effects import CpgConfchg, DeliverCpg, QuorumChanged, ReloadConfig
@@ -63,6 +64,13 @@ def choose_timing(seed: int) -> Settings:
     """Return settings with the seed's token timeout, token pace and start-up speed."""
     token = 1000 if seed % 3 else 300
     return Settings(token=token, true_pace=not seed % _TRUE_PACE, slow_starts=seed >= FIRST_SLOW_START_SEED)
+
+
+class Event(NamedTuple):
+    """One of `script.EVENTS`, with the names of the nodes that it concerns."""
+
+    name: str
+    nodes: tuple[str, ...]
 
 
 class Configurations:
@@ -149,6 +157,8 @@ class Cluster:
         self.copies = CibCache()
         self.heard: list[tuple[str, list[int]]] = []  #: by life of a CIB manager, what it heard in which order
         self.log: list[str] = []
+        self.events: list[Event] = []
+        self.longest_action = 5.0  #: seconds
         self.slow = SLOW  #: the part of all actions that take seconds
         self.has_slow_starts = timing.slow_starts
         self.changes = 0  #: by users, each with its number
@@ -162,6 +172,10 @@ class Cluster:
         count = len(self.net.members)
         totem = TotemConfig.derive(node_id, self.net.members, self.token_ms, 0)
         totem = replace(totem, seqno_unchanged_const=2)
+        for line in totem_timing_lines(self.token_ms, count):
+            if tries := line.partition("token_retransmits_before_loss_const: ")[2]:
+                retransmit = totem.token / (int(tries) + 0.2)
+                totem = replace(totem, token_retransmit=retransmit, hold=0.8 * retransmit - 0.01)
         if not self._true_pace:
             hold = min(totem.hold, totem.token / _HOLDS)
             totem = replace(totem, hold=hold, brisk_hold=_IDLE_HOLD, merge=_IDLE_MERGE)
@@ -188,7 +202,7 @@ class Cluster:
         """Return the duration of an agent's action: usually a moment, sometimes seconds."""
         if (action == "monitor" and not recurring) or self.random.random() >= self.slow:
             return self.random.uniform(0.02, 0.1)
-        return self.random.uniform(0.5, 5.0)
+        return self.random.uniform(0.5, self.longest_action if action in ("start", "stop") else 5.0)
 
     def start_up_time(self, daemon: str, step: str) -> float:
         """Return the seconds that a step of a daemon's start-up takes."""
@@ -201,6 +215,9 @@ class Cluster:
 
     def note(self, text: str) -> None:
         self.log.append(f"{self.net.now:.3f} {text}")
+
+    def report_event(self, name: str, *nodes: str) -> None:
+        self.events.append(Event(name, nodes))
 
     def violated(self, text: str) -> NoReturn:
         raise Violation(f"seed {self.seed}: {text} at {self.net.now:.3f}")
@@ -226,6 +243,7 @@ class Cluster:
         if not isinstance(effect, DeliverCpg | CpgConfchg | QuorumChanged) or node_id in self.voters:
             return
         if isinstance(effect, QuorumChanged) and effect.quorate:
+            self.report_event("membership", *(node.name for node in self.nodes.values()))
             self.judge.membership(self.nodes[node_id], tuple(n for n in effect.members if n in self.nodes))
         for process in self.nodes[node_id].processes.values():
             link: PeerLink | None = getattr(process, "link", None)
@@ -237,14 +255,34 @@ class Cluster:
                 link.delivered(effect) if isinstance(effect, DeliverCpg) else link.changed(effect)
 
     def _reload(self, node_id: int) -> None:
-        if self.hosts[node_id].ring_is_up:
-            config = self._config(node_id)
+        if node_id in self.hosts and self.hosts[node_id].ring_is_up:
+            config, before = self._config(node_id), self.net.node(node_id).config.totem.members
             self.net.do(node_id, lambda ring: ring.call(lambda: ring.reconfigure(config)))
+            for process in self.hosts[node_id].processes.values() if config.totem.members != before else ():
+                process.receive("ring", process.node_list_changed)
 
     def reload(self, through: int, token_ms: int) -> None:
         """Change corosync.conf on all nodes, and have one node announce the reload to the ring."""
         self.token_ms = token_ms
         self.net.do(through, lambda ring: ring.call(lambda: ring.cfg.reload(through)))
+
+    def repeat_missed_reloads(self) -> None:
+        """Reload corosync.conf on the hosts that were cut off from an earlier reload, as `cluster health` advises."""
+        for n, host in self.hosts.items():
+            if host.ring_is_up and self.net.node(n).config != self._config(n):
+                self._reload(n)
+
+    def add_node(self, node_id: int) -> Node:
+        """Add a new host to corosync.conf on all nodes, without a reload."""
+        self.net.add_host(node_id)
+        node = self.hosts[node_id] = self.nodes[node_id] = Node(self, node_id)
+        return node
+
+    def remove_node(self, node: Node) -> None:
+        """Delete a stopped node from corosync.conf on all nodes, without a reload. Its host never starts again."""
+        node.power_off()
+        del self.hosts[node.id], self.nodes[node.id]
+        self.net.members = tuple(sorted(self.hosts))
 
     # -- what users do ---------------------------------------------------------------------------------------
 
@@ -323,7 +361,8 @@ class Cluster:
         """Return the nodes in standby, according to the first running CIB manager."""
         managers = [m for n in self.up() if (m := self.nodes[n].processes.get("cib")) and m.ready]
         pairs = managers[0].core.document.iterfind("configuration/nodes//nvpair[@value='on']") if managers else ()
-        return [self.nodes[int(pair.get("id", "").split("-")[1])] for pair in pairs]
+        names = {pair.getparent().getparent().get("uname") for pair in pairs}
+        return [node for node in self.nodes.values() if node.name in names]
 
     def end_standby(self) -> None:
         """End the standby of all nodes."""
@@ -365,6 +404,16 @@ class Cluster:
         states_of = managers[0].core.document.iterfind("status/node_state") if managers[0] else []
         joined = {s.get("uname") for s in states_of if s.get("join") == "member" and s.get("crmd", "0") != "0"}
         return joined == {self.nodes[n].name for n in members}
+
+    def is_idle(self) -> bool:
+        """Return whether all running nodes have a controller and follow one idle DC, and no fencing is under way."""
+        states = [core.ctx.state for core in self.controllers(self.up())]
+        return states.count(State.IDLE) == 1 and states.count(State.NDC) == len(self.up()) - 1 and not self.is_fencing()
+
+    def is_fencing(self) -> bool:
+        """Return whether a fencer coordinates an operation, or runs an agent for one."""
+        fencers = [node.processes.get("stonithd") for node in self.nodes.values()]
+        return any(fencer.core._drives for fencer in fencers if fencer and fencer.ready) or self.power.acting > 0
 
     def check_invariants(self) -> None:
         """Check each daemon's internal invariants, which must hold after any fault."""

@@ -14,6 +14,8 @@ from pathlib import Path
 from random import Random
 from typing import ClassVar
 
+from lxml import etree
+
 from hashell.atomicfile import write_atomically
 from hashell.model.cib.document import CallOption, empty_cib
 from hashell.model.cib_requests.processing import CibRequest, RequestContext, perform
@@ -23,13 +25,12 @@ from tests.simulation.cluster import Cluster, Layout, Violation, choose_timing
 from tests.simulation.consistency import find_inconsistency, mark
 from tests.simulation.fault_scenarios import FaultScenarios
 from tests.simulation.random_faults import RandomFaults
-from tests.simulation.script import Script, Settings, Step, parse_script
+from tests.simulation.script import Script, Settings, Step
 from tests.simulation.sites import COLD, JOB, REMOTE, Site, add_remote_node, pairs
 
 REGRESSIONS = Path(__file__).resolve().parent / "regressions"
 FAILED = REGRESSIONS.parents[2] / "build" / "scenarios"
-_SIGNATURES = {"story": list_signatures(FaultScenarios), "fault": list_signatures(RandomFaults, "wait")}
-_PAUSES = (0.005, 0.02, 0.1, 0.3, 1.0, 2.0, 4.0, 12.0)
+PAUSES = (0.005, 0.02, 0.1, 0.3, 1.0, 2.0, 4.0, 12.0)
 DRIFT = 0.015  #: what a clock gains or loses of a second
 KINDS = 30  #: of clusters: sizes, clocks, tokens
 _GENERATION = 3000  #: seeds after which each kind begins otherwise
@@ -106,6 +107,8 @@ class ClusterScenario:
     """One run in the cluster of a seed, or of a script's settings. Raises Violation with the seed in its text."""
 
     told: ClassVar[float] = 0.7  #: how many rounds begin with a story
+    #: The steps of its scripts, by kind and name.
+    signatures: ClassVar = {"story": list_signatures(FaultScenarios), "fault": list_signatures(RandomFaults, "wait")}
 
     def __init__(
         self,
@@ -198,12 +201,12 @@ class ClusterScenario:
         if step.kind == "recover":
             self.recover()
             return
-        with self._choices.supply(step, _SIGNATURES[step.kind][step.name], generator):
+        with self._choices.supply(step, self.signatures[step.kind][step.name], generator):
             if step.kind == "story":
                 getattr(self.scenarios, step.name)()
             else:
                 getattr(self.trouble, step.name)()
-                self.net.run(self.stretch * self._choices.choice("wait", _PAUSES))
+                self.net.run(self.stretch * self._choices.choice("wait", PAUSES))
 
     def begin(self) -> None:
         """Start the cluster from a configuration that is already on each node's disk."""
@@ -211,9 +214,12 @@ class ClusterScenario:
         for section, text in self.configuration():
             request = CibRequest("cib_modify", section, CallOption.CAN_CREATE, parse(text))
             document = perform(document, request, RequestContext()).document
+        self._install(document)
+        self.recover()
+
+    def _install(self, document: etree._Element) -> None:
         for node in self.cluster.nodes.values():
             node.machine.disk.document = document
-        self.recover()
 
     def configuration(self) -> tuple[tuple[str, str], ...]:
         return configuration(tuple(self.cluster.nodes), self._alone, self.site, has_remote=bool(self.cluster.remote))
@@ -274,11 +280,6 @@ class ClusterScenario:
                 common = [places[m] for m in heard if m in places]
                 if common != sorted(common):
                     self.cluster.violated(f"{name} and {other} heard the CIB messages in different order")
-
-
-def read_script(path: Path) -> Script:
-    """Read a stored scenario, or raise ScriptError with the file and line."""
-    return parse_script(path.read_text(encoding="utf-8-sig"), str(path), _SIGNATURES)
 
 
 @contextmanager

@@ -1,7 +1,8 @@
-"""The disk that holds a simulated node's CIB. It can be slow, full or broken, and it survives a power loss."""
+"""The disk that holds a simulated node's CIB. It can be slow, full, broken or hung, and survives a power loss."""
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from lxml import etree
@@ -17,6 +18,17 @@ class Disk:
     discarded: list[etree._Element] = field(default_factory=list)
     seconds: float = _USUAL_SECONDS  #: duration of one write
     error: str = ""  #: why writes fail
+    blocked: list[Callable[[], None]] | None = None  #: while it hangs, the writes that wait
+
+    def complete(self, write: Callable[[], None]) -> None:
+        """Complete a write now, or when the disk no longer hangs."""
+        write() if self.blocked is None else self.blocked.append(write)
+
+    def resume(self) -> None:
+        blocked, self.blocked = self.blocked or [], None
+        for write in blocked:
+            write()
 
     def repair(self) -> None:
         self.seconds, self.error = _USUAL_SECONDS, ""
+        self.resume()

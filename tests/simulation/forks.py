@@ -11,8 +11,11 @@ from functools import partial
 from select import select
 from types import FrameType
 
+from tests.combinations import RECORDS, Meetings
 from tests.simulation.cluster_scenario import KINDS, ClusterScenario, origin, save_on_failure
+from tests.simulation.combined_scenario import FIRST_COMBINED_SEED, CombinedScenario
 
+MEETINGS = RECORDS / "simulated-combinations.txt"
 LONGEST = 20.0  #: seconds of computing; what takes longer goes round in circles
 _LONGEST_SEED = 300.0
 _GARBAGE = 50_000  #: objects before it is looked for; there is little
@@ -90,6 +93,8 @@ class ClusterPool:
 
     def trouble(self, seed: int) -> Callable[[], object]:
         """Return the action that injects this seed's faults. Run it in a fork to keep the cluster stable."""
+        if seed >= FIRST_COMBINED_SEED:
+            return partial(_run_combination, seed)
         first = origin(seed)
         if first not in self._calm:
             if len(self._calm) == KINDS:
@@ -100,6 +105,14 @@ class ClusterPool:
             gc.collect()
             gc.freeze()
         return partial(_run_faults, self._calm[first], seed)
+
+
+def _run_combination(seed: int) -> None:
+    """Run a seed that shares its cluster with no other, and record which choices have met in it."""
+    scenario = CombinedScenario(seed)
+    with save_on_failure(scenario.script):
+        scenario.run()
+    Meetings(MEETINGS).add(seed, scenario.labels)
 
 
 def _run_faults(scenario: ClusterScenario, seed: int) -> None:

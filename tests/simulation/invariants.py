@@ -93,9 +93,11 @@ class ControllerInvariants:
             member = state is not None and is_member(state)
             if member and not peer.member:
                 yield f"R2: the scheduler input shows the lost node {peer.name} as a member"
-            if peer.phase is not JoinPhase.CONFIRMED or not peer.active:
+            node = self._process.world.nodes.get(peer.node_id)
+            # After a fabric fencing, a node's daemons run until they hear of it.
+            if peer.phase is not JoinPhase.CONFIRMED or not peer.active or not (node and node.machine.has_storage):
                 continue
-            owner = self._process.world.nodes[peer.node_id].processes.get("crmd")
+            owner = node.processes.get("crmd")
             if not member:
                 yield f"R2: the scheduler input shows the joined node {peer.name} as lost"
             elif owner is not None and owner.ready and owner.core.ctx.dc == owner.invariants._dc == ctx.name:
@@ -130,6 +132,8 @@ class ControllerInvariants:
         if task not in ("start", "promote"):
             return
         id = action.find("primitive").get("id")
+        if id in world.judge.unprotected:
+            return
         for node in world.nodes.values():
             machine = node.machine
             blocked = id in world.judge.covered and machine.filter.mute

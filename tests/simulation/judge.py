@@ -14,9 +14,9 @@ majority counts as affecting all nodes.
 from __future__ import annotations
 
 from collections import Counter
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
-from tests.simulation.sites import GUEST, JOB
+from tests.simulation.sites import GUEST, JOB, REPLICATED
 
 if TYPE_CHECKING:
     from tests.simulation.cluster import Cluster
@@ -30,19 +30,33 @@ class Violation(AssertionError):
     """A guarantee was broken."""
 
 
+class Disruption(NamedTuple):
+    """A `stop`, `demote` or `migrate_to` of an active resource, or a `fence` of a node, whose resource is ''."""
+
+    action: str
+    resource: str
+    node: str
+
+
 class Judge:
     """`touched` has the nodes with a fault since the last stable state, `covered` what a lease covers."""
 
     def __init__(self, world: Cluster, covered: frozenset[str] = frozenset()) -> None:
         self._world, self.covered = world, covered
         self.copied: frozenset[str] = frozenset()  #: what is in a clone
+        self.unprotected: frozenset[str] = frozenset()  #: what the configuration allows to start without fencing
         self.touched: set[int] = set(world.nodes)
+        self.hit: set[int] = set()  #: those of them that had a fault themselves
+        self.disruptions: list[Disruption] = []  #: since all was calm
+        self.may_stop = False  #: an operation or an option may stop resources on a node without a fault
+        self.may_leave_active = False  #: a clean shutdown may leave unmanaged resources running
         self.spared: Node | None = None  #: a node in standby, on which nothing may start
         self.leaving: Node | None = None  #: a node that shuts down cleanly, and must not be fenced
         self.fencings: Counter[str] = Counter()  #: by node, since all was calm
         self._met: dict[int, set[int]] = {}  #: by ring daemon, the members of its rings with quorum
 
     def touch(self, *nodes: int) -> None:
+        self.hit.update(nodes)
         self.touched.update(nodes)
         everybody = self._world.net.members
         if 2 * (len(everybody) - len(self.touched)) <= len(everybody):
@@ -51,6 +65,8 @@ class Judge:
     def calm(self) -> None:
         """Mark all nodes as healthy. A hanging fencing for an earlier loss may still complete."""
         self.touched.clear()
+        self.hit.clear()
+        self.disruptions.clear()
         self.fencings.clear()
         self.fencings.subtract(self._world.power.overdue())
         if remote := self._world.remote:
@@ -76,13 +92,12 @@ class Judge:
         if resource in self.covered:
             # A blocked instance is unreachable, even if it starts only now: it was ordered before the exclusion.
             holders = [other for other in holders if not other.machine.filter.mute]
-        if len(holders) > 1 and resource not in self.copied:
+        if len(holders) > 1 and resource not in self.copied | self.unprotected:
             self._world.violated(f"{resource} is active on {[holder.name for holder in holders]}")
 
     def promoting(self, node: Node) -> None:
-        if others := [
-            each.name for each in self._world.nodes.values() if each.machine.replica.primary and each != node
-        ]:
+        others = [each.name for each in self._world.nodes.values() if each.machine.replica.primary and each != node]
+        if others and REPLICATED not in self.unprotected:
             self._world.violated(f"{node.name} is promoted beside {others}")
 
     def listen(self) -> None:
@@ -90,7 +105,7 @@ class Judge:
         holders = [node for node in self._world.nodes.values() if node.machine.filter.addresses]
         if len(holders) < 2:
             return
-        for address in {name for node in holders for name in node.machine.filter.addresses}:
+        for address in {name for node in holders for name in node.machine.filter.addresses} - self.unprotected:
             speakers = [node.name for node in holders if node.machine.filter.speaks(address)]
             if len(speakers) > 1:
                 self._world.violated(f"{speakers} speak for {address}")
@@ -99,7 +114,7 @@ class Judge:
         """Check a membership daemon's report that these nodes are blocked."""
         if told_by.machine.filter.late:
             return
-        for other in (self._world.nodes[n] for n in lost):
+        for other in (self._world.nodes[n] for n in lost & self._world.nodes.keys()):
             if other.machine.filter.may_transmit:
                 self._world.violated(f"{told_by.name} takes {other.name} for silent, which may speak")
 
@@ -112,7 +127,7 @@ class Judge:
         met.update(members)
         if told_by.machine.filter.late:
             return
-        for node in (self._world.nodes[n] for n in sorted(met)):
+        for node in (self._world.nodes[n] for n in sorted(met & self._world.nodes.keys())):
             if node.id not in members and node.machine.filter.deadline is not None and not node.machine.filter.late:
                 self._world.violated(f"{told_by.name} hears that {node.name} is lost, which has a lease")
 
@@ -121,7 +136,7 @@ class Judge:
             return  # it moves back to the remote node
         if resource == GUEST and node.machine.awaits_migrate_from and self.touched:
             return  # like Pacemaker's, the scheduler restarts a guest whose migration it cannot continue
-        if node.id not in self.touched:
+        if node.id not in self.touched and not self.may_stop:
             self._world.violated(f"{resource} is stopped on {node.name}, which has had no trouble")
 
     def fencing(self, node: Node) -> None:
@@ -130,11 +145,12 @@ class Judge:
         if node is self.leaving:
             self._world.violated(f"{node.name} is fenced, which is to stop in order")
         self.fencings[node.name] += 1
+        self.disruptions.append(Disruption("fence", "", node.name))
         self.touch(node.id)
 
     def stopped(self, node: Node) -> None:
         """Check that a clean shutdown left no resource active. After a restart the node may run resources."""
         if node is self.spared:
             self.spared = None
-        if node.machine.active:
+        if node.machine.active and not self.may_leave_active:
             self._world.violated(f"{node.name} stopped with {list(node.machine.active)} running")

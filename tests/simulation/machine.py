@@ -12,6 +12,7 @@ from hashell.ra.agent_types import AgentJob
 from hashell.ra.virtual_ip.address_guard import ORDERED_AT, SILENCED
 from tests.simulation.address_filter import Filter
 from tests.simulation.disk import Disk
+from tests.simulation.judge import Disruption
 from tests.simulation.replica import Replica
 from tests.simulation.sites import GUEST, REPLICATED
 
@@ -42,13 +43,15 @@ class Machine:
         self.changing: dict[str, str] = {}  #: what is being done to a resource
         self.migration_target: Node | None = None  #: of the last `migrate_to`
         self.awaits_migrate_from = False
+        self.has_storage = True  #: false from a fabric fencing to the next unfencing
 
     def run(self, job: AgentJob, done: Done) -> None:
         """Run an agent, and kill it at its timeout."""
         seconds = self._world.operation_time(job.action, recurring=bool(job.interval))
         seconds = self.takes.get((job.resource, job.action), seconds)
         late = job.timeout and seconds > job.timeout
-        if job.action == "start":
+        self._report(job)
+        if job.action == "start" and self.has_storage:
             again = job.resource in self.active
             self.active[job.resource] = None
             self._world.judge.started(job.resource, self._node, again=again)
@@ -77,6 +80,8 @@ class Machine:
             if late:
                 done(OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.TIMEOUT, "too slow"))
                 return
+            if job.action == "migrate_to" and self.migration_target:
+                self._world.report_event("migrated", self.migration_target.name, self._node.name)
             is_blocked = self.filter.is_silenced(job.resource)
             code = self._outcome(job)
             reason = SILENCED if is_blocked and code == OcfCode.NOT_RUNNING else ""
@@ -86,10 +91,20 @@ class Machine:
 
         self._node.after(min(seconds, job.timeout or seconds), end)
 
+    def _report(self, job: AgentJob) -> None:
+        node, action = self._node, job.action
+        if action in ("start", "stop", "promote", "demote", "notify"):
+            self._world.report_event(action, node.name)
+        is_disruptive = self.replica.primary if action == "demote" else action in ("stop", "migrate_to")
+        if is_disruptive and job.resource in self.active:
+            self._world.judge.disruptions.append(Disruption(action, job.resource, node.name))
+
     def _migrate(self, job: AgentJob, seconds: float) -> None:
         """Hand a guest over after this time, as a hypervisor does: over its own network, and with no agent there."""
         name, agents = job.params["CRM_meta_migrate_target"], self._agents
-        target = self.migration_target = next(node for node in self._world.nodes.values() if node.name == name)
+        target = self.migration_target = next((node for node in self._world.nodes.values() if node.name == name), None)
+        if target is None or not target.machine.has_storage:
+            return
         boot = target.started
 
         def hand_over() -> None:
@@ -98,11 +113,14 @@ class Machine:
                 del self.active[job.resource]
                 target.machine.active[job.resource] = None
                 target.machine.awaits_migrate_from = True
+                self._world.report_event("handover", name, self._node.name)
 
         self._node.after(seconds, hand_over)
 
     def _outcome(self, job: AgentJob) -> int:
         key = (job.resource, job.action)
+        if job.action == "start" and job.resource not in self.active and not self.has_storage:
+            return OcfCode.UNKNOWN_ERROR
         if self.broken.get(key, 0) > 0:
             self.broken[key] -= 1
             if job.action == "start":
@@ -143,3 +161,4 @@ class Machine:
         self.filter, self.replica = Filter(self._node), Replica(self._node)
         self.broken.clear()
         self.failed.clear()
+        self.disk.resume()

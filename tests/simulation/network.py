@@ -113,6 +113,12 @@ class RingNetwork:
         host.node = RingNode(self.config(node_id), host.ring_seq)
         self.apply(node_id, host.node.start(self.clock(node_id), host.survivor_record))
 
+    def add_host(self, node_id: int) -> None:
+        """Connect a new host to the partition of the first one."""
+        self.hosts[node_id] = Host(node_id)
+        self.cells[node_id] = self.cells[self.members[0]]
+        self.members = tuple(sorted({*self.members, node_id}))
+
     def crash(self, node_id: int) -> None:
         host = self.hosts[node_id]
         host.node = None
@@ -212,7 +218,7 @@ class RingNetwork:
             self.at(delay, self._arrival(source, target, effect.data))
 
     def _lost(self, source: int, target: int) -> bool:
-        if self.cells[target] != self.cells[source] or (source, target) in self.deaf:
+        if target not in self.members or self.cells[target] != self.cells[source] or (source, target) in self.deaf:
             return True
         return self.random.random() < self.lossy.get(source, self.loss)
 
@@ -229,7 +235,7 @@ class RingNetwork:
             nonlocal came
             if host.node is None or host.generation != generation:
                 return
-            if self.cells[target] != self.cells[source] and came < 0:
+            if self.cells[target] != self.cells.get(source) and came < 0:
                 return
             came = self.now if came < 0 else came
             if self.now < host.frozen_until:

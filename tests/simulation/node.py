@@ -92,7 +92,7 @@ class Node:
         return f"{self.name}-{self._losses}"
 
     def boot(self) -> None:
-        if self.up:
+        if self.up or self.world.hosts.get(self.id) is not self:
             return
         self.world.note(f"boot {self.name}")
         self.up, self.started, self.frozen_until, self._died = True, self.world.net.now, 0.0, False

@@ -25,6 +25,7 @@ class Power:
     def __init__(self, world: Cluster) -> None:
         self._world = world
         self.failing = self.hanging = 0.0
+        self.acting = 0  #: orders that the device has accepted and not yet carried out
         self.reports_state = True
         self.reports_off = False  #: `status` answers "off" for every node
         self.delay = 0.0  #: seconds before a power switch is turned, or refuses
@@ -35,40 +36,56 @@ class Power:
 
     def run(self, by: Node, job: AgentJob, done: Callable[[FenceResult], None]) -> None:
         """Run the device's agent on that node."""
-        chance, world = world_random(self._world), self._world
+        chance, world = self._world.random.random(), self._world
         if job.action == "status" and job.params.get("plug"):
-            by.after(0.05, lambda: done(self._report_state(job.params["plug"])))
-        elif job.action not in ("off", "reboot", "on"):
+            by.after(0.05, lambda: done(self._report_state(job)))
+            return
+        if job.action not in ("off", "reboot", "on"):
             by.after(0.05, lambda: done(_DONE))
-        elif chance < self.hanging:
+            return
+        world.report_event("fence_agent", job.params["plug"], by.name)
+        victim = next((n for n in (*world.nodes.values(), world.remote) if n and n.name == job.params["plug"]), None)
+        if chance < self.hanging:
             self._hung.append((world.net.now + job.timeout, job.params["plug"]))
             by.after(job.timeout, lambda: done(FenceResult(1, ExecStatus.TIMEOUT, "no answer of the device")))
-        elif chance < self.hanging + self.failing:
+        elif chance < self.hanging + self.failing or victim is None:
             by.after(0.3 + self.delay, lambda: done(FenceResult(1, ExecStatus.ERROR, "the device refuses")))
         else:
-            victim = next(n for n in (*world.nodes.values(), world.remote) if n and n.name == job.params["plug"])
-            world.at(
-                self.delay + world.random.uniform(0.1, 1.5),
-                lambda: self._switch(by, victim, job.params["action"], done),
-            )
+            self.acting += 1
+            world.at(self._draw_seconds(), lambda: self._switch(by, victim, job, done))
 
-    def _report_state(self, name: str) -> FenceResult:
+    def _draw_seconds(self) -> float:
+        """Return the time until the device acts."""
+        return self.delay + self._world.random.uniform(0.1, 1.5)
+
+    def _report_state(self, job: AgentJob) -> FenceResult:
         if not self.reports_state:
             return FenceResult(1, ExecStatus.ERROR, "the device has no power state")
-        is_off = self.reports_off or any(node.name == name and not node.up for node in self._world.nodes.values())
-        return FenceResult(2, ExecStatus.ERROR, "off") if is_off else _DONE
+        return FenceResult(2, ExecStatus.ERROR, "off") if self.reports_off or self._is_off(job) else _DONE
 
-    def _switch(self, by: Node, victim: Node | RemoteNode, action: str, done: Callable[[FenceResult], None]) -> None:
-        world = self._world
-        world.note(f"{action} of {victim.name} by {by.name}")
+    def _is_off(self, job: AgentJob) -> bool:
+        return any(node.name == job.params["plug"] and not node.up for node in self._world.nodes.values())
+
+    def _act(self, victim: Node | RemoteNode, job: AgentJob) -> None:
+        action = job.params["action"]
         if action != "on":
-            if isinstance(victim, RemoteNode):
-                victim.check_fencing()
-            else:
-                world.judge.fencing(victim)
+            self._check_fencing(victim)
             victim.power_off()
         if action != "off" and victim not in self.wrecks:
-            victim.boot_later(world.random.uniform(*self.boot_time))
+            victim.boot_later(self._world.random.uniform(*self.boot_time))
+
+    def _check_fencing(self, victim: Node | RemoteNode) -> None:
+        if isinstance(victim, RemoteNode):
+            victim.check_fencing()
+        else:
+            self._world.judge.fencing(victim)
+
+    def _switch(self, by: Node, victim: Node | RemoteNode, job: AgentJob, done: Callable[[FenceResult], None]) -> None:
+        world = self._world
+        world.note(f"{job.params['action']} of {victim.name} by {by.name}")
+        self.acting -= 1
+        self._act(victim, job)
+        world.report_event("fenced", victim.name, by.name)
         if self.untold is None:
             world.at(world.random.uniform(0.1, 0.5), lambda: done(_DONE))
         else:
@@ -95,7 +112,3 @@ class Power:
         self.failing = self.hanging = self.delay = 0.0
         self.wrecks.clear()
         self.release_results()
-
-
-def world_random(world: Cluster) -> float:
-    return world.random.random()

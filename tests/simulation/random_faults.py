@@ -21,6 +21,7 @@ class RandomFaults:
         self._ended = 0  #: how often
         self._cluster, self._net, self._pick = cluster, cluster.net, choices
         self._resources = resources
+        self.durations: tuple[float, ...] = _SHORT + _LONG  #: of the faults, in seconds
         self._kinds: tuple[tuple[int, Callable[[], None]], ...] = (
             (3, self.power_loss),
             (2, self.loss_of_the_dc),
@@ -51,14 +52,18 @@ class RandomFaults:
         return generator.choices([kind.__name__ for _, kind in self._kinds], weights)[0]
 
     def end(self) -> None:
-        """Clear all faults of the network, the fence device and the agents."""
+        """Clear all faults of the network, the fence device, the agents and the disks."""
+        self._end_passing_faults()
+        for node in self._cluster.nodes.values():
+            node.machine.disk.repair()
+
+    def _end_passing_faults(self) -> None:
         self._ended += 1
         self._repair_network()
         self._repair_device()
         self._cluster.slow = SLOW
         for node in self._cluster.nodes.values():
             node.machine.broken.clear()
-            node.machine.disk.repair()
             ring = node.processes.get("membership")
             if ring is not None and ring.ready:
                 ring.refuse("")  # type: ignore[attr-defined]
@@ -78,7 +83,7 @@ class RandomFaults:
         self._cluster.note(f"TROUBLE {text}")
 
     def _later(self, undo: Callable[[], None]) -> None:
-        self._net.at(self._pick.choice("seconds", _SHORT + _LONG), undo)
+        self._net.at(self._pick.choice("seconds", self.durations), undo)
 
     # -- nodes -----------------------------------------------------------------------------------------------
 
@@ -107,7 +112,7 @@ class RandomFaults:
     @step("node seconds")
     def frozen_node(self) -> None:
         if node := self._some_node():
-            seconds = self._pick.choice("seconds", _SHORT + _LONG)
+            seconds = self._pick.choice("seconds", self.durations)
             self._note(f"{node.name} is frozen for {seconds}")
             self._cluster.judge.touch(node.id)
             node.freeze(seconds)
@@ -132,7 +137,7 @@ class RandomFaults:
         self._note(f"{fault.__name__} of the voter {voter.name}")
         self._cluster.judge.touch(voter.id)
         fault()
-        voter.boot_later(self._pick.choice("seconds", _SHORT + _LONG))
+        voter.boot_later(self._pick.choice("seconds", self.durations))
 
     @step("remote_hit", remote=True)
     def remote_fault(self) -> None:
@@ -161,9 +166,9 @@ class RandomFaults:
 
     @step("link seconds")
     def inbound_loss(self) -> None:
-        ids = {host.name: n for n, host in self._cluster.hosts.items()}
-        link = self._pick.draw("link", lambda random: ">".join(random.sample(list(ids), 2)))
-        source, target = (ids[name] for name in link.split(">"))
+        names = [host.name for host in self._cluster.hosts.values()]
+        link = self._pick.draw("link", lambda random: ">".join(random.sample(names, 2)))
+        source, target = (int(name[1:]) for name in link.split(">"))
         self._note(f"n{target} does not hear n{source}")
         self._cluster.judge.touch(*self._net.members)
         self._net.deaf[source, target] = None
@@ -184,7 +189,7 @@ class RandomFaults:
         node = self._some_node()
         if node and node.processes:
             name = self._pick.choice("daemon", list(node.processes))
-            seconds = self._pick.choice("seconds", _SHORT + _LONG)
+            seconds = self._pick.choice("seconds", self.durations)
             self._note(f"{name} of {node.name} is frozen for {seconds}")
             self._cluster.judge.touch(node.id)
             if process := node.processes.get(name):
@@ -217,11 +222,13 @@ class RandomFaults:
     def failing_agent(self) -> None:
         if node := self._some_node():
             name = self._pick.choice("resource", self._resources)
-            roles = ("promote", "demote") if name == REPLICATED else ()
-            action = self._pick.choice("action", ("start", "stop", "monitor", *roles))
+            action = self._pick.choice("action", self._list_actions(name))
             self._note(f"{action} of {name} will fail on {node.name}")
             self._cluster.judge.touch(node.id)
             node.machine.broken[name, action] = 1
+
+    def _list_actions(self, resource: str) -> tuple[str, ...]:
+        return ("start", "stop", "monitor", *(("promote", "demote") if resource == REPLICATED else ()))
 
     @step("failing hanging seconds")
     def bad_fence_device(self) -> None:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from hashell.model.operation import Operation, OperationResult
 from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.stack.crmd import effects as fx
+from tests.simulation.judge import Disruption
 from tests.simulation.node import EPOCH
 from tests.simulation.sites import JOB, REMOTE
 
@@ -80,8 +81,10 @@ class RemoteNode:
         if op.action == "start":
             self.active.add(op.resource)
             self.check_exclusive(op.resource)
-        elif op.action == "stop" and op.resource in self.active and not self.is_disturbed:
-            self._world.violated(f"{op.resource} is stopped on {self.name}, which has had no trouble")
+        elif op.action == "stop" and op.resource in self.active:
+            self._world.judge.disruptions.append(Disruption("stop", op.resource, self.name))
+            if not self.is_disturbed and not self._world.judge.may_stop:
+                self._world.violated(f"{op.resource} is stopped on {self.name}, which has had no trouble")
         self._world.at(self._world.operation_time(op.action), lambda: self._finish(op))
 
     def _finish(self, op: Operation) -> None:

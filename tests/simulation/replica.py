@@ -29,6 +29,8 @@ class Replica:
 
     def ended(self, action: str, code: int) -> int:
         """Return the agent's exit code, given the code that an unpromotable resource would return."""
+        if action == "notify":
+            return code
         runs = REPLICATED in self._node.machine.active
         if code == OcfCode.OK and action in ("demote", "stop"):
             self.primary = False

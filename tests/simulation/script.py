@@ -10,9 +10,27 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
-from tests.simulation.sites import JOB, REMOTE, SITES, Site, add_guest
+from hashell.client.tickets import VERBS as TICKET_VERBS
+from tests.combinations import OPTIONS
+from tests.simulation.sites import (
+    JOB,
+    REMOTE,
+    SITES,
+    TICKET,
+    WORKLOADS,
+    Site,
+    add_guest,
+    combine_workloads,
+    tune_resource,
+)
 
 DAEMONS = ("membership", "cib", "stonithd", "lrmd", "attrd", "schedulerd", "crmd")
+COMBINED = "combined"  #: the site whose resources, fencing and options are settings
+MOST_HOSTS = 6  #: in a combined run, in which nodes can join
+FENCING_SETUPS = ("one_device", "two_levels", "two_supplies", "fabric", "watchdog")
+FENCE_DELAYS, DEVICE_FLAWS = ("base", "random"), ("slow", "stateless")
+#: What the simulation reports as it happens, so that a fault can be timed to it.
+EVENTS = ("start", "stop", "promote", "demote", "notify", "handover", "migrated", "fence_agent", "fenced", "membership")
 
 
 class ScriptError(ValueError):
@@ -35,14 +53,29 @@ class Settings:
     drift: float = 0.0  #: the most that a clock gains or loses in a second
     boot_jitter: int = 0  #: the seed of the clock rates, and of all latencies until the cluster is stable
     jitter: int = 0  #: the seed of latencies, packet loss and agent behaviour from the first step on
+    # The remaining settings apply to the combined site.
+    workload: tuple[str, ...] = ()
+    slow_agents: bool = False  #: starts and stops use most of their timeout
+    slow_boots: bool = False  #: a fenced host needs up to a minute to return
+    fencing: str = ""  #: one of `FENCING_SETUPS`; by default one device
+    fence_delay: str = ""
+    device: str = ""  #: a lasting flaw of the fence devices
+    tuned: str = ""  #: the resource that gets the `meta.` and `op.` options
+    options: tuple[tuple[str, str], ...] = ()  #: a script sets each of them as NAME=VALUE
+
+    @property
+    def is_combined(self) -> bool:
+        return self.site == COMBINED
 
     def build_site(self) -> Site:
+        if self.is_combined:
+            return tune_resource(combine_workloads(self.workload), self.tuned, dict(self.options))
         return add_guest(SITES[self.site]) if self.guest else SITES[self.site]
 
 
 @dataclass
 class Step:
-    """One line: a `story`, a `fault` or `recover`. An argument has one value for each time that the step uses it."""
+    """One line of a script. An argument has one value for each time that the step uses it."""
 
     kind: str
     name: str = ""
@@ -60,8 +93,9 @@ class Script:
 
     def __str__(self) -> str:
         defaults = asdict(Settings())
-        settings = asdict(self.settings).items()
+        settings = asdict(replace(self.settings, options=())).items()
         words = [f"{name}={_format(value)}" for name, value in settings if value or defaults[name]]
+        words += map("=".join, self.settings.options)
         return "".join(f"{line}\n" for line in [" ".join(["set", *words]), *self.steps])
 
 
@@ -70,7 +104,7 @@ def _format(value: object) -> str:
         return "yes" if value else "no"
     if isinstance(value, float):
         return str(value).removesuffix(".0")
-    return str(value)
+    return "+".join(value) if isinstance(value, tuple) else str(value)
 
 
 # -- values ------------------------------------------------------------------------------------------------------
@@ -88,6 +122,10 @@ def _word(*allowed: str) -> Reader:
     return lambda text, _: _require(text, allowed)
 
 
+def _words(*allowed: str) -> Reader:
+    return lambda text, _: tuple(_require(word, allowed) for word in text.split("+"))
+
+
 def _number(kind: type, low: float = 0, high: float = math.inf) -> Reader:
     def read(text: str, _: Settings) -> float:
         value = kind(text)
@@ -102,8 +140,12 @@ def _flag(text: str, _: Settings) -> bool:
     return _require(text, ("yes", "no")) == "yes"
 
 
+def _list_hosts(settings: Settings) -> list[str]:
+    return [f"n{n + 1}" for n in range(MOST_HOSTS if settings.is_combined else settings.nodes + settings.voters)]
+
+
 def _node(text: str, settings: Settings) -> str:
-    return _require(text, [f"n{n + 1}" for n in range(settings.nodes)])
+    return _require(text, _list_hosts(settings)[: None if settings.is_combined else settings.nodes])
 
 
 def _voter(text: str, settings: Settings) -> str:
@@ -112,7 +154,7 @@ def _voter(text: str, settings: Settings) -> str:
 
 def _hosts(text: str, settings: Settings) -> str:
     for name in text.split("+"):
-        _require(name, [f"n{n + 1}" for n in range(settings.nodes + settings.voters)])
+        _require(name, _list_hosts(settings))
     return text
 
 
@@ -128,14 +170,23 @@ def _resource(text: str, settings: Settings) -> str:
     return _require(text, site.single + site.cloned + ((REMOTE, JOB) if settings.remote else ()))
 
 
+def _subject(text: str, settings: Settings) -> str:
+    return _require(text, [*settings.build_site().list_ids(), *_list_hosts(settings), REMOTE, JOB, TICKET, "cluster"])
+
+
 _SECONDS = _number(float)
 _FRACTION = _number(float, 0, 1)
 _SETTINGS: Mapping[str, Reader] = {
-    **dict.fromkeys(("remote", "guest", "true_pace", "slow_starts"), _flag),
+    **dict.fromkeys(("remote", "guest", "true_pace", "slow_starts", "slow_agents", "slow_boots"), _flag),
     **dict.fromkeys(("voters", "boot_jitter", "jitter"), _number(int)),
     "nodes": _number(int, 2),
-    "site": _word(*SITES),
-    "no_quorum_policy": _word("stop", "freeze"),
+    "site": _word(*SITES, COMBINED),
+    "no_quorum_policy": _word("stop", *OPTIONS["no-quorum-policy"]),
+    "workload": _words(*WORKLOADS),
+    "fencing": _word(*FENCING_SETUPS),
+    "fence_delay": _word(*FENCE_DELAYS),
+    "device": _word(*DEVICE_FLAWS),
+    "tuned": _resource,
     "token": _number(int, 1),
     "drift": _number(float, 0, 0.5),
 }
@@ -144,15 +195,16 @@ ARGUMENTS: Mapping[str, tuple[Reader, Any]] = {
     **dict.fromkeys(("node", "other", "through", "cut"), (_node, None)),
     **dict.fromkeys(("daemon", "busy"), (_word(*DAEMONS), "crmd")),
     **dict.fromkeys(("wait", "moment", "late", "disk_seconds"), (_SECONDS, 0.0)),
-    **dict.fromkeys(("seconds", "freeze"), (_SECONDS, 1.0)),
+    **dict.fromkeys(("seconds", "freeze", "gap"), (_SECONDS, 1.0)),
     **dict.fromkeys(("failing", "hanging", "loss", "slow"), (_FRACTION, 0.0)),
     **dict.fromkeys(("after_handover", "attribute", "blackout", "commit", "disk_full", "fails"), (_flag, False)),
     **dict.fromkeys(("end_standby", "freeze_crmd", "hit_dc", "hit_heir", "isolate", "kill_dc"), (_flag, False)),
-    **dict.fromkeys(("shares_network", "standby", "standby_busy", "whole_node"), (_flag, False)),
-    "action": (_word("start", "stop", "monitor", "promote", "demote"), "start"),
+    **dict.fromkeys(("shares_network", "standby", "standby_busy", "stopped", "whole_node"), (_flag, False)),
+    "action": (_word("start", "stop", "monitor", "promote", "demote", "migrate_to", "migrate_from"), "start"),
     "change": (_word("promote", "demote"), "promote"),
     "delay": (_SECONDS, 0.001),
     "earlier": (_number(int), 0),
+    "event": (_word(*EVENTS), "start"),
     "hit": (_word("power_off", "cut_off", "kill_one", "kill_controller", "freeze", "spare"), "power_off"),
     "hits": (_number(int), 1),
     "link": (_link, "n1>n2"),
@@ -160,6 +212,8 @@ ARGUMENTS: Mapping[str, tuple[Reader, Any]] = {
     "resource": (_resource, "a"),
     "shift": (_number(float, -math.inf), 0.0),
     "side": (_hosts, "n1"),
+    "subject": (_subject, "a"),
+    "ticket_verb": (_word(*TICKET_VERBS), "grant"),
     "token": (_number(int, 1), 1000),
     "victim": (_word("dc", "source", "target"), "dc"),
     "voter": (_voter, None),
@@ -178,18 +232,24 @@ class Signature:
     needs: Mapping[str, object] = field(default_factory=dict)
 
 
-def parse_script(text: str, source: str, signatures: Mapping[str, Mapping[str, Signature]]) -> Script:
-    """Parse a script, or raise ScriptError with `source` and the line. `signatures` has the steps by kind and name."""
+Signatures = Mapping[str, Mapping[str, Signature]]  #: by the kind and name of a step
+
+
+def parse_script(text: str, source: str, list_steps: Callable[[Settings], Signatures]) -> Script:
+    """Parse a script, or raise ScriptError with `source` and the line. `list_steps` gives the steps for settings."""
     script = Script()
     for number, line in enumerate(text.splitlines(), 1):
         words = line.partition("#")[0].split()
         if not words:
             continue
+        signatures = list_steps(script.settings)
         try:
-            kind = _require(words[0], ("set", *signatures, "recover"))
+            kind = _require(words[0], ("set", *signatures, "serve", "recover"))
             if kind == "set":
                 _apply_settings(script, words[1:])
-            elif kind == "recover":
+            elif kind in ("serve", "recover"):
+                if kind == "serve" and not script.settings.is_combined:
+                    raise ValueError(f"serve needs the setting site={COMBINED}")
                 _split_pairs(words[1:], ())
                 script.steps.append(Step(kind))
             else:
@@ -214,8 +274,13 @@ def _split_pairs(words: list[str], allowed: Collection[str]) -> dict[str, str]:
 def _apply_settings(script: Script, words: list[str]) -> None:
     if script.steps:
         raise ValueError("settings must precede the first step")
-    for name, text in _split_pairs(words, _SETTINGS).items():
-        script.settings = replace(script.settings, **{name: _SETTINGS[name](text, script.settings)})
+    options = [name for name in OPTIONS if name.replace("-", "_") not in _SETTINGS]
+    for name, text in _split_pairs(words, [*_SETTINGS, *options]).items():
+        settings = script.settings
+        if name in options:
+            script.settings = replace(settings, options=(*settings.options, (name, text)))
+        else:
+            script.settings = replace(settings, **{name: _SETTINGS[name](text, settings)})
 
 
 def _parse_step(kind: str, words: list[str], signatures: Mapping[str, Signature], settings: Settings) -> Step:

@@ -32,6 +32,7 @@ from tests.simulation.cluster_scenario import (
 from tests.simulation.consistency import MARK, find_attribute_difference
 from tests.simulation.forks import ClusterPool, failures
 from tests.simulation.node import Node
+from tests.simulation.scenario_files import build_scenario
 
 ONE = os.environ.get("HASHELL_SEED")
 SEEDS = int(os.environ.get("HASHELL_SEEDS", "0"))
@@ -53,7 +54,7 @@ def test_the_fixed_seeds_cover_every_layout() -> None:
 
 @pytest.mark.skipif(ONE is None, reason="HASHELL_SEED names no seed")
 def test_one_seed() -> None:
-    scenario = ClusterScenario(int(ONE or 0), verbose=True)
+    scenario = build_scenario(int(ONE or 0), verbose=True)
     try:
         scenario.run()
     finally:

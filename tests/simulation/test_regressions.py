@@ -5,14 +5,15 @@ from __future__ import annotations
 import pytest
 
 from tests.simulation import noise
-from tests.simulation.cluster_scenario import REGRESSIONS, ClusterScenario, read_script
+from tests.simulation.cluster_scenario import REGRESSIONS
+from tests.simulation.scenario_files import build_scenario, read_script
 
 
 @pytest.mark.parametrize("path", sorted(REGRESSIONS.glob("*.scenario")), ids=lambda path: path.name)
 def test_stored_scenario_violates_no_invariant(path):
     script = read_script(path)
     assert script.steps, f"{path} has no steps"
-    scenario = ClusterScenario(script.settings)
+    scenario = build_scenario(script.settings)
     try:
         scenario.replay(script.steps)
     finally:

@@ -7,10 +7,11 @@ import pytest
 from tests.simulation import cluster, cluster_scenario
 from tests.simulation.choices import Choices
 from tests.simulation.cluster import Violation
-from tests.simulation.cluster_scenario import FIRST_GUEST_SEED, KINDS, ClusterScenario, read_script, run_seed
+from tests.simulation.cluster_scenario import FIRST_GUEST_SEED, KINDS, ClusterScenario, run_seed
 from tests.simulation.fault_scenarios import FaultScenarios
 from tests.simulation.forks import ClusterPool, failures
 from tests.simulation.random_faults import RandomFaults
+from tests.simulation.scenario_files import read_script
 
 SEED = FIRST_GUEST_SEED + KINDS + 1
 
@@ -48,7 +49,7 @@ def test_changed_generator_does_not_change_a_replay(recorded, replay, monkeypatc
     monkeypatch.setattr(Choices, "choice", lambda self, name, options: choice(self, name, options[-1:]))
     monkeypatch.setattr(FaultScenarios, "choose", lambda *_: "blackout")
     monkeypatch.setattr(RandomFaults, "choose", lambda *_: "clock_jump")
-    monkeypatch.setattr(cluster_scenario, "_PAUSES", (7.0,))
+    monkeypatch.setattr(cluster_scenario, "PAUSES", (7.0,))
     monkeypatch.setattr(cluster_scenario, "choose_layout", lambda _: cluster.Layout(7))
     monkeypatch.setattr(cluster, "FIRST_SLOW_START_SEED", SEED + 1)
     assert ClusterScenario(SEED).script.settings != recorded.script.settings

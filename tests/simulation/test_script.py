@@ -6,10 +6,9 @@ import re
 
 import pytest
 
-from tests.simulation.choices import list_signatures
-from tests.simulation.cluster_scenario import REGRESSIONS, read_script
-from tests.simulation.fault_scenarios import FaultScenarios
-from tests.simulation.random_faults import RandomFaults
+from tests.simulation.cluster_scenario import REGRESSIONS, ClusterScenario
+from tests.simulation.combined_scenario import CombinedScenario
+from tests.simulation.scenario_files import read_script
 from tests.simulation.script import ARGUMENTS, Script, ScriptError
 
 
@@ -28,7 +27,8 @@ def test_defaults_that_stored_scenarios_rely_on_are_unchanged():
 
 
 def test_every_argument_of_a_step_has_a_reader():
-    signatures = [*list_signatures(FaultScenarios).values(), *list_signatures(RandomFaults).values()]
+    kinds = [*ClusterScenario.signatures.values(), *CombinedScenario.signatures.values()]
+    signatures = [signature for steps in kinds for signature in steps.values()]
     assert {name for signature in signatures for name in signature.arguments} == set(ARGUMENTS)
 
 

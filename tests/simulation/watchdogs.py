@@ -10,6 +10,7 @@ import re
 from hashell.stack.supervisor.state_machine import Phase
 from hashell.stack.watchdog.feed_policy import FeedPolicy
 from tests.simulation.cluster_scenario import ClusterScenario
+from tests.simulation.judge import Disruption
 from tests.simulation.node import Node
 
 SECONDS = 5
@@ -38,6 +39,7 @@ class Watchdog:
         if self._keeper.armed and now >= self._fed + self._lag + SECONDS:
             self._world.note(f"the watchdog resets {node.name}")
             self._world.judge.touch(node.id)
+            self._world.judge.disruptions.append(Disruption("fence", "", node.name))
             node.power_off()
             node.boot_later(_REBOOT)
         self._world.at(self._keeper.check_interval, self._turn)

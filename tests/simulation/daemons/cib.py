@@ -35,7 +35,8 @@ class CibManager(Process):
             is_provisional=disk.is_provisional,
         )
         self._queued: WriteDisk | None = None
-        self._is_writing = False
+        self._is_writing = self._is_quorate = False
+        self._reachable = 0
         self._discarded: list[etree._Element] = []
         self.version = CibVersion.of(self.core.document)
         self.link = PeerLink(
@@ -57,7 +58,12 @@ class CibManager(Process):
         self.perform(self.core.peers([peer.name for peer in change.members], self.now(), fallen))
 
     def _quorum(self, quorate: bool, _ring: int, members: tuple[int, ...]) -> None:
+        self._reachable, self._is_quorate = len(members), quorate
         self.perform(self.core.quorum(len(members), len(self.world.nodes), is_quorate=quorate))
+
+    def node_list_changed(self) -> None:
+        super().node_list_changed()
+        self.perform(self.core.quorum(self._reachable, len(self.world.nodes), is_quorate=self._is_quorate))
 
     def end(self, code: int) -> None:
         if self.ready and not code and self._queued is not None:  # a clean exit waits for the disk
@@ -98,7 +104,8 @@ class CibManager(Process):
     def _start_write(self) -> None:
         if (asked := self._queued) is not None and not self._is_writing:
             self._is_writing = True
-            self.node.after(self.node.machine.disk.seconds, lambda: self.take(lambda: self._finish_write(asked)))
+            disk = self.node.machine.disk
+            self.node.after(disk.seconds, lambda: disk.complete(lambda: self.take(lambda: self._finish_write(asked))))
 
     def _finish_write(self, asked: WriteDisk) -> None:
         self._is_writing = False

@@ -175,6 +175,11 @@ class ControllerProcess(Process):
 
     # -- peers -----------------------------------------------------------------------------------------------
 
+    def node_list_changed(self) -> None:
+        listed = [(other.id, other.name) for other in self.world.nodes.values()]
+        self.inbox.deliver(lambda core: core.node_list(listed, self.now()))
+        super().node_list_changed()
+
     def _message(self, sender: str, element: etree._Element) -> None:
         self.inbox.deliver(lambda core: core.peer_message(sender, element, self.now()))
 

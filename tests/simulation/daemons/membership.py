@@ -42,11 +42,7 @@ class RingProcess(Process):
             node.id, totem.members, compute_report_delay(totem.with_lease_timing().max_renewal_gap), closed=closed
         )
         self._lease = RingLease(ring, lease, gate, lambda effects: net.apply(node.id, effects), self.number)
-        is_voter = node.id in self.world.voters
-        self._unfit = (
-            "this node only votes" if is_voter else find_quorum_obstacle(ring.config.votes, len(totem.members))
-        )
-        self._lease.wanted, self._lease.refusal = is_voter, self._unfit
+        self._lease.wanted, self._lease.refusal = node.id in self.world.voters, self._unfit
         self._told: tuple[str, frozenset[int]] = ("", frozenset())
         self._muteness = BlockedAddresses()
         self._timing: TotemConfig | None = None
@@ -54,6 +50,17 @@ class RingProcess(Process):
         self._tick()
         self._prolong()
         self.perform(node.supervisor.ready())
+
+    @property
+    def _unfit(self) -> str:
+        if self.node.id in self.world.voters:
+            return "this node only votes"
+        config = self._lease.node.config
+        return find_quorum_obstacle(config.votes, len(config.totem.members))
+
+    def node_list_changed(self) -> None:
+        if self.ready:
+            self.refuse("")
 
     def shutdown(self) -> None:
         """Release the lease once all peers know. If that takes too long, the node stays blocked."""

@@ -47,6 +47,10 @@ class PeerLink:
         self.heard: list[int] = []  #: numbers of the messages in the order in which they came
         process.actions[SendPeer] = self.send
 
+    def apply_node_list(self) -> None:
+        self.peers.apply_nodelist({n.id: n.name for n in self._world.nodes.values()})
+        self._on_peers(GroupChange(self.peers.online(), [], [], evicted=False))
+
     def follow_quorum(self) -> None:
         """Subscribe to the quorum service, which reports the current state at once."""
         self._follows_quorum = True
@@ -98,6 +102,7 @@ class PeerLink:
         self.heard.append(int(number))
         if not to or to == self._node.name:
             self._world.copies.message = int(number)
+            self.peers.learn_name(effect.nodeid, f"n{effect.nodeid}")
             element, sender = etree.fromstring(text), self.peers.name_of(effect.nodeid)
             element.set("src", sender)
             self._on_message(sender, element)

@@ -122,6 +122,11 @@ class Process:
         """Handle a client's disconnect."""
         self.perform(self.core.client_closed(client.id, self.now()))
 
+    def node_list_changed(self) -> None:
+        """Handle a reload of corosync.conf that has added or removed nodes."""
+        if link := getattr(self, "link", None):
+            link.apply_node_list()
+
     def timer(self, name: str) -> None:
         self.perform(self.core.timer(name, self.now()))
 

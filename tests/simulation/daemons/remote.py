@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from hashell.stack.crmd import effects as fx
 from hashell.stack.crmd.controller import Controller
 from hashell.stack.effects import Effect
+from tests.simulation.daemons.process import nothing
 
 if TYPE_CHECKING:
     from tests.simulation.daemons.process import Action, Process
@@ -124,6 +125,7 @@ class RemoteLink:
             fx.PokeRemote: lambda _asked: self.socket and self.socket.poke(),
             fx.OnRemote: lambda asked: self.socket and self.socket.request(asked.order),
             fx.CheckRemotePort: self._check_port,
+            fx.SendWatchdogTimeout: nothing,
         }
 
     def _connect(self, asked: fx.ConnectRemote) -> None:

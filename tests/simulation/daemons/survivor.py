@@ -32,7 +32,8 @@ class SurvivorIo:
     def effect(self, effect: Effect) -> None:
         if isinstance(effect, StoreSurvivorRecord):
             self._node.machine.on_record_operation("requested")
-            self._after(self._node.machine.disk.seconds, lambda: self._store(effect.data))
+            disk, take = self._node.machine.disk, self._process.take
+            self._node.after(disk.seconds, lambda: disk.complete(lambda: take(lambda: self._store(effect.data))))
         elif isinstance(effect, StartAlone):
             self._after(_LAUNCH_SECONDS, self._attempt)
 

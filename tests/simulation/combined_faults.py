@@ -1,0 +1,132 @@
+"""The faults that combined runs add to the random ones, and the wait for an event to which a fault is timed."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from tests.simulation.choices import Choices, step
+from tests.simulation.cluster import Cluster, Event
+from tests.simulation.fence_setups import Devices
+from tests.simulation.node import Node
+from tests.simulation.random_faults import RandomFaults
+from tests.simulation.script import COMBINED, EVENTS
+from tests.simulation.sites import GUEST
+
+_AROUND_THE_HOLD = (3.0, 4.5, 7.0)
+
+
+class CombinedFaults(RandomFaults):
+    def __init__(self, cluster: Cluster, resources: tuple[str, ...], choices: Choices, devices: Devices) -> None:
+        super().__init__(cluster, resources, choices)
+        self._devices = devices
+        self.event: Event | None = None  #: the one that ended the last wait
+        detection = round(2.2 * cluster.token_ms / 1000, 1)
+        self.durations += (*_AROUND_THE_HOLD, detection / 2, detection + 1, detection + 4)
+        self._kinds = (
+            *((weight, kind) for weight, kind in self._kinds if kind != self.changed_corosync_conf),
+            (6, self.isolation),
+            (3, self.dead_host),
+            (2, self.flapping),
+            (4, self.crash_loop),
+            (2, self.hung_disk),
+        )
+
+    def list_kinds(self) -> dict[str, int]:
+        """Return the weight of each fault that applies to this cluster."""
+        return {kind.__name__: weight for weight, kind in self._kinds}
+
+    def end_passing_faults(self) -> None:
+        """Clear all faults but those that last until a repair: a dead host stays off, and a hung disk hangs."""
+        wrecks = list(self._devices.wrecks)
+        self._end_passing_faults()
+        self._devices.wrecks += wrecks
+        self._cluster.repeat_missed_reloads()
+
+    def _repair_device(self) -> None:
+        self._devices.failing = self._devices.hanging = 0.0
+
+    def end(self) -> None:
+        super().end()
+        self._devices.repair()
+        self._devices.unplugged.clear()
+
+    def _list_actions(self, resource: str) -> tuple[str, ...]:
+        return (*super()._list_actions(resource), *(("migrate_to", "migrate_from") if resource == GUEST else ()))
+
+    def _repeat(self, times: int, seconds: float, action: Callable[[], None]) -> None:
+        """Run the action now, and then at this interval, unless the faults end first."""
+        ended = self._ended
+        for index in range(times):
+            self._net.at(index * seconds, lambda: action() if self._ended == ended else None)
+
+    def _isolate(self, node: Node, seconds: float) -> None:
+        self._cluster.judge.touch(node.id)
+        self._net.partition(tuple(n for n in self._net.members if n != node.id))
+        self._net.at(seconds, self._net.heal)
+
+    @step("node seconds", site=COMBINED)
+    def isolation(self) -> None:
+        if node := self._some_node():
+            seconds = self._pick.choice("seconds", self.durations)
+            self._note(f"{node.name} is cut off for {seconds}")
+            self._isolate(node, seconds)
+
+    @step("gap hits node seconds", site=COMBINED)
+    def flapping(self) -> None:
+        if node := self._some_node():
+            seconds = self._pick.choice("seconds", (0.5, 1.5, 3.0, self.durations[-2]))
+            gap = self._pick.choice("gap", (0.5, 1.5, 9.0))
+            self._note(f"{node.name} is cut off for {seconds}, again and again after {gap}")
+            self._repeat(self._pick.choice("hits", (3, 8)), seconds + gap, lambda: self._isolate(node, seconds))
+
+    @step("daemon gap hits node", site=COMBINED)
+    def crash_loop(self) -> None:
+        """Kill a daemon whenever it has run for `gap` seconds."""
+        if node := self._some_node():
+            daemon = self._pick.choice("daemon", ("crmd", "crmd", *node.processes))
+            gap, hits = self._pick.choice("gap", (0.0, 0.3, 2.0)), self._pick.choice("hits", (3, 6, 10))
+            self._note(f"{daemon} of {node.name} crashes {hits} times")
+            self._cluster.judge.touch(node.id)
+            self._crash(node, daemon, gap, hits, self._ended)
+
+    def _crash(self, node: Node, daemon: str, gap: float, hits: int, ended: int, former: object = None) -> None:
+        process = node.processes.get(daemon)
+        if ended != self._ended or not hits or not node.up:
+            return
+        if process is None or process is former:
+            self._net.at(0.1, lambda: self._crash(node, daemon, gap, hits, ended, former))
+            return
+        self._net.at(gap if former else 0.0, lambda: node.kill(daemon) if ended == self._ended else None)
+        self._net.at(gap + 0.01, lambda: self._crash(node, daemon, gap, hits - 1, ended, process))
+
+    @step("node", site=COMBINED)
+    def dead_host(self) -> None:
+        """Cut a host's power for the rest of the round, and that of its management controller."""
+        if node := self._some_node():
+            self._note(f"{node.name} loses its power for good")
+            self._cluster.judge.touch(node.id)
+            self._devices.wrecks.append(node)
+            self._devices.unplugged.add(node.name)
+            node.power_off()
+
+    @step("node", site=COMBINED)
+    def hung_disk(self) -> None:
+        if (node := self._some_node()) and node.machine.disk.blocked is None:
+            self._note(f"the disk of {node.name} hangs")
+            node.machine.disk.blocked = []
+
+    @step("event seconds", site=COMBINED)
+    def wait_for(self) -> None:
+        """Wait until the event happens, but no longer than so many seconds."""
+        name, events = self._pick.choice("event", EVENTS), self._cluster.events
+        limit = self._pick.choice("seconds", (20 + self.durations[-1],))
+        events.clear()
+        self.event = None
+
+        def has_happened() -> bool:
+            while events and self.event is None:
+                self.event = event if (event := events.pop(0)).name == name else None
+            return self.event is not None
+
+        self._net.run_until(has_happened, limit)
+        self._note(f"after {self.event}" if self.event else f"there was no {name}")

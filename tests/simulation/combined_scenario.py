@@ -1,0 +1,372 @@
+"""Runs whose seed draws the layout, timing, fencing, workload, options, operations and faults together.
+
+A round has operations, faults or both. The faults then end, and the client must be served while dead hosts are still
+off. Finally the operator starts all hosts and rolls back the operations, and the cluster must be as before.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from random import Random
+from typing import ClassVar
+
+from lxml import etree
+
+from hashell.operations.actions import DECLARATIONS
+from tests.combinations import TOKENS, draw_options, label_options, leave_some_out, list_option_labels
+from tests.simulation.choices import list_signatures
+from tests.simulation.cluster_scenario import DRIFT, PAUSES, ClusterScenario
+from tests.simulation.combined_faults import CombinedFaults
+from tests.simulation.expectations import find_outage, find_unannounced, find_wrong_status
+from tests.simulation.fence_setups import Devices, format_devices, format_topology
+from tests.simulation.node import Node
+from tests.simulation.operations import ACTION_SIGNATURE, Operator
+from tests.simulation.script import COMBINED, DEVICE_FLAWS, EVENTS, FENCE_DELAYS, FENCING_SETUPS, Settings, Step
+from tests.simulation.sites import GUEST, REPLICATED, TICKETED, WORKLOADS, combine_workloads, pairs
+from tests.simulation.watchdogs import Watchdog
+
+FIRST_COMBINED_SEED = 1_000_000
+#: What only the rounds on real daemons draw, because the simulation has no model of it.
+EXCLUDED_OPTIONS = {"totem.hashell_token": "it measures the scheduling latency of a real host"}
+#: Nodes, voters and whether there is a remote node, with the weight of each. Small clusters cost less.
+_LAYOUTS = {
+    "pair": (2, 0, False, 5),
+    "voter": (2, 1, False, 4),
+    "three": (3, 0, False, 5),
+    "four": (4, 0, False, 3),
+    "five": (5, 0, False, 1),
+    "remote": (3, 0, True, 2),
+}
+_TOKEN_WEIGHTS = (6, 4, 4, 1, 1)
+_SLOW_AGENT_SECONDS = 15.0
+_PATIENCE = 150.0  #: seconds, besides those that depend on the token timeout
+_LONGEST_RETRY = 70.0
+_MOMENTS = (0.0, 0.0, 0.005, 0.05, 0.3, 1.0)
+_MOVES = ("standby", "restart_node", "move", "ban")
+_LOSSES = ("power_loss", "dead_host", "isolation", "crash_loop", "frozen_node")
+#: The steps that usually lead to an event, and the resource at whose node they aim.
+_CAUSES = {
+    **dict.fromkeys(("start", "stop"), ((*_MOVES, *_LOSSES, "dead_resource"), "")),
+    **dict.fromkeys(("promote", "demote", "notify"), ((*_MOVES, *_LOSSES, "dead_resource"), REPLICATED)),
+    **dict.fromkeys(("handover", "migrated"), (_MOVES, GUEST)),
+    **dict.fromkeys(("fence_agent", "fenced"), ((*_LOSSES, "fence"), "")),
+    "membership": ((*_LOSSES, "restart_node", "join", "remove"), ""),
+}
+#: With these, the manual leaves a failed resource to the operator.
+_MANUAL_RECOVERY = ("ignore", "block", "stop", "standby")
+
+
+def choose_combination(seed: int) -> Settings:
+    """Return the cluster of a seed."""
+    dice = Random(f"combination {seed}")
+    ((nodes, voters, remote, _),) = dice.choices(list(_LAYOUTS.values()), [each[3] for each in _LAYOUTS.values()])
+    workload = tuple(leave_some_out(dice, list(WORKLOADS), least=2))
+    site, options = combine_workloads(workload), draw_options(dice, EXCLUDED_OPTIONS)
+    policy = options.pop("no-quorum-policy", "stop")
+    # hashell refuses watchdog fencing where a partition without a majority carries on.
+    setups = [each for each in FENCING_SETUPS if each != "watchdog" or (nodes + voters > 2 and policy != "ignore")]
+    is_tuned = any(name.startswith(("meta.", "op.")) for name in options)
+    tuned = REPLICATED if options.get("op.on-fail") == "demote" else dice.choice(site.single + site.cloned)
+    return Settings(
+        nodes=nodes,
+        voters=voters,
+        remote=remote,
+        site=COMBINED,
+        no_quorum_policy=policy,
+        token=dice.choices(TOKENS, _TOKEN_WEIGHTS)[0],
+        true_pace=dice.random() < 0.05,
+        slow_starts=dice.random() < 0.5,
+        drift=DRIFT * (dice.random() < 0.5),
+        boot_jitter=seed,
+        jitter=seed,
+        workload=workload + ("database",) * (is_tuned and tuned == REPLICATED and "database" not in workload),
+        slow_agents=dice.random() < 0.25,
+        slow_boots=dice.random() < 0.25,
+        fencing=dice.choice(setups),
+        fence_delay=dice.choice(("", "", *FENCE_DELAYS)),
+        device=dice.choice(("", "", *DEVICE_FLAWS)),
+        tuned=tuned * is_tuned,
+        options=tuple(options.items()),
+    )
+
+
+def _label_settings(settings: Settings) -> Iterator[str]:
+    shape = (settings.nodes, settings.voters, settings.remote)
+    yield from (f"layout={name}" for name, layout in _LAYOUTS.items() if layout[:3] == shape)
+    yield from (f"token={settings.token}", f"fencing={settings.fencing}")
+    yield from (f"workload:{name}" for name in settings.workload)
+    yield from (f"{name}={value}" for name in ("fence_delay", "device") if (value := getattr(settings, name)))
+    yield from (name for name in ("slow_agents", "slow_boots") if getattr(settings, name))
+    yield from label_options({**dict(settings.options), "no-quorum-policy": settings.no_quorum_policy})
+
+
+def list_labels() -> list[str]:
+    """Return the labels of all choices that a seed can draw."""
+    rows = {"layout=": _LAYOUTS, "token=": TOKENS, "fencing=": FENCING_SETUPS, "workload:": WORKLOADS}
+    rows |= {"fence_delay=": FENCE_DELAYS, "device=": DEVICE_FLAWS, "": ("slow_agents", "slow_boots"), "event:": EVENTS}
+    rows["operation:"] = CombinedScenario.signatures["operation"]
+    rows["fault:"] = CombinedScenario.signatures["fault"].keys() - {"wait_for", "changed_corosync_conf"}
+    return [f"{row}{name}" for row, names in rows.items() for name in names] + list_option_labels(EXCLUDED_OPTIONS)
+
+
+class CombinedScenario(ClusterScenario):
+    """One combined run. `labels` has the choices that have taken effect."""
+
+    signatures: ClassVar = {
+        "fault": list_signatures(CombinedFaults, "wait"),
+        "operation": dict.fromkeys(DECLARATIONS, ACTION_SIGNATURE) | list_signatures(Operator, "wait"),
+    }
+
+    def __init__(self, source: int | Settings, rounds: int = 3, *, verbose: bool = False) -> None:
+        settings = source if isinstance(source, Settings) else choose_combination(source)
+        super().__init__(settings, rounds, verbose=verbose)
+        cluster, self._options = self.cluster, dict(settings.options)
+        self.labels = set(_label_settings(settings))
+        self._devices = cluster.power = Devices(cluster, settings)
+        self.trouble = CombinedFaults(cluster, self.site.single + self.site.cloned, self._choices, self._devices)
+        has_watchdogs = settings.fencing == "watchdog"
+        fewest = 3 - settings.voters if has_watchdogs else 2
+        self.operator = Operator(cluster, self.site, self._choices, fewest_nodes=fewest)
+        self._watchdogs: dict[Node, Watchdog] | None = {} if has_watchdogs else None
+        self._pauses: tuple[float, ...] = PAUSES
+        self._faults = 0  #: since all was calm
+        self._longest_token = settings.token
+        self._rings: set[object] = set()  #: the membership daemons that ran when all was calm
+        cluster.judge.covered = self.site.covered
+        if "meta.requires" in self._options:
+            cluster.judge.unprotected = frozenset({settings.tuned})
+        if settings.slow_agents:
+            cluster.longest_action = _SLOW_AGENT_SECONDS
+        self._watch_new_nodes()
+
+    def configuration(self) -> tuple[tuple[str, str], ...]:
+        settings = self.script.settings
+        options = {name: value for name, value in self._options.items() if "." not in name}
+        if settings.fencing == "watchdog":
+            options["stonith-watchdog-timeout"] = "10s"
+        sections = dict(super().configuration())
+        end = "</cluster_property_set>"
+        sections["crm_config"] = sections["crm_config"].replace(end, pairs("options", **options) + end)
+        sections["resources"] = f"<resources>{self.site.resources}{format_devices(settings)}</resources>"
+        return (*sections.items(), *(("fencing-topology", text) for text in [format_topology(settings)] if text))
+
+    def _install(self, document: etree._Element) -> None:
+        super()._install(document)
+        self.operator.remember_configuration(document)
+
+    def _watch_new_nodes(self) -> None:
+        for node in self.cluster.nodes.values() if self._watchdogs is not None else ():
+            if node not in self._watchdogs:
+                self._watchdogs[node] = Watchdog(node, 0.0)
+
+    # -- generating ------------------------------------------------------------------------------------------
+
+    def run_faults(self, seed: int) -> None:
+        self.cluster.seed = seed
+        dice = self._start_generating(seed)
+        weights = self.trouble.list_kinds()
+        faults = [name for name in leave_some_out(dice, list(weights), least=3) for _ in range(weights[name])]
+        operations = leave_some_out(dice, self._list_operations(), least=3)
+        for _ in range(self.rounds):
+            if dice.random() < 0.3:
+                for _ in range(dice.choice((1, 1, 2))):
+                    self._draw_step(dice, dice.choice(operations), _MOMENTS)
+            else:
+                self._draw_faults(dice, faults, operations)
+            self._perform(Step("serve"))
+            self._perform(Step("recover"))
+        self._check_order()
+
+    def _list_operations(self) -> list[str]:
+        """Return the operations that can apply to this cluster. Procedures are few, so each counts twice."""
+        useless = {"ticket"} if TICKETED not in self.site.single else set()
+        useless |= {"promote", "demote"} if REPLICATED not in self.site.cloned else set()
+        names = [name for name in self.signatures["operation"] if name not in useless]
+        return names + [name for name in names if name not in DECLARATIONS]
+
+    def _draw_faults(self, dice: Random, faults: list[str], operations: list[str]) -> None:
+        """Run one to three faults, half of them timed to an event, and some operations between them."""
+        for left in reversed(range(dice.choice((1, 1, 2, 2, 3)))):
+            if dice.random() < 0.4:
+                self._draw_step(dice, dice.choice(operations), PAUSES)
+            if dice.random() < 0.5:
+                self._draw_event(dice)
+            self._draw_step(dice, dice.choice(faults), PAUSES if left else (1.0, 8.0, 20.0, self.trouble.durations[-1]))
+            if dice.random() < 0.2:
+                self._draw_step(dice, dice.choice(operations), PAUSES)
+
+    def _draw_event(self, dice: Random) -> None:
+        """Cause an event and wait for it. The next step usually aims at a node that the event concerns."""
+        resources = self.site.single + self.site.cloned
+        name = dice.choice([name for name, (_, resource) in _CAUSES.items() if resource in ("", *resources)])
+        causes, resource = _CAUSES[name]
+        resource = resource or dice.choice(self.site.single)
+        holders = self.cluster.holders("b" if resource == REPLICATED else resource)
+        self._choices.focus = [*holders, "database" if resource == REPLICATED else resource, resource]
+        self._draw_step(dice, dice.choice(causes), (0.0,))
+        self._choices.focus = ()
+        self._draw_step(dice, "wait_for", _MOMENTS, event=[name])
+        self._choices.focus = event.nodes if (event := self.trouble.event) else ()
+
+    def _draw_step(self, dice: Random, name: str, pauses: tuple[float, ...], **arguments: list[object]) -> None:
+        self._pauses = pauses
+        self._perform(Step("fault" if name in self.signatures["fault"] else "operation", name, arguments), dice)
+        self._choices.focus = ()
+
+    def _perform(self, step: Step, generator: Random | None = None) -> None:
+        self.script.steps.append(step)
+        if not step.name:
+            getattr(self, step.kind)()
+            return
+        cluster, begun = self.cluster, len(self.operator.begun)
+        with self._choices.supply(step, self.signatures[step.kind][step.name], generator):
+            if step.name in DECLARATIONS:
+                self.operator.act(step.name)
+            else:
+                getattr(self.trouble if step.kind == "fault" else self.operator, step.name)()
+            if step.name == "wait_for":
+                self.labels.update([f"event:{self.trouble.event.name}"] if self.trouble.event else [])
+            elif step.kind == "fault":
+                self._count_fault(step.name)
+            elif len(self.operator.begun) > begun:
+                self.labels.add(f"operation:{step.name}")
+            if self.script.settings.no_quorum_policy == "ignore" and cluster.judge.touched:
+                cluster.judge.touched.update(cluster.hosts)  # A lone node fences the others.
+            self._watch_new_nodes()
+            self.net.run(self._choices.choice("wait", self._pauses))
+
+    def _count_fault(self, name: str) -> None:
+        self._faults += 1
+        self.labels.add(f"fault:{name}")
+        if self._options.get("op.on-fail") == "block":
+            self.cluster.judge.may_leave_active = True
+
+    # -- checking --------------------------------------------------------------------------------------------
+
+    @property
+    def _patience(self) -> float:
+        self._longest_token = max(self._longest_token, self.cluster.token_ms)
+        return _PATIENCE * (1 + self.script.settings.slow_agents) + 10 * self._longest_token / 1000
+
+    def _wait_until_quiet(self, find_reason: Callable[[], str], seconds: float) -> str:
+        """Wait until `find_reason` has returned '' twice, 3 s apart.
+
+        Return its last reason after so many seconds, or when the DC has been idle for longer than any retry takes.
+        """
+        busy_at = max(self.net.now, *(node.thaws_at for node in self.cluster.nodes.values()))
+        deadline, idle_limit = busy_at + seconds, _LONGEST_RETRY + 3 * self._longest_token / 1000
+        while True:
+            if self.operator.running or not self.cluster.is_idle():
+                busy_at = max(busy_at, self.net.now)
+            self.cluster.check_invariants()
+            if not (reason := find_reason()):
+                self.net.run(3.0)
+                if not (reason := find_reason()):
+                    return ""
+            if self.net.now > min(deadline, busy_at + idle_limit):
+                return reason
+            self.net.run(1.0)
+
+    def _read_cib(self) -> etree._Element | None:
+        """Return the CIB of the DC, if there is exactly one."""
+        cores = [core for core in self.cluster.controllers(self.cluster.up()) if core.ctx.is_dc]
+        manager = self.cluster.nodes[cores[0].ctx.node_id].processes.get("cib") if len(cores) == 1 else None
+        return manager.core.document if manager and manager.ready else None
+
+    def serve(self) -> None:
+        """End the passing faults, and assert that the client is served again without an operator."""
+        self.trouble.end_passing_faults()
+        self.cluster.note("the faults end")
+
+        def find_reason() -> str:
+            if self.operator.running:
+                return "an operation has not ended"
+            if self._find_excuse():
+                return ""
+            cib = self._read_cib()
+            outage = "" if cib is not None and self._expects_outage(cib) else find_outage(self.cluster, self.site)
+            return outage or ("" if self.cluster.is_idle() else "the DC is not idle")
+
+        if reason := self._wait_until_quiet(find_reason, self._patience):
+            self.cluster.violated(f"the client is not served: {reason}")
+        if not self._find_excuse():
+            self._check_status()
+
+    def _find_excuse(self) -> str:
+        """Return why the manual lets the running hosts wait for the others, or ''."""
+        hosts = list(self.cluster.hosts.values())
+        running = [host for host in hosts if host.up]
+        if len(running) == len(hosts):
+            return ""
+        if len(hosts) == 2 and len(running) == 1:
+            return "" if running[0].processes.get("membership") in self._rings else "wait_for_all"
+        if 2 * len(running) <= len(hosts):
+            return "no quorum"
+        return ""
+
+    def _expects_outage(self, cib: etree._Element) -> bool:
+        """Return whether an operation or an option may keep a resource from running."""
+        if self._faults and self._options.get("op.on-fail") in _MANUAL_RECOVERY:
+            return True
+        if "shutdown-lock" in self._options and len(self.cluster.up()) < len(self.cluster.nodes):
+            return True
+        return self.operator.has_changed_intent(cib)
+
+    def _check_status(self) -> None:
+        def find_reason() -> str:
+            if (cib := self._read_cib()) is None or not self.cluster.is_idle():
+                return "" if self._find_excuse() else "the DC is not idle"
+            now, should_serve = self.cluster.nodes[1].epoch, not self._expects_outage(cib)
+            return find_wrong_status(self.cluster, self.site, cib, now, should_serve=should_serve)
+
+        # A monitor needs up to its interval to notice a failure.
+        is_hidden = self._faults and self._options.get("op.on-fail") == "ignore"
+        if not is_hidden and find_reason() and (reason := self._wait_until_quiet(find_reason, self._patience)):
+            self.cluster.violated(reason)
+
+    def recover(self) -> None:
+        """Start all hosts, undo the operations, and assert that everything runs."""
+        cluster, began = self.cluster, self.net.now
+        self.trouble.end()
+        cluster.note("peace")
+        next_repair = 0.0
+
+        def find_reason() -> str:
+            nonlocal next_repair
+            if self.operator.running:
+                return "an operation has not ended"
+            if not cluster.is_fencing():
+                self._devices.close_outlets()
+            for host in (*cluster.hosts.values(), *filter(None, [cluster.remote])):
+                if self._devices.has_power(host.name):
+                    host.boot()
+            reason = self.find_instability() or "a fencing is under way" * cluster.is_fencing()
+            cib = self._read_cib()
+            if cib is None or not cluster.settled(list(cluster.nodes)):
+                return reason or "there is no DC"
+            if self.operator.has_changed_intent(cib):
+                self.operator.roll_back(cluster.nodes[1])
+                return "the operations are not undone"
+            if reason and self._expects_outage(cib) and self.net.now > next_repair:
+                self.operator.refresh(cluster.nodes[1], self.script.settings.tuned)
+                next_repair = self.net.now + 30.0
+            return reason
+
+        if reason := self._wait_until_quiet(find_reason, 2 * self._patience):
+            cluster.violated(f"it does not calm down: {reason}")
+        self._check_disruptions()
+        self._faults = 0
+        self._check_status()
+        self._calm(self.net.now - began)
+        self.operator.forget_operations()
+        self._devices.forget_fencings()
+        self._rings = {host.processes["membership"] for host in cluster.hosts.values()}
+
+    def _check_disruptions(self) -> None:
+        judge, operator = self.cluster.judge, self.operator
+        is_single = len([name for name in operator.begun if name != "rollback"]) == 1
+        if not self._faults and (found := find_unannounced(judge.disruptions, operator.announced, is_single=is_single)):
+            self.cluster.violated(found)
+        is_alone = len(judge.hit) == 1 and not {"fence", "confirm"} & {*operator.begun}
+        if is_alone and self._devices.repeats:
+            self.cluster.violated(f"{self._devices.repeats[0]} is fenced again, although it has not run since")

@@ -1,0 +1,120 @@
+"""The fencing of a combined run: the configuration of each setup, and the devices that it has besides a plain switch.
+
+With two levels, the first is a management controller that shares its host's power. With two power supplies, a host
+runs while either outlet is on. Fabric fencing leaves a host running, but its services lose their storage and fail.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from hashell.model.result_codes import ExecStatus
+from hashell.ra.agent_types import AgentJob, FenceResult
+from tests.simulation.cluster import Cluster
+from tests.simulation.node import Node
+from tests.simulation.power import Power
+from tests.simulation.remote_node import RemoteNode
+from tests.simulation.script import MOST_HOSTS, Settings
+from tests.simulation.sites import REMOTE
+
+_DEVICES = {"two_levels": ("bmc", "pdu"), "two_supplies": ("left", "right"), "fabric": ("fabric",), "watchdog": ()}
+_LEVELS = {"two_levels": ("bmc", "pdu"), "two_supplies": ("left,right",)}
+_DELAYS = {"base": ("pcmk_delay_base", "5s"), "random": ("pcmk_delay_max", "10s")}
+_SLOW_SECONDS = 6.0
+_SLOW_BOOT = (20.0, 60.0)
+
+
+def _format_device(name: str, hosts: str, delay: str) -> str:
+    params = {"pcmk_host_list": hosts, "part": name, **dict([_DELAYS[delay]] if delay else [])}
+    pairs = "".join(f'<nvpair id="{name}-{key}" name="{key}" value="{value}"/>' for key, value in params.items())
+    unfencing = '<meta_attributes id="fabric-meta"><nvpair id="provides" name="provides" value="unfencing"/>'
+    meta = f"{unfencing}</meta_attributes>" if name == "fabric" else ""
+    attributes = f'<instance_attributes id="{name}-params">{pairs}</instance_attributes>'
+    return f'<primitive id="{name}" class="stonith" type="fence_power">{attributes}{meta}</primitive>'
+
+
+def format_devices(settings: Settings) -> str:
+    """Return the fence devices as the XML of primitives. A remote node has a power switch of its own."""
+    hosts = " ".join(f"n{n + 1}" for n in range(MOST_HOSTS))
+    devices = [_format_device(name, hosts, settings.fence_delay) for name in _DEVICES.get(settings.fencing, ("power",))]
+    return "".join(devices) + (_format_device("remote-power", REMOTE, "") if settings.remote else "")
+
+
+def format_topology(settings: Settings) -> str:
+    """Return the CIB's fencing-topology element, or '' if the setup needs none."""
+    levels = "".join(
+        f'<fencing-level id="level-{index}" target-pattern="^n[0-9]" index="{index}" devices="{devices}"/>'
+        for index, devices in enumerate(_LEVELS.get(settings.fencing, ()), 1)
+    )
+    return levels and f"<fencing-topology>{levels}</fencing-topology>"
+
+
+class Devices(Power):
+    """All fence devices of a setup. The parameter `part` of an agent's call names one."""
+
+    def __init__(self, world: Cluster, settings: Settings) -> None:
+        super().__init__(world)
+        self.reports_state = settings.device != "stateless"
+        self.boot_time = _SLOW_BOOT if settings.slow_boots else self.boot_time
+        self.unplugged: set[str] = set()  #: hosts that have lost their power together with their controller
+        self.repeats: list[str] = []  #: hosts that were powered off again, although they had not run since
+        self._is_slow = settings.device == "slow"
+        self._open: set[tuple[str, str]] = set()  #: the outlets that are off, by host and device
+        self._fenced: set[str] = set()  #: the hosts whose known boot a fencing has ended
+        self._calm_at = 0.0  #: The DC may not know a later boot, and then rightly fences again.
+
+    def run(self, by: Node, job: AgentJob, done: Callable[[FenceResult], None]) -> None:
+        part = job.params.get("part")
+        is_excluded = part == "fabric" and job.action in ("off", "reboot") and not by.machine.has_storage
+        if is_excluded or (part == "bmc" and job.params.get("plug") in self.unplugged):
+            by.after(2.0, lambda: done(FenceResult(1, ExecStatus.ERROR, "the device does not answer")))
+        else:
+            super().run(by, job, done)
+
+    def forget_fencings(self) -> None:
+        self._calm_at = self._world.now
+        self._fenced.clear()
+        self.repeats.clear()
+
+    def _draw_seconds(self) -> float:
+        return super()._draw_seconds() + _SLOW_SECONDS * self._is_slow
+
+    def _is_off(self, job: AgentJob) -> bool:
+        part, name = job.params["part"], job.params["plug"]
+        if part == "fabric":
+            return any(node.name == name and not node.machine.has_storage for node in self._world.nodes.values())
+        return (name, part) in self._open if part in ("pdu", "left", "right") else super()._is_off(job)
+
+    def _check_fencing(self, victim: Node | RemoteNode) -> None:
+        super()._check_fencing(victim)
+        if victim.started < self._calm_at:
+            self.repeats += [victim.name] * (victim.name in self._fenced)
+            self._fenced.add(victim.name)
+
+    def _switch(self, by: Node, victim: Node | RemoteNode, job: AgentJob, done: Callable[[FenceResult], None]) -> None:
+        super()._switch(by, victim, job, done)
+        if by is victim:  # It cannot report that.
+            self._fenced.discard(victim.name)
+
+    def _act(self, victim: Node | RemoteNode, job: AgentJob) -> None:
+        part, is_on = job.params["part"], job.params["action"] == "on"
+        if part == "fabric" and isinstance(victim, Node):
+            if not is_on:
+                super()._check_fencing(victim)
+                for resource in list(victim.machine.active):
+                    victim.machine.ends(resource)
+            victim.machine.has_storage = is_on
+        elif part in ("left", "right"):
+            had_power = self.has_power(victim.name)
+            self._open.discard((victim.name, part)) if is_on else self._open.add((victim.name, part))
+            if had_power != self.has_power(victim.name):
+                super()._act(victim, job)
+        else:
+            super()._act(victim, job)
+
+    def close_outlets(self) -> None:
+        """Switch every outlet on, as an operator does after a fencing that was interrupted."""
+        self._open.clear()
+
+    def has_power(self, name: str) -> bool:
+        return not {(name, "left"), (name, "right")} <= self._open

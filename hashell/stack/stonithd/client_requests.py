@@ -45,10 +45,11 @@ class Callers:
     def get(self, client: str) -> Caller | None:
         return self._known.get(client)
 
-    def notify(self, kind: str, outcome: Outcome, data: etree._Element | None) -> list[Effect]:
-        """Send a notification to the clients subscribed to its type."""
+    def notify(self, kind: str, outcome: Outcome, data: etree._Element | None, only: str = "") -> list[Effect]:
+        """Send a notification to the clients subscribed to its type, or `only` to one of them."""
         event = client_notification(kind, outcome, data)
-        return [SendEvent(caller.id, event) for caller in self._known.values() if kind in caller.wanted]
+        callers = (caller for caller in self._known.values() if only in ("", caller.id))
+        return [SendEvent(caller.id, event) for caller in callers if kind in caller.wanted]
 
 
 def timeout_events(calls: Sequence[Call], seconds: int) -> list[Effect]:

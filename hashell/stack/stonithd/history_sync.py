@@ -22,11 +22,13 @@ _EXPIRED = Outcome(ExecStatus.INVALID, 110, "Fencer was restarted while coordina
 class MergeResult:
     """The result of merging a peer's fencing history into the local one.
 
-    `closed` lists the pending operations that turned out to be finished, and `news` the entries that the peer lacks.
+    `closed` lists the pending operations that turned out to be finished, `learned` the other operations that are new or
+    have a new result, and `news` the entries that the peer lacks.
     """
 
     changed: bool = False
     closed: list[FenceOp] = field(default_factory=list)
+    learned: list[FenceOp] = field(default_factory=list)
     news: list[FenceOp] = field(default_factory=list)
 
 
@@ -132,8 +134,10 @@ def merge(
                 entry.state, entry.outcome, entry.completed = State.FAILED, _EXPIRED, wall
                 merged.news.append(entry)
             history.add(entry)
+            merged.learned.append(entry)
         elif _has_better_result(entry, known) and not (entry.given_up and goes_on(known)):
-            merged.closed += [known] if known.pending else []
+            (merged.closed if known.pending else merged.learned).append(known)
+            known.mark = known.mark or entry.mark
             known.state, known.outcome = entry.state, entry.outcome
             known.delegate, known.completed = entry.delegate, entry.completed
             merged.changed = True

@@ -81,7 +81,8 @@ class MembershipView:
         """Record the target node's membership state in a fencing operation, to detect later whether it restarted."""
         op.arrival, op.lost = self.arrival(op.target), self._here is not None and op.target not in self
         op.sequence = next(self._numbers)
-        op.boot = self.get_fencer(op.target).boot
+        fencer = self.get_fencer(op.target)
+        op.boot, op.mark = fencer.boot, fencer.mark
         return op
 
     def __contains__(self, node: str) -> bool:

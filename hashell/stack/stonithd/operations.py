@@ -30,7 +30,7 @@ from hashell.stack.stonithd.self_fencing import SelfFencing
 from hashell.stack.stonithd.topology import Topology
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.messages import ASKED_SINCE, BACK_SINCE, BOOT, CAME_SINCE, CallOption, find_data
-from hashell.stack.wire.stonithd.operation import A_HUMAN, NO_DEVICE, FenceOp, Outcome, State
+from hashell.stack.wire.stonithd.operation import A_HUMAN, NO_DEVICE, SUCCESS, FenceOp, Outcome, State
 
 
 class Operations:
@@ -55,6 +55,7 @@ class Operations:
         self._duplicates: dict[str, list[str]] = {}
         self._relayed: dict[str, str] = {}  #: by operation id: the peer that is to own it, until it does
         self._timeouts: dict[str, int] = {}  #: by operation id: the seconds that its owner announced last
+        self._survived: FenceOp | None = None  #: the fabric fencing of this node, until it is unfenced
 
     @property
     def nodeids(self) -> dict[str, str]:
@@ -210,8 +211,28 @@ class Operations:
         text = f"{op.action} of {op.target}{by} for {op.client_name}@{op.origin} {word}"
         effects.append(LogLine("notice" if outcome.ok else "error", text, _describe_end(op, outcome)))
         effects += self._answer_op(op)
+        self._note_own_fencing(op)
         effects += self._clients.notify("st_notify_fence", outcome, self._build_notification(op))
         return effects + self._end_duplicates(op)
+
+    def _note_own_fencing(self, op: FenceOp) -> bool:
+        """Record a finished operation that has cut this running node off or unfenced it. Return whether it is cut off.
+
+        The node keeps the attribute that records its last unfencing, so the DC would start resources on it. Its
+        controller must therefore hear of the fencing and exit, even if it was absent or isolated at the time.
+        """
+        is_own = op.target.lower() == self.local.lower() and op.state == State.DONE and op.delegate != A_HUMAN
+        if is_own and op.action == "on":
+            self._survived = None
+        elif is_own and op.mark == self._process.mark != "" and any(d.unfences for d in self.table.devices.values()):
+            self._survived = op
+        return self._survived is op
+
+    def _report_own_fencing(self, client: str = "") -> list[Effect]:
+        """Notify one client, or all, of the fabric fencing that this node has survived, if there is one."""
+        if self._survived is None:
+            return []
+        return self._clients.notify("st_notify_fence", SUCCESS, self._build_notification(self._survived), client)
 
     def _build_notification(self, op: FenceOp) -> etree._Element:
         """Build the notification that reports a finished fencing operation to the fencer's clients.
@@ -223,7 +244,11 @@ class Operations:
         if op.target.lower() == self.local.lower():
             reset = op.action == "reboot" or op.delegate.lower() == op.target.lower()  # as by its watchdog
             is_this_boot = op.boot == self._process.boot != "" and op.delegate != A_HUMAN
-            if op.arrival is not None or is_this_boot:
+            if op is self._survived:
+                told.set(
+                    "st_clientid", ""
+                )  # A controller skips the results of its own requests, and may have resigned.
+            if op.arrival is not None or is_this_boot or op is self._survived:
                 told.set(ASKED_SINCE, "true")
             elif reset and self._ring.predates_this_fencer(op):
                 told.set(CAME_SINCE, "true")

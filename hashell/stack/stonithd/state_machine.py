@@ -111,7 +111,8 @@ class Fencer(Operations):
             return [ReplyClient(client, request_id, answer)]
         if op == "st_notify":
             known.subscribe(element)
-            return [AckClient(client, request_id, 0)]
+            is_new = element.get("st_notify_activate") == "st_notify_fence"
+            return [AckClient(client, request_id, 0), *(self._report_own_fencing(client) if is_new else ())]
         if op == "rm_node_cache":
             return []
         element.set("st_clientid", known.id)
@@ -420,6 +421,7 @@ class Fencer(Operations):
             return []
         op.outcome = messages.read_outcome(data)
         op.boot = op.boot or data.get(messages.BOOT, "")
+        op.mark = op.mark or data.get(messages.MARK, "")
         by_hand = data.get("st_delegate") == A_HUMAN
         if by_hand and op.target.lower() != self.local.lower() and self._is_member(op.target):
             # Pacemaker accepts such a confirmation. Cluster membership is not checked, because its updates arrive
@@ -429,7 +431,8 @@ class Fencer(Operations):
         op.delegate = data.get("st_delegate") or op.delegate
         # Since the operation was abandoned, the target's restarts were not tracked, unless it is this node.
         if op.completed and (op.target.lower() != self.local.lower() or op.arrival is None):
-            return self._clients.notify("st_notify_history", SUCCESS, None)
+            own = self._report_own_fencing() if self._note_own_fencing(op) else []
+            return own + self._clients.notify("st_notify_history", SUCCESS, None)
         if op.outcome.ok and op.outcome != ALREADY_FENCED and not by_hand:
             self._needless.fenced(op, at.now, member=self._execution.is_member(op.target))
         return self._finish(op, at.wall)
@@ -470,6 +473,8 @@ class Fencer(Operations):
             if op.id in self._drives:  # peers wait for the owner's result
                 effects.append(SendPeer(messages.fence_broadcast(op)))
             effects += self._finish(op, op.completed or at.wall)
+        for op in merged.learned:
+            effects += self._report_own_fencing() if self._note_own_fencing(op) else []
         if merged.changed:
             effects += self._clients.notify("st_notify_history", SUCCESS, None)
         return effects + self._clients.notify("st_notify_history_synced", SUCCESS, None)

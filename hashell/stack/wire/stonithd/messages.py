@@ -27,6 +27,7 @@ ASKED_SINCE = "hashell-asked-since"
 # In a greeting: the id of this node's boot. In a result or notification: the id of the boot that was to be fenced.
 BOOT = "hashell-boot"
 # In a greeting: this fencer instance's unique id. In a self-fencing order: the id of the intended instance.
+# In a result or a history entry for peers: the id of the target's instance at the time of the request.
 MARK = "hashell-mark"
 #: In a greeting: this fencer was started together with its node.
 FIRST = "hashell-first"
@@ -184,6 +185,8 @@ def describe_fence(op: FenceOp, *, result: bool) -> etree._Element:
         element.set("st_rc", str(op.outcome.legacy))
     if result and op.boot:
         element.set(BOOT, op.boot)
+    if result and op.mark:
+        element.set(MARK, op.mark)
     return element
 
 
@@ -207,6 +210,8 @@ def history_entry(op: FenceOp, *, with_id: bool) -> etree._Element:
     element = etree.Element("st_execute")
     if with_id:
         element.set("st_remote_op", op.id)
+        if op.mark:
+            element.set(MARK, op.mark)
     element.set("st_target", op.target)
     element.set("st_device_action", op.action)
     element.set("st_origin", op.origin)
@@ -244,6 +249,7 @@ def read_history_entry(element: etree._Element) -> FenceOp | None:
         delegate=get("st_delegate") or "",
         completed=completed,
         outcome=outcome,
+        mark=get(MARK) or "",
     )
 
 

@@ -101,6 +101,7 @@ class FenceOp:
     outvoted: bool = False  # this node has been without quorum since then
     sequence: int = 0  # orders the request among the joins that this fencer has seen; 0 if not tracked
     boot: str = ""  # the target's last announced boot id at request time; empty once it has been unfenced
+    mark: str = ""  # the last announced id of the target's fencer process at request time
 
     @staticmethod
     def from_request(

@@ -6,11 +6,12 @@ from collections.abc import Collection, Sequence
 from copy import deepcopy
 from typing import TYPE_CHECKING
 
-from hashell.grammar.edit.nodes import clear_node_attribute, enable_node_attribute
+from hashell.grammar.edit.nodes import clear_node_attribute, enable_node_attribute, set_transient
 from hashell.grammar.edit.nvpairs import set_parameter
 from hashell.grammar.editable_cib import Cib
 from hashell.model.fencing_lease_policy.early_failover import running_histories
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
+from hashell.model.query import CibQuery
 from hashell.model.values.ids import base_name
 from hashell.status.membership.ring_status import RingView
 from hashell.status.simulation.fault_tolerance import FaultSimulator
@@ -24,8 +25,8 @@ if TYPE_CHECKING:
 def without_nodes(cib: _Element, names: Sequence[str], ring: RingView | None, *, killed: bool) -> _Element:
     """Return a copy of the CIB that simulates stopping or fencing the named nodes.
 
-    Nodes that are online are put in standby, so that the scheduler moves their resources. The quorum flag is cleared if
-    the remaining nodes would lack quorum.
+    Nodes that are online are put in standby, so that the scheduler moves their resources, unless `shutdown-lock` keeps
+    those in place. The quorum flag is cleared if the remaining nodes would lack quorum.
 
     Set `killed` if the nodes go down abruptly. Resources such as virtual machines then cannot live-migrate away first.
     """
@@ -40,9 +41,17 @@ def without_nodes(cib: _Element, names: Sequence[str], ring: RingView | None, *,
             clear_node_attribute(wanted, name, "maintenance")
     if killed:
         _disable_migration(wanted, working)
+    elif CibQuery(cib).is_enabled("shutdown-lock"):
+        request_shutdown(wanted.root, working)
     if (working or voters) and not FaultSimulator(cib, 0, host_now(), ring).has_quorum_without(names):
         wanted.root.set("have-quorum", "0")
     return wanted.root
+
+
+def request_shutdown(cib: _Element, names: Collection[str]) -> None:
+    """Edit a CIB as if the named nodes had asked to shut down."""
+    for name in names:
+        set_transient(cib, name, "shutdown", str(host_now().epoch()))
 
 
 def find_members(cib: _Element) -> set[str]:

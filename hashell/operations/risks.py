@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Collection, Iterator
 from contextlib import closing, suppress
 from copy import deepcopy
@@ -13,18 +12,19 @@ from hashell.client.cib_commands import is_acl_filtered
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import Note, Warned
 from hashell.client.sources import LiveSource, Source
-from hashell.grammar.edit.nodes import set_transient
 from hashell.grammar.editable_cib import Cib
 from hashell.model.cib.node_kinds import NodeKind, RemoteNode, has_remote_node_in_maintenance, remote_nodes
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.operation.history import was_active
+from hashell.model.query import CibQuery
 from hashell.model.start_alone import read_policy
 from hashell.model.survivor_record import Mode
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
 from hashell.operations.goals import Goal, explain_unmet_goal, find_unmet_goals
+from hashell.operations.node_loss import request_shutdown
 from hashell.status.membership.absent_nodes import Membership
 from hashell.status.simulation.cleanup import members, plan_after_cleanup
 from hashell.status.simulation.impact import format_name_list
@@ -33,6 +33,7 @@ from hashell.status.simulation.outages import (
     find_unmanaged_on,
     predict_maintenance_end,
     predict_outage,
+    predict_standby_outage,
 )
 from hashell.status.simulation.plan import plan_of
 
@@ -226,14 +227,27 @@ def find_blocked_shutdown(cib: _Element, nodes: Collection[str]) -> Iterator[War
         return
     after, everywhere = deepcopy(cib), Cib(cib).node_names()
     nodes = nodes or everywhere
-    for node in nodes:
-        set_transient(after, node, "shutdown", str(int(time.time())))
+    request_shutdown(after, nodes)
     stuck = [base_name(each.id) for each in plan_of(after).changes if each.blocked and each.origin in nodes]
     if stuck and (unmanaged := find_unmanaged_on(cib, everywhere)):
         yield Warned(
             message=f"the shutdown will hang: {format_name_list(stuck)} cannot stop while the cluster does not "
             f"manage {format_name_list(unmanaged)}",
             hint=f"`resource manage {base_name(unmanaged[0])}` lets the shutdown continue",
+        )
+
+
+def find_shutdown_locks(cib: _Element, nodes: Collection[str]) -> Iterator[Warned]:
+    """Yield a warning if `shutdown-lock` would keep resources of the stopping `nodes` from moving to other nodes."""
+    if not nodes or not CibQuery(cib).is_enabled("shutdown-lock"):
+        return
+    after = deepcopy(cib)
+    request_shutdown(after, nodes)
+    anyway = predict_standby_outage(cib, list(nodes)).services
+    if locked := [name for name in predict_outage(cib, after).services if name not in anyway]:
+        yield Warned(
+            message=f"because of shutdown-lock, {format_name_list(locked)} will stay down until the node is back",
+            hint=f"to move the resources instead, first run `node standby {' '.join(nodes)}`",
         )
 
 

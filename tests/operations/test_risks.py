@@ -9,16 +9,19 @@ from lxml import etree
 
 from hashell.model.survivor_record import SurvivorRecord, SurvivorState
 from hashell.operations.actions import Action
+from hashell.operations.node_loss import without_nodes
 from hashell.operations.risks import (
     Harm,
     Risk,
     find_blocked_shutdown,
     find_readdressed_remotes,
     find_risks,
+    find_shutdown_locks,
     find_start_alone_resets,
 )
 from hashell.operations.runner import find_action_risks
 from hashell.status.membership.absent_nodes import Membership
+from hashell.status.simulation.plan import plan_of
 from hashell.tui.cluster_changes.preview import forecast
 from hashell.tui.config_editor.review_text import describe_risks
 from tests.model.test_start_alone import HOLDER
@@ -134,6 +137,16 @@ def test_a_shutdown_hangs_if_an_unmanaged_resource_blocks_a_stop(unmanaged: str,
         build_cib(group + cibs.primitive("other"), "", "first", "last", "other")
     )
     assert ["resource manage last" in each.hint for each in find_blocked_shutdown(cib, [node])] == [True] * hangs
+
+
+@pytest.mark.parametrize(
+    ("lock", "node", "stays_down"), [("true", "n1", True), ("true", "n2", False), ("false", "n1", False)]
+)
+def test_a_stop_predicts_the_outage_that_shutdown_lock_causes(lock: str, node: str, stays_down: bool) -> None:
+    cib = build_cib(cibs.primitive("db"), "", "db", shutdown_lock=lock)
+    assert ["db" in each.message for each in find_shutdown_locks(cib, [node])] == [True] * stays_down
+    assert plan_of(without_nodes(cib, [node], None, killed=False)).stopped == ("db",) * stays_down
+    assert not plan_of(without_nodes(cib, [node], None, killed=True)).stopped
 
 
 @pytest.mark.parametrize("is_startable", [True, False])

@@ -256,7 +256,7 @@ async def _wait_for_cibs(cluster: EmbeddedCluster) -> None:
 
 
 def _warn_before_stop(session: Session, names: list[str]) -> None:
-    """Warn about nodes that have failed to write the latest CIB to disk, a shutdown that would hang, and resets.
+    """Warn about nodes that have not stored the latest CIB, a shutdown that would hang, locked resources and resets.
 
     `names` lists the nodes to stop, and is empty for all nodes. A user who will not be asked is also warned of an
     outage.
@@ -265,7 +265,7 @@ def _warn_before_stop(session: Session, names: list[str]) -> None:
     """
     from hashell.client.factory import open_cluster
     from hashell.client.storage_errors import describe_storage_problems
-    from hashell.operations.risks import find_blocked_shutdown, find_start_alone_resets
+    from hashell.operations.risks import find_blocked_shutdown, find_shutdown_locks, find_start_alone_resets
     from hashell.status.membership.diagnostics import translate_errors
     from hashell.status.membership.queries import quorum, read_membership
 
@@ -276,7 +276,7 @@ def _warn_before_stop(session: Session, names: list[str]) -> None:
                 reports = await cluster.storage_reports()
                 session.tell(*describe_storage_problems(each for each in reports if each.has_write_problem))
                 cib = await cluster.cib()
-                session.tell(*find_blocked_shutdown(cib, names))
+                session.tell(*find_blocked_shutdown(cib, names), *find_shutdown_locks(cib, names))
                 session.tell(*find_start_alone_resets(cib, await read_membership(cluster.source), names))
                 if names and session.has_agreed and isinstance(cluster.source, LiveSource):
                     warn_of_stop_outage(session, cib, await quorum(cluster.source.settings), names)

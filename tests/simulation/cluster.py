@@ -67,7 +67,7 @@ def choose_timing(seed: int) -> Settings:
 
 
 class Event(NamedTuple):
-    """One of `script.EVENTS`, with the names of the nodes that it concerns."""
+    """One of `script.EVENTS`, with the names of the nodes that it concerns. A target comes first."""
 
     name: str
     nodes: tuple[str, ...]

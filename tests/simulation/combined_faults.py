@@ -21,7 +21,7 @@ class CombinedFaults(RandomFaults):
         self._devices = devices
         self.event: Event | None = None  #: the one that ended the last wait
         detection = round(2.2 * cluster.token_ms / 1000, 1)
-        self.durations += (*_AROUND_THE_HOLD, detection / 2, detection + 1, detection + 4)
+        self.durations += (*_AROUND_THE_HOLD * 2, detection / 2, detection + 1, detection + 4)
         self._kinds = (
             *((weight, kind) for weight, kind in self._kinds if kind != self.changed_corosync_conf),
             (6, self.isolation),
@@ -83,7 +83,7 @@ class CombinedFaults(RandomFaults):
     def crash_loop(self) -> None:
         """Kill a daemon whenever it has run for `gap` seconds."""
         if node := self._some_node():
-            daemon = self._pick.choice("daemon", ("crmd", "crmd", *node.processes))
+            daemon = self._pick.choice("daemon", ("crmd",) * 4 + tuple(node.processes))
             gap, hits = self._pick.choice("gap", (0.0, 0.3, 2.0)), self._pick.choice("hits", (3, 6, 10))
             self._note(f"{daemon} of {node.name} crashes {hits} times")
             self._cluster.judge.touch(node.id)

@@ -44,6 +44,8 @@ _LONGEST_RETRY = 70.0
 _MOMENTS = (0.0, 0.0, 0.005, 0.05, 0.3, 1.0)
 _MOVES = ("standby", "restart_node", "move", "ban")
 _LOSSES = ("power_loss", "dead_host", "isolation", "crash_loop", "frozen_node")
+#: The faults that take effect at once, so that their moment matters most.
+_SUDDEN = ("isolation", "isolation", "frozen_node", "power_loss", "killed_daemon")
 #: The steps that usually lead to an event, and the resource at whose node they aim.
 _CAUSES = {
     **dict.fromkeys(("start", "stop"), ((*_MOVES, *_LOSSES, "dead_resource"), "")),
@@ -52,6 +54,7 @@ _CAUSES = {
     **dict.fromkeys(("fence_agent", "fenced"), ((*_LOSSES, "fence"), "")),
     "membership": ((*_LOSSES, "restart_node", "join", "remove"), ""),
 }
+_RISKY_EVENTS = ("handover", "migrated", "promote", "fence_agent")
 #: With these, the manual leaves a failed resource to the operator.
 _MANUAL_RECOVERY = ("ignore", "block", "stop", "standby")
 
@@ -81,7 +84,7 @@ def choose_combination(seed: int) -> Settings:
         jitter=seed,
         workload=workload + ("database",) * (is_tuned and tuned == REPLICATED and "database" not in workload),
         slow_agents=dice.random() < 0.25,
-        slow_boots=dice.random() < 0.25,
+        slow_boots=dice.random() < 0.4,
         fencing=dice.choice(setups),
         fence_delay=dice.choice(("", "", *FENCE_DELAYS)),
         device=dice.choice(("", "", *DEVICE_FLAWS)),
@@ -117,7 +120,7 @@ class CombinedScenario(ClusterScenario):
         "operation": dict.fromkeys(DECLARATIONS, ACTION_SIGNATURE) | list_signatures(Operator, "wait"),
     }
 
-    def __init__(self, source: int | Settings, rounds: int = 3, *, verbose: bool = False) -> None:
+    def __init__(self, source: int | Settings, rounds: int = 2, *, verbose: bool = False) -> None:
         settings = source if isinstance(source, Settings) else choose_combination(source)
         super().__init__(settings, rounds, verbose=verbose)
         cluster, self._options = self.cluster, dict(settings.options)
@@ -168,7 +171,7 @@ class CombinedScenario(ClusterScenario):
         faults = [name for name in leave_some_out(dice, list(weights), least=3) for _ in range(weights[name])]
         operations = leave_some_out(dice, self._list_operations(), least=3)
         for _ in range(self.rounds):
-            if dice.random() < 0.3:
+            if dice.random() < 0.25:
                 for _ in range(dice.choice((1, 1, 2))):
                     self._draw_step(dice, dice.choice(operations), _MOMENTS)
             else:
@@ -189,16 +192,19 @@ class CombinedScenario(ClusterScenario):
         for left in reversed(range(dice.choice((1, 1, 2, 2, 3)))):
             if dice.random() < 0.4:
                 self._draw_step(dice, dice.choice(operations), PAUSES)
+            kinds = faults
             if dice.random() < 0.5:
                 self._draw_event(dice)
-            self._draw_step(dice, dice.choice(faults), PAUSES if left else (1.0, 8.0, 20.0, self.trouble.durations[-1]))
+                kinds = dice.choice((faults, _SUDDEN, _SUDDEN))
+            self._draw_step(dice, dice.choice(kinds), PAUSES if left else (1.0, 8.0, 20.0, self.trouble.durations[-1]))
             if dice.random() < 0.2:
                 self._draw_step(dice, dice.choice(operations), PAUSES)
 
     def _draw_event(self, dice: Random) -> None:
         """Cause an event and wait for it. The next step usually aims at a node that the event concerns."""
         resources = self.site.single + self.site.cloned
-        name = dice.choice([name for name, (_, resource) in _CAUSES.items() if resource in ("", *resources)])
+        names = [name for name, (_, resource) in _CAUSES.items() if resource in ("", *resources)]
+        name = dice.choice(names + [name for name in names if name in _RISKY_EVENTS] * 2)
         causes, resource = _CAUSES[name]
         resource = resource or dice.choice(self.site.single)
         holders = self.cluster.holders("b" if resource == REPLICATED else resource)
@@ -206,7 +212,8 @@ class CombinedScenario(ClusterScenario):
         self._draw_step(dice, dice.choice(causes), (0.0,))
         self._choices.focus = ()
         self._draw_step(dice, "wait_for", _MOMENTS, event=[name])
-        self._choices.focus = event.nodes if (event := self.trouble.event) else ()
+        if event := self.trouble.event:
+            self._choices.focus = dice.choice((event.nodes[:1], event.nodes))
 
     def _draw_step(self, dice: Random, name: str, pauses: tuple[float, ...], **arguments: list[object]) -> None:
         self._pauses = pauses

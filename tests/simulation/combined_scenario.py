@@ -93,7 +93,7 @@ def choose_combination(seed: int) -> Settings:
     )
 
 
-def _label_settings(settings: Settings) -> Iterator[str]:
+def label_settings(settings: Settings) -> Iterator[str]:
     shape = (settings.nodes, settings.voters, settings.remote)
     yield from (f"layout={name}" for name, layout in _LAYOUTS.items() if layout[:3] == shape)
     yield from (f"token={settings.token}", f"fencing={settings.fencing}")
@@ -124,7 +124,7 @@ class CombinedScenario(ClusterScenario):
         settings = source if isinstance(source, Settings) else choose_combination(source)
         super().__init__(settings, rounds, verbose=verbose)
         cluster, self._options = self.cluster, dict(settings.options)
-        self.labels = set(_label_settings(settings))
+        self.labels = set(label_settings(settings))
         self._devices = cluster.power = Devices(cluster, settings)
         self.trouble = CombinedFaults(cluster, self.site.single + self.site.cloned, self._choices, self._devices)
         has_watchdogs = settings.fencing == "watchdog"

@@ -28,7 +28,9 @@ from tests.simulation.cluster_scenario import (
     choose_layout,
     configuration,
     run_seed,
+    save_on_failure,
 )
+from tests.simulation.combined_scenario import FIRST_COMBINED_SEED
 from tests.simulation.consistency import MARK, find_attribute_difference
 from tests.simulation.forks import ClusterPool, failures
 from tests.simulation.node import Node
@@ -45,6 +47,15 @@ def test_random_faults_of_mixed_seeds_violate_no_invariant(kind: int) -> None:
     """The seeds of one kind share an initial cluster, which is started once."""
     found = failures(ClusterPool().trouble, range(FIRST_GUEST_SEED + kind, FIRST_GUEST_SEED + SEEDS, KINDS))
     assert not {seed: words for seed, words in found if words}
+
+
+@pytest.mark.skipif(ONE is not None, reason="one seed is wanted")
+@pytest.mark.parametrize("part", range(min(KINDS, SEEDS)))
+def test_combinations_of_mixed_seeds_break_no_rule(part: int) -> None:
+    for seed in range(FIRST_COMBINED_SEED + part, FIRST_COMBINED_SEED + SEEDS, KINDS):
+        scenario = build_scenario(seed)
+        with save_on_failure(scenario.script):
+            scenario.run()
 
 
 def test_the_fixed_seeds_cover_every_layout() -> None:

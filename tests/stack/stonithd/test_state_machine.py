@@ -438,6 +438,17 @@ def test_confirmation_is_accepted_by_a_peer_whose_membership_lags() -> None:
     assert status(bus.result(client)) == status(bus.events[other][0]) == ("0", "0")
 
 
+def test_a_peer_without_a_name_can_leave_while_an_operation_waits_for_answers() -> None:
+    bus = Bus("n1", "n2", "n3")
+    bus.device("n2", "F")
+    bus.alive.remove("n2")  # silent, but not yet known to be gone
+    client = bus.client("n1")
+    bus.fence(client, "n3")
+    bus.run(1)
+    bus.apply("n1", bus.cores["n1"].members(["n1", "n2", "n3"], [], [""], bus.at()))
+    assert not bus.answers[client] and bus.cores["n1"].history.has_node_to_fence()
+
+
 def test_a_peer_that_leaves_before_it_answered_is_not_waited_for() -> None:
     """The peer that replied has failed, so the operation proceeds at once rather than at the timeout."""
     bus = Bus("n1", "n2", "n3", "n4")

@@ -224,8 +224,9 @@ class Operations:
         is_own = op.target.lower() == self.local.lower() and op.state == State.DONE and op.delegate != A_HUMAN
         if is_own and op.action == "on":
             self._survived = None
-        elif is_own and op.mark == self._process.mark != "" and any(d.unfences for d in self.table.devices.values()):
-            self._survived = op
+        elif is_own and (op.mark == self._process.mark != "" or op.boot == self._process.boot != ""):
+            # Entries of the history have no boot, because hashelld may have been restarted since.
+            self._survived = op if any(device.unfences for device in self.table.devices.values()) else None
         return self._survived is op
 
     def _report_own_fencing(self, client: str = "") -> list[Effect]:

@@ -29,10 +29,13 @@ class CombinedFaults(RandomFaults):
             (2, self.flapping),
             (4, self.crash_loop),
             (2, self.hung_disk),
+            (5, self.failing_agent),
+            (4, self.dead_resource),
+            (3, self.bad_fence_device),
         )
 
     def list_kinds(self) -> dict[str, int]:
-        """Return the weight of each fault that applies to this cluster."""
+        """Return the weight of each fault that applies to this cluster. A later entry replaces an inherited one."""
         return {kind.__name__: weight for weight, kind in self._kinds}
 
     def end_passing_faults(self) -> None:

@@ -45,10 +45,10 @@ _MOMENTS = (0.0, 0.0, 0.005, 0.05, 0.3, 1.0)
 _MOVES = ("standby", "restart_node", "move", "ban")
 _LOSSES = ("power_loss", "dead_host", "isolation", "crash_loop", "frozen_node")
 #: The faults that take effect at once, so that their moment matters most.
-_SUDDEN = ("isolation", "isolation", "frozen_node", "power_loss", "killed_daemon")
+_SUDDEN = ("isolation", "isolation", "frozen_node", "power_loss", "killed_daemon", "failing_agent")
 #: The steps that usually lead to an event, and the resource at whose node they aim.
 _CAUSES = {
-    **dict.fromkeys(("start", "stop"), ((*_MOVES, *_LOSSES, "dead_resource"), "")),
+    **dict.fromkeys(("start", "stop"), ((*_MOVES, *_LOSSES, "dead_resource", "failing_agent"), "")),
     **dict.fromkeys(("promote", "demote", "notify"), ((*_MOVES, *_LOSSES, "dead_resource"), REPLICATED)),
     **dict.fromkeys(("handover", "migrated"), (_MOVES, GUEST)),
     **dict.fromkeys(("fence_agent", "fenced"), ((*_LOSSES, "fence"), "")),
@@ -169,6 +169,7 @@ class CombinedScenario(ClusterScenario):
         dice = self._start_generating(seed)
         weights = self.trouble.list_kinds()
         faults = [name for name in leave_some_out(dice, list(weights), least=3) for _ in range(weights[name])]
+        faults += [name for name in ("voter_fault", "remote_fault") if name in weights] * 3
         operations = leave_some_out(dice, self._list_operations(), least=3)
         for _ in range(self.rounds):
             if dice.random() < 0.25:
@@ -181,11 +182,12 @@ class CombinedScenario(ClusterScenario):
         self._check_order()
 
     def _list_operations(self) -> list[str]:
-        """Return the operations that can apply to this cluster. Procedures are few, so each counts twice."""
+        """Return the operations that can apply to this cluster. Procedures, and those that need a workload, repeat."""
         useless = {"ticket"} if TICKETED not in self.site.single else set()
         useless |= {"promote", "demote"} if REPLICATED not in self.site.cloned else set()
         names = [name for name in self.signatures["operation"] if name not in useless]
-        return names + [name for name in names if name not in DECLARATIONS]
+        rare = [name for name in names if name not in DECLARATIONS or name in ("ticket", "promote", "demote")]
+        return names + rare * 2
 
     def _draw_faults(self, dice: Random, faults: list[str], operations: list[str]) -> None:
         """Run one to three faults, half of them timed to an event, and some operations between them."""
@@ -197,7 +199,9 @@ class CombinedScenario(ClusterScenario):
                 self._draw_event(dice)
                 kinds = dice.choice((faults, _SUDDEN, _SUDDEN))
             self._draw_step(dice, dice.choice(kinds), PAUSES if left else (1.0, 8.0, 20.0, self.trouble.durations[-1]))
-            if dice.random() < 0.2:
+            if self._devices.wrecks and dice.random() < 0.3:
+                self._draw_step(dice, "confirm", PAUSES)
+            elif dice.random() < 0.2:
                 self._draw_step(dice, dice.choice(operations), PAUSES)
 
     def _draw_event(self, dice: Random) -> None:
@@ -217,6 +221,11 @@ class CombinedScenario(ClusterScenario):
 
     def _draw_step(self, dice: Random, name: str, pauses: tuple[float, ...], **arguments: list[object]) -> None:
         self._pauses = pauses
+        if name in ("dead_resource", "failing_agent") and not self._choices.focus:
+            resource = dice.choice(
+                [*self.site.single, *self.site.cloned, *filter(None, [self.script.settings.tuned] * 6)]
+            )
+            self._choices.focus = [resource, *self.cluster.holders(resource)]
         self._perform(Step("fault" if name in self.signatures["fault"] else "operation", name, arguments), dice)
         self._choices.focus = ()
 

@@ -193,7 +193,8 @@ class Execution:
 
         timeout = device.timeout(action) or _timeout(command)
         requested = integer_of(command, "st_delay")
-        # One power supply may be off already. Release 1.0.0 signals that only by disabling the delay.
+        # One power supply may be off already, so a pending operation is completed even if its target has returned.
+        # After its end, no `on` would follow. Release 1.0.0 signals a continuation only by disabling the delay.
         goes_on = command.get(messages.CONTINUES) == "true" or (bool(command.get("st_device_id")) and requested < 0)
         delay = device.start_delay(action, target, requested, at.chance)
         return self._table.runs.submit(
@@ -205,7 +206,7 @@ class Execution:
             delay=delay,
             now=at.now,
             done=done,
-            needless=lambda: None if action == "on" or goes_on else self._result(op),
+            needless=lambda: None if action == "on" or (goes_on and op and op.pending) else self._result(op),
         )
 
     def _result(self, op: FenceOp | None) -> FenceResult | None:

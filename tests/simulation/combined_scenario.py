@@ -13,6 +13,7 @@ from typing import ClassVar
 from lxml import etree
 
 from hashell.operations.actions import DECLARATIONS
+from hashell.stack.supervisor.state_machine import Phase
 from tests.combinations import TOKENS, draw_options, label_options, leave_some_out, list_option_labels
 from tests.simulation.choices import list_signatures
 from tests.simulation.cluster_scenario import DRIFT, PAUSES, ClusterScenario
@@ -254,6 +255,8 @@ class CombinedScenario(ClusterScenario):
     def _count_fault(self, name: str) -> None:
         self._faults += 1
         self.labels.add(f"fault:{name}")
+        if "meta.requires" in self._options:  # A second instance may start, and both are then restarted.
+            self.cluster.judge.may_stop = True
         if self._options.get("op.on-fail") == "block":
             self.cluster.judge.may_leave_active = True
 
@@ -295,10 +298,10 @@ class CombinedScenario(ClusterScenario):
         self.cluster.note("the faults end")
 
         def find_reason() -> str:
-            if self.operator.running:
-                return "an operation has not ended"
             if self._find_excuse():
                 return ""
+            if self.operator.running:
+                return "an operation has not ended"
             cib = self._read_cib()
             outage = "" if cib is not None and self._expects_outage(cib) else find_outage(self.cluster, self.site)
             return outage or ("" if self.cluster.is_idle() else "the DC is not idle")
@@ -309,7 +312,11 @@ class CombinedScenario(ClusterScenario):
             self._check_status()
 
     def _find_excuse(self) -> str:
-        """Return why the manual lets the running hosts wait for the others, or ''."""
+        """Return why the manual lets the running hosts wait for the others or for an operator, or ''."""
+        if self._is_shutdown_blocked():
+            return "a shutdown waits for an unmanaged resource"
+        if self._devices.list_forgotten():
+            return "a node cannot learn of its fabric fencing"
         hosts = list(self.cluster.hosts.values())
         running = [host for host in hosts if host.up]
         if len(running) == len(hosts):
@@ -319,6 +326,10 @@ class CombinedScenario(ClusterScenario):
         if 2 * len(running) <= len(hosts):
             return "no quorum"
         return ""
+
+    def _is_shutdown_blocked(self) -> bool:
+        is_stopping = any(node.up and node.supervisor.phase is Phase.STOPPING for node in self.cluster.nodes.values())
+        return is_stopping and self.cluster.judge.may_leave_active and self.cluster.is_idle()
 
     def _expects_outage(self, cib: etree._Element) -> bool:
         """Return whether an operation or an option may keep a resource from running."""
@@ -349,14 +360,21 @@ class CombinedScenario(ClusterScenario):
 
         def find_reason() -> str:
             nonlocal next_repair
-            if self.operator.running:
+            if self._is_shutdown_blocked() and self.net.now > next_repair:
+                self._repair(cluster.nodes[cluster.up()[0]])
+                next_repair = self.net.now + 30.0
+            # A shutdown without quorum can wait for the other hosts.
+            if self.operator.running and self.net.now < began + 30.0:
                 return "an operation has not ended"
             if not cluster.is_fencing():
                 self._devices.close_outlets()
+                self._devices.reboot_forgotten()
             for host in (*cluster.hosts.values(), *filter(None, [cluster.remote])):
                 if self._devices.has_power(host.name):
                     host.boot()
             reason = self.find_instability() or "a fencing is under way" * cluster.is_fencing()
+            if self.operator.running:
+                return "an operation has not ended"
             cib = self._read_cib()
             if cib is None or not cluster.settled(list(cluster.nodes)):
                 return reason or "there is no DC"
@@ -364,7 +382,7 @@ class CombinedScenario(ClusterScenario):
                 self.operator.roll_back(cluster.nodes[1])
                 return "the operations are not undone"
             if reason and self._expects_outage(cib) and self.net.now > next_repair:
-                self.operator.refresh(cluster.nodes[1], self.script.settings.tuned)
+                self._repair(cluster.nodes[1])
                 next_repair = self.net.now + 30.0
             return reason
 
@@ -377,6 +395,12 @@ class CombinedScenario(ClusterScenario):
         self.operator.forget_operations()
         self._devices.forget_fencings()
         self._rings = {host.processes["membership"] for host in cluster.hosts.values()}
+
+    def _repair(self, node: Node) -> None:
+        """Undo the operations, and have a resource probed again that its `on-fail` may have left to the operator."""
+        self.operator.roll_back(node)
+        if self._options.get("op.on-fail") in _MANUAL_RECOVERY:
+            self.operator.refresh(node, self.script.settings.tuned)
 
     def _check_disruptions(self) -> None:
         judge, operator = self.cluster.judge, self.operator

@@ -7,10 +7,12 @@ runs while either outlet is on. Fabric fencing leaves a host running, but its se
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import dataclass
 
 from hashell.model.result_codes import ExecStatus
 from hashell.ra.agent_types import AgentJob, FenceResult
 from tests.simulation.cluster import Cluster
+from tests.simulation.daemons.process import Process
 from tests.simulation.node import Node
 from tests.simulation.power import Power
 from tests.simulation.remote_node import RemoteNode
@@ -21,6 +23,7 @@ _DEVICES = {"two_levels": ("bmc", "pdu"), "two_supplies": ("left", "right"), "fa
 _LEVELS = {"two_levels": ("bmc", "pdu"), "two_supplies": ("left,right",)}
 _DELAYS = {"base": ("pcmk_delay_base", "5s"), "random": ("pcmk_delay_max", "10s")}
 _SLOW_SECONDS = 6.0
+_REPORT_SECONDS = 0.6  #: by then, the fencers have a device's result
 _SLOW_BOOT = (20.0, 60.0)
 
 
@@ -49,6 +52,19 @@ def format_topology(settings: Settings) -> str:
     return levels and f"<fencing-topology>{levels}</fencing-topology>"
 
 
+@dataclass
+class _Exclusion:
+    """A node's fabric fencing, and the fencers that can tell its controller."""
+
+    started: float  #: when the node's cluster services had started
+    peers: list[Process]
+    own: Process | None = None  #: the node's fencer at the time of the result
+
+    @property
+    def is_forgotten(self) -> bool:
+        return not any(peer.alive for peer in self.peers) or (self.own is not None and not self.own.alive)
+
+
 class Devices(Power):
     """All fence devices of a setup. The parameter `part` of an agent's call names one."""
 
@@ -61,12 +77,11 @@ class Devices(Power):
         self._is_slow = settings.device == "slow"
         self._open: set[tuple[str, str]] = set()  #: the outlets that are off, by host and device
         self._fenced: set[str] = set()  #: the hosts whose known boot a fencing has ended
+        self._exclusions: dict[Node, _Exclusion] = {}
         self._calm_at = 0.0  #: The DC may not know a later boot, and then rightly fences again.
 
     def run(self, by: Node, job: AgentJob, done: Callable[[FenceResult], None]) -> None:
-        part = job.params.get("part")
-        is_excluded = part == "fabric" and job.action in ("off", "reboot") and not by.machine.has_storage
-        if is_excluded or (part == "bmc" and job.params.get("plug") in self.unplugged):
+        if job.params.get("part") == "bmc" and job.params.get("plug") in self.unplugged:
             by.after(2.0, lambda: done(FenceResult(1, ExecStatus.ERROR, "the device does not answer")))
         else:
             super().run(by, job, done)
@@ -92,6 +107,10 @@ class Devices(Power):
             self._fenced.add(victim.name)
 
     def _switch(self, by: Node, victim: Node | RemoteNode, job: AgentJob, done: Callable[[FenceResult], None]) -> None:
+        if job.params["part"] == "fabric" and job.params["action"] != "on" and not by.machine.has_storage:
+            self.acting -= 1  # As with SCSI reservations, a node that has been cut off cannot cut off another.
+            done(FenceResult(1, ExecStatus.ERROR, "this node has no access"))
+            return
         super()._switch(by, victim, job, done)
         if by is victim:  # It cannot report that.
             self._fenced.discard(victim.name)
@@ -103,6 +122,9 @@ class Devices(Power):
                 super()._check_fencing(victim)
                 for resource in list(victim.machine.active):
                     victim.machine.ends(resource)
+                self._record_exclusion(victim)
+            else:
+                self._exclusions.pop(victim, None)
             victim.machine.has_storage = is_on
         elif part in ("left", "right"):
             had_power = self.has_power(victim.name)
@@ -112,9 +134,26 @@ class Devices(Power):
         else:
             super()._act(victim, job)
 
+    def _record_exclusion(self, victim: Node) -> None:
+        peers = [node.processes.get("stonithd") for node in self._world.nodes.values() if node is not victim]
+        known = self._exclusions[victim] = _Exclusion(victim.started, list(filter(None, peers)))
+        self._world.at(_REPORT_SECONDS, lambda: setattr(known, "own", victim.processes.get("stonithd")))
+
+    def list_forgotten(self) -> list[Node]:
+        """Return the running nodes without storage that cannot learn of that, because fencers have restarted."""
+        return [
+            node
+            for node, known in self._exclusions.items()
+            if node.up and node.started == known.started and known.is_forgotten
+        ]
+
     def close_outlets(self) -> None:
         """Switch every outlet on, as an operator does after a fencing that was interrupted."""
         self._open.clear()
+
+    def reboot_forgotten(self) -> None:
+        for node in self.list_forgotten():
+            node.power_off()
 
     def has_power(self, name: str) -> bool:
         return not {(name, "left"), (name, "right")} <= self._open

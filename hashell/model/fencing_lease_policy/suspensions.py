@@ -46,7 +46,7 @@ class Suspensions:
         chains = Chains(configuration)
         for pair in filter(is_unmanaged_setting, chains.query.defaults("rsc_defaults").sources()):
             self.cluster_wide = Cause("", is_maintenance=pair.get("name") == "maintenance")
-        unmanaged = dict(_find_unmanaged(chains))
+        unmanaged = dict(find_unmanaged(chains))
         self._nodes = {name.lower(): Cause(name, is_node=True) for name in _find_nodes_in_maintenance(cib, chains)}
         # An unmanaged connection or virtual machine puts its node into maintenance.
         for id, cause in unmanaged.items():
@@ -93,7 +93,7 @@ class Suspensions:
         return [] if state is None else state.findall("lrm/lrm_resources/lrm_resource")
 
 
-def _find_unmanaged(chains: Chains) -> Iterator[tuple[str, Cause]]:
+def find_unmanaged(chains: Chains) -> Iterator[tuple[str, Cause]]:
     """Yield the primitives and bundles that have or inherit a meta attribute which can make them unmanaged."""
     for id, element in chains.primitives.items():
         meta = chains.query.meta(next(element.iterchildren("primitive"), element))

@@ -13,7 +13,6 @@ from lxml import etree
 
 from hashell.model.cib.document import copy_tree
 from hashell.model.dropout_tolerance import find_tolerant_resources
-from hashell.model.fencing_lease_policy.chains import Chains
 from hashell.model.operation import DEFAULT_TIMEOUT_MS
 from hashell.model.operation.possibly_active import list_erased
 from hashell.model.operation.timeouts import Timeouts
@@ -70,7 +69,7 @@ class Interlocks:
         self._pending_nodes: list[PendingNode] = []
         self._node_count = 0
         self._erased: set[tuple[str, str]] = set()  # (node, resource) pairs that a restarted controller has forgotten
-        self._tied: set[str] = set()  # the resources that groups and mandatory constraints tie to those
+        self._configuration: etree._Element | None = None
         self._failed: set[tuple[str, str]] = set()
         self._tolerant: frozenset[str] = frozenset()  # resources that may keep running during the present dropout
         self._is_releasing_ticket = False
@@ -97,9 +96,8 @@ class Interlocks:
         self._node_count = len(cib.findall("status/node_state"))
         states = (state for state in cib.iterfind("status/node_state") if state.get("remote_node") is None)
         self._erased = {(state.get("uname", ""), id) for state in states for id in list_erased(state)}
-        for section in cib.iterfind("configuration") if self._erased else ():
-            self._tied = Chains(section).find_connected([base_name(id) for _, id in self._erased])
-        configuration = cib.find("configuration") if self._is_in_dropout() else None
+        self._configuration = cib.find("configuration")
+        configuration = self._configuration if self._is_in_dropout() else None
         self._tolerant = frozenset() if configuration is None else find_tolerant_resources(configuration)
         self._failed = find_failed_resources(cib) if self._pending_nodes or found or self._tolerant else set()
         self._is_releasing_ticket = is_releasing_ticket(cib)
@@ -161,7 +159,8 @@ class Interlocks:
         """Order promotions and stops after the probes and fencing that show whether they are safe and needed."""
         fence_first(graph, self._pending_nodes)
         probe_first(graph)
-        probe_before_stops(graph, self._erased, self._tied)
+        if self._configuration is not None:
+            probe_before_stops(graph, self._erased, self._configuration)
 
     def of(self, graph: Transition, second: Transition | None) -> list[tuple[Action, str]]:
         """Return (action, reason) for each action in a transition that must wait because of a joining node.

@@ -12,7 +12,9 @@ from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model.fencing_lease_policy.chains import find_reachable
+from hashell.model.fencing_lease_policy.chains import Chains, find_reachable
+from hashell.model.fencing_lease_policy.required_settings import has_unmanaged_setting
+from hashell.model.fencing_lease_policy.suspensions import find_unmanaged
 from hashell.model.fencing_lease_policy.unclean_nodes import has_lost_controller, is_joining
 from hashell.model.operation.history import may_be_promoted, was_active
 from hashell.model.operation.possibly_active import list_hidden
@@ -93,16 +95,28 @@ def probe_first(graph: Transition) -> None:
         _add_inputs(synapse, wanted, followers)
 
 
-def probe_before_stops(graph: Transition, erased: Collection[tuple[str, str]], tied: Collection[str]) -> None:
-    """Order the stops and demotions of the `tied` resources after the probes of the (node, resource) pairs `erased`.
+def probe_before_stops(graph: Transition, erased: Collection[tuple[str, str]], configuration: etree._Element) -> None:
+    """Order stops and demotions after the probes of tied resources that the scheduler may wrongly take for stopped.
 
-    Until those probes have run, the scheduler takes the resources for stopped and would stop their dependents.
+    These are the (node, resource) pairs `erased`, and unmanaged resources, whose history a refresh has deleted: the
+    scheduler plans no start for them, and so would stop their dependents.
     """
-    probes = [a.id for a in graph.actions.values() if a.is_probe and (a.node, a.resource_id) in erased]
-    followers = graph.followers() if probes else {}
-    for synapse in graph.synapses if probes else ():
-        if any(a.task in ("stop", "demote") and base_name(a.resource_id) in tied for a in synapse.actions):
-            _add_inputs(synapse, probes, followers)
+    probes = [a for a in graph.actions.values() if a.is_probe]
+    stops = [s for s in graph.synapses if any(a.task in ("stop", "demote") for a in s.actions)] if probes else []
+    if not stops or not (erased or has_unmanaged_setting(configuration)):
+        return
+    chains, followers = Chains(configuration), graph.followers()
+    unmanaged = dict(find_unmanaged(chains))
+
+    def is_misjudged(probe: Action) -> bool:
+        is_unmanaged = base_name(probe.resource_id) in unmanaged and not probe.router
+        return is_unmanaged or (probe.node, probe.resource_id) in erased
+
+    probes = list(filter(is_misjudged, probes))
+    tied = chains.find_connected(base_name(a.resource_id) for a in probes)
+    for synapse in stops:
+        if any(base_name(a.resource_id) in tied for a in synapse.actions):
+            _add_inputs(synapse, [a.id for a in probes], followers)
 
 
 def fence_first(graph: Transition, waiting: list[PendingNode]) -> None:

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 
 from hashell.model.result_codes import ExecStatus
 from hashell.ra.agent_types import AgentJob, FenceResult
+from hashell.stack.wire.stonithd.operation import State
 from tests.simulation.cluster import Cluster
 from tests.simulation.daemons.process import Process
 from tests.simulation.node import Node
@@ -54,15 +55,11 @@ def format_topology(settings: Settings) -> str:
 
 @dataclass
 class _Exclusion:
-    """A node's fabric fencing, and the fencers that can tell its controller."""
+    """A node's fabric fencing."""
 
     started: float  #: when the node's cluster services had started
-    peers: list[Process]
-    own: Process | None = None  #: the node's fencer at the time of the result
-
-    @property
-    def is_forgotten(self) -> bool:
-        return not any(peer.alive for peer in self.peers) or (self.own is not None and not self.own.alive)
+    earlier: set[str]  #: the ids of its earlier fencings
+    fencer: Process | None = None  #: the node's own, at the time of the result
 
 
 class Devices(Power):
@@ -135,16 +132,22 @@ class Devices(Power):
             super()._act(victim, job)
 
     def _record_exclusion(self, victim: Node) -> None:
-        peers = [node.processes.get("stonithd") for node in self._world.nodes.values() if node is not victim]
-        known = self._exclusions[victim] = _Exclusion(victim.started, list(filter(None, peers)))
-        self._world.at(_REPORT_SECONDS, lambda: setattr(known, "own", victim.processes.get("stonithd")))
+        known = self._exclusions[victim] = _Exclusion(victim.started, self._list_reported(victim))
+        self._world.at(_REPORT_SECONDS, lambda: setattr(known, "fencer", victim.processes.get("stonithd")))
+
+    def _list_reported(self, victim: Node) -> set[str]:
+        """Return the ids of the node's successful fencings in the histories of the running fencers."""
+        fencers = (node.processes.get("stonithd") for node in self._world.nodes.values())
+        ops = (op for each in fencers if each and each.ready for op in each.core.history.newest_first(victim.name))
+        return {op.id for op in ops if op.state == State.DONE and op.action != "on"}
 
     def list_forgotten(self) -> list[Node]:
-        """Return the running nodes without storage that cannot learn of that, because fencers have restarted."""
+        """Return the running nodes without storage that cannot learn of that: a documented limitation."""
         return [
             node
             for node, known in self._exclusions.items()
-            if node.up and node.started == known.started and known.is_forgotten
+            if node.up and node.started == known.started and known.fencer and not self._world.is_fencing()
+            if not known.fencer.alive or self._list_reported(node) <= known.earlier
         ]
 
     def close_outlets(self) -> None:

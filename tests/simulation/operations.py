@@ -26,6 +26,7 @@ from hashell.operations.actions import DECLARATIONS, Action, edit_copy
 from hashell.operations.node_loss import without_nodes
 from hashell.operations.risks import Harm
 from hashell.operations.runner import find_action_risks
+from hashell.stack.supervisor.state_machine import Phase
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.simulation.forecast import forecast_of
 from tests.combinations import TOKENS
@@ -212,6 +213,8 @@ class Operator:
         hosts = [host for host in cluster.hosts.values() if host not in but]
         if len({cluster.net.cells[host.id] for host in hosts}) > 1 or not all(host.ring_is_up for host in hosts):
             raise failed("a host is unreachable", reason="host-unreachable")
+        if any(host.supervisor.phase is Phase.STOPPING for host in hosts):
+            raise failed("the manual says to let a stop finish first", reason="node-active")
         if {"join", "remove"} & {*self.begun} and self.running > 1:
             raise failed("another procedure changes the node list", reason="locked")
 

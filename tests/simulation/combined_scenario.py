@@ -199,7 +199,12 @@ class CombinedScenario(ClusterScenario):
             if dice.random() < 0.5:
                 self._draw_event(dice)
                 kinds = dice.choice((faults, _SUDDEN, _SUDDEN))
-            self._draw_step(dice, dice.choice(kinds), PAUSES if left else (1.0, 8.0, 20.0, self.trouble.durations[-1]))
+            pauses = PAUSES if left else (1.0, 8.0, 20.0, self.trouble.durations[-1])
+            if self.operator.begun and dice.random() < 0.4:
+                self._draw_step(dice, dice.choice(kinds), _MOMENTS)
+                self._draw_step(dice, "undo", pauses)
+            else:
+                self._draw_step(dice, dice.choice(kinds), pauses)
             if self._devices.wrecks and dice.random() < 0.3:
                 self._draw_step(dice, "confirm", PAUSES)
             elif dice.random() < 0.2:

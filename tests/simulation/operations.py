@@ -6,7 +6,7 @@ warning that a resource could run twice, and accepts every other risk.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from copy import deepcopy
 from functools import partial
@@ -24,7 +24,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.values.ids import base_name
 from hashell.operations.actions import DECLARATIONS, Action, edit_copy
 from hashell.operations.node_loss import without_nodes
-from hashell.operations.risks import Harm
+from hashell.operations.risks import Harm, Risk, find_risks
 from hashell.operations.runner import find_action_risks
 from hashell.stack.supervisor.state_machine import Phase
 from hashell.status.dashboard.board_builder import build_board
@@ -139,9 +139,7 @@ class Operator:
     def _act(self, action: Action, session: Session) -> Waits:
         cluster, before = self._cluster, session.read()
         after = action.predict(before)
-        for risk in find_action_risks([action], before, after, None):
-            if risk.harm is Harm.DUPLICATE:
-                raise failed(risk.message, reason="review-required")
+        _heed(find_action_risks([action], before, after, None))
         self._announce(action.verb, after)
         if action.declaration.is_fencing:
             victim = next(node for node in cluster.nodes.values() if node.name == action.subject)
@@ -174,6 +172,18 @@ class Operator:
         self._announce(name, edit_copy(session.read(), edit))
         yield from session.commit(edit)
 
+    @step("through", site=COMBINED)
+    def undo(self) -> None:
+        """Take back the actions so far, as an operator does who sees trouble."""
+        self._begin("undo", self._undo)
+
+    def _undo(self, session: Session) -> Waits:
+        before = session.read()
+        after = edit_copy(before, self._restore)
+        _heed(find_risks(before, after, None))
+        self._announce("undo", after)
+        yield from session.commit(self._restore)
+
     @step("node", site=COMBINED)
     def restart_node(self) -> None:
         if node := self._pick.node("node", [node for node in self._cluster.nodes.values() if node.up]):
@@ -189,8 +199,9 @@ class Operator:
 
     def _stop(self, node: Node) -> Waits:
         self._cluster.judge.touch(node.id)
+        boot = node.started
         node.stop()
-        yield lambda: not node.up, 4 * _PATIENCE
+        yield lambda: not node.up or node.started != boot, 4 * _PATIENCE
 
     @step("through token", site=COMBINED)
     def token(self) -> None:
@@ -249,8 +260,8 @@ class Operator:
         cluster = self._cluster
         self._require_all_reachable(*gone)
         if are_stopped:
-            self._announce_stops("remove", session, gone)
-            for node in gone:
+            for count, node in enumerate(gone, 1):
+                self._announce_stops("remove", session, gone[:count])
                 yield from self._stop(node)
             yield cluster.is_idle, _PATIENCE
         else:
@@ -275,7 +286,7 @@ class Operator:
 
     def has_changed_intent(self, cib: etree._Element) -> bool:
         """Return whether a CIB differs from the initial one in a way that may keep a resource from running."""
-        restored = edit_copy(cib, self._restore)
+        restored = edit_copy(cib, self._restore_fully)
         is_changed = etree.tostring(restored, method="c14n") != etree.tostring(cib, method="c14n")
         return is_changed or (TICKETED in self._site.single and not _holds_ticket(cib))
 
@@ -285,7 +296,7 @@ class Operator:
 
     def _roll_back(self, session: Session) -> Waits:
         before = session.read()
-        after = edit_copy(before, self._restore)
+        after = edit_copy(before, self._restore_fully)
         if TICKETED in self._site.single and not _holds_ticket(before):
             values = {"granted": "true", "standby": "false"}
             with suppress(StopIteration):
@@ -293,7 +304,7 @@ class Operator:
         self._announce("rollback", after)
         for name in self._list_removed(Cib(before)):
             session.forget_node(name)
-        yield from session.commit(self._restore)
+        yield from session.commit(self._restore_fully)
 
     def refresh(self, node: Node, resource: str) -> None:
         """Have a resource probed again, which ends what its `on-fail` has blocked."""
@@ -303,15 +314,25 @@ class Operator:
         names = [node.name for node in self._cluster.nodes.values()]
         return [name for name in cib.member_names() if name not in names]
 
-    def _restore(self, cib: Cib) -> None:
+    def _restore_fully(self, cib: Cib) -> None:
         for name in self._list_removed(cib):
             delete_node_references(cib, name)
             edit_nodes.delete_node(cib, name)
+        self._restore(cib)
+
+    def _restore(self, cib: Cib) -> None:
         for section in ("resources", "constraints"):
             cib.section(section)[:] = deepcopy(Cib(self._baseline).section(section))
         modes = "//nvpair[@name='standby' or @name='maintenance' or @name='maintenance-mode']"
         for pair in cib.root.xpath(modes):
             pair.getparent().remove(pair)
+
+
+def _heed(risks: Iterable[Risk]) -> None:
+    """Raise HashellError if a resource could run twice."""
+    for risk in risks:
+        if risk.harm is Harm.DUPLICATE:
+            raise failed(risk.message, reason="review-required")
 
 
 def _holds_ticket(cib: etree._Element) -> bool:

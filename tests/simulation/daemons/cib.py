@@ -63,7 +63,8 @@ class CibManager(Process):
 
     def node_list_changed(self) -> None:
         super().node_list_changed()
-        self.perform(self.core.quorum(self._reachable, len(self.world.nodes), is_quorate=self._is_quorate))
+        if self.ready:
+            self.perform(self.core.quorum(self._reachable, len(self.world.nodes), is_quorate=self._is_quorate))
 
     def end(self, code: int) -> None:
         if self.ready and not code and self._queued is not None:  # a clean exit waits for the disk

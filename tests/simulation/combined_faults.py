@@ -26,6 +26,7 @@ class CombinedFaults(RandomFaults):
             *((weight, kind) for weight, kind in self._kinds if kind != self.changed_corosync_conf),
             (6, self.isolation),
             (3, self.dead_host),
+            (2, self.killed_controller),
             (2, self.flapping),
             (4, self.crash_loop),
             (2, self.hung_disk),
@@ -66,6 +67,13 @@ class CombinedFaults(RandomFaults):
         self._cluster.judge.touch(node.id)
         self._net.partition(tuple(n for n in self._net.members if n != node.id))
         self._net.at(seconds, self._net.heal)
+
+    @step("node", site=COMBINED)
+    def killed_controller(self) -> None:
+        if node := self._some_node():
+            self._note(f"the controller of {node.name} is killed")
+            self._cluster.judge.touch(node.id)
+            node.kill("crmd")
 
     @step("node seconds", site=COMBINED)
     def isolation(self) -> None:

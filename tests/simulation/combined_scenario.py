@@ -40,22 +40,23 @@ _LAYOUTS = {
 }
 _TOKEN_WEIGHTS = (6, 4, 4, 1, 1)
 _SLOW_AGENT_SECONDS = 15.0
+_MIGRATION_SECONDS = (2.0, 10.0)
 _PATIENCE = 150.0  #: seconds, besides those that depend on the token timeout
 _LONGEST_RETRY = 70.0
 _MOMENTS = (0.0, 0.0, 0.005, 0.05, 0.3, 1.0)
 _MOVES = ("standby", "restart_node", "move", "ban")
 _LOSSES = ("power_loss", "dead_host", "isolation", "crash_loop", "frozen_node")
 #: The faults that take effect at once, so that their moment matters most.
-_SUDDEN = ("isolation", "isolation", "frozen_node", "power_loss", "killed_daemon", "failing_agent")
+_SUDDEN = ("isolation", "isolation", "frozen_node", "power_loss", "killed_daemon", "killed_controller", "failing_agent")
 #: The steps that usually lead to an event, and the resource at whose node they aim.
 _CAUSES = {
     **dict.fromkeys(("start", "stop"), ((*_MOVES, *_LOSSES, "dead_resource", "failing_agent"), "")),
     **dict.fromkeys(("promote", "demote", "notify"), ((*_MOVES, *_LOSSES, "dead_resource"), REPLICATED)),
-    **dict.fromkeys(("handover", "migrated"), (_MOVES, GUEST)),
+    **dict.fromkeys(("migrate_to", "handover", "migrated"), (_MOVES, GUEST)),
     **dict.fromkeys(("fence_agent", "fenced"), ((*_LOSSES, "fence"), "")),
     "membership": ((*_LOSSES, "restart_node", "join", "remove"), ""),
 }
-_RISKY_EVENTS = ("handover", "migrated", "promote", "fence_agent")
+_RISKY_EVENTS = ("migrate_to", "handover", "migrated", "promote", "fence_agent")
 #: With these, the manual leaves a failed resource to the operator.
 _MANUAL_RECOVERY = ("ignore", "block", "stop", "standby")
 
@@ -141,7 +142,7 @@ class CombinedScenario(ClusterScenario):
             cluster.judge.unprotected = frozenset({settings.tuned})
         if settings.slow_agents:
             cluster.longest_action = _SLOW_AGENT_SECONDS
-        self._watch_new_nodes()
+        self._prepare_new_nodes()
 
     def configuration(self) -> tuple[tuple[str, str], ...]:
         settings = self.script.settings
@@ -158,9 +159,10 @@ class CombinedScenario(ClusterScenario):
         super()._install(document)
         self.operator.remember_configuration(document)
 
-    def _watch_new_nodes(self) -> None:
-        for node in self.cluster.nodes.values() if self._watchdogs is not None else ():
-            if node not in self._watchdogs:
+    def _prepare_new_nodes(self) -> None:
+        for node in self.cluster.nodes.values():
+            node.machine.takes[GUEST, "migrate_to"] = _MIGRATION_SECONDS[node.id % 2]
+            if self._watchdogs is not None and node not in self._watchdogs:
                 self._watchdogs[node] = Watchdog(node, 0.0)
 
     # -- generating ------------------------------------------------------------------------------------------
@@ -254,7 +256,7 @@ class CombinedScenario(ClusterScenario):
                 self.labels.add(f"operation:{step.name}")
             if self.script.settings.no_quorum_policy == "ignore" and cluster.judge.touched:
                 cluster.judge.touched.update(cluster.hosts)  # A lone node fences the others.
-            self._watch_new_nodes()
+            self._prepare_new_nodes()
             self.net.run(self._choices.choice("wait", self._pauses))
 
     def _count_fault(self, name: str) -> None:

@@ -93,7 +93,7 @@ class Machine:
 
     def _report(self, job: AgentJob) -> None:
         node, action = self._node, job.action
-        if action in ("start", "stop", "promote", "demote", "notify"):
+        if action in ("start", "stop", "promote", "demote", "notify", "migrate_to"):
             self._world.report_event(action, node.name)
         is_disruptive = self.replica.primary if action == "demote" else action in ("stop", "migrate_to")
         if is_disruptive and job.resource in self.active:

@@ -30,7 +30,10 @@ MOST_HOSTS = 6  #: in a combined run, in which nodes can join
 FENCING_SETUPS = ("one_device", "two_levels", "two_supplies", "fabric", "watchdog")
 FENCE_DELAYS, DEVICE_FLAWS = ("base", "random"), ("slow", "stateless")
 #: What the simulation reports as it happens, so that a fault can be timed to it.
-EVENTS = ("start", "stop", "promote", "demote", "notify", "handover", "migrated", "fence_agent", "fenced", "membership")
+EVENTS = (
+    *("start", "stop", "promote", "demote", "notify", "migrate_to", "handover", "migrated"),
+    *("fence_agent", "fenced", "membership"),
+)
 
 
 class ScriptError(ValueError):

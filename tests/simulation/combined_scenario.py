@@ -242,7 +242,7 @@ class CombinedScenario(ClusterScenario):
         if not step.name:
             getattr(self, step.kind)()
             return
-        cluster, begun = self.cluster, len(self.operator.begun)
+        begun = len(self.operator.begun)
         with self._choices.supply(step, self.signatures[step.kind][step.name], generator):
             if step.name in DECLARATIONS:
                 self.operator.act(step.name)
@@ -254,10 +254,17 @@ class CombinedScenario(ClusterScenario):
                 self._count_fault(step.name)
             elif len(self.operator.begun) > begun:
                 self.labels.add(f"operation:{step.name}")
-            if self.script.settings.no_quorum_policy == "ignore" and cluster.judge.touched:
-                cluster.judge.touched.update(cluster.hosts)  # A lone node fences the others.
+            self._allow_for_quorum_policy()
             self._prepare_new_nodes()
             self.net.run(self._choices.choice("wait", self._pauses))
+
+    def _allow_for_quorum_policy(self) -> None:
+        """Excuse the fencing that a node without quorum carries out under some policies."""
+        cluster, policy = self.cluster, self.script.settings.no_quorum_policy
+        if cluster.judge.touched and policy == "ignore":
+            cluster.judge.touched.update(cluster.hosts)
+        if cluster.judge.touched and policy == "fence" and cluster.remote:
+            cluster.remote.touched = True
 
     def _count_fault(self, name: str) -> None:
         self._faults += 1

@@ -71,6 +71,8 @@ class Devices(Power):
         self.boot_time = _SLOW_BOOT if settings.slow_boots else self.boot_time
         self.unplugged: set[str] = set()  #: hosts that have lost their power together with their controller
         self.repeats: list[str] = []  #: hosts that were powered off again, although they had not run since
+        # With levels, a second loss gets an operation of its own, even while the first one is still running.
+        self._merges_requests = settings.fencing not in _LEVELS
         self._is_slow = settings.device == "slow"
         self._open: set[tuple[str, str]] = set()  #: the outlets that are off, by host and device
         self._fenced: set[str] = set()  #: the hosts whose known boot a fencing has ended
@@ -99,7 +101,7 @@ class Devices(Power):
 
     def _check_fencing(self, victim: Node | RemoteNode) -> None:
         super()._check_fencing(victim)
-        if victim.started < self._calm_at:
+        if self._merges_requests and victim.started < self._calm_at:
             self.repeats += [victim.name] * (victim.name in self._fenced)
             self._fenced.add(victim.name)
 

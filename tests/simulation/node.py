@@ -162,6 +162,8 @@ class Node:
 
     def _supervise(self, effects: Iterable[Effect]) -> None:
         for effect in effects:
+            if not self.up:  # after a panic
+                return
             self._actions[type(effect)](effect)
 
     def _spawn(self, name: str) -> None:

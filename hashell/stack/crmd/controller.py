@@ -239,6 +239,8 @@ class Controller(StateMachine):
         renewed = notification.get("cib_op") in ("cib_replace", "cib_erase")
         if renewed:
             self.te.unreported.restore(diff)
+        if renewed and touches(diff, "configuration"):
+            self.role.maintain_properties()  # A join can adopt a CIB that has the values of another DC.
         own = str(self.ctx.node_id)
         # The CIB of a returning node may hold our attributes from before we restarted.
         brought = renewed and notification.get("cib_clientname") in CONTROLLER_NAMES and creates_attributes(diff, own)

@@ -56,8 +56,13 @@ class DcRole:
         self.te.take_over(te_uuid)
         self.ctx.cib("cib_master")
         self.ctx.cib("cib_modify", "cib", etree.Element("cib", crm_feature_set=self.ctx.kept))
-        self.ctx.cib("cib_query", "crm_config", None, 0, self._write_properties)
+        self.maintain_properties()
         self.fencing.take_over()
+
+    def maintain_properties(self) -> None:
+        """On the DC, correct the cluster properties that it maintains, such as `have-watchdog`."""
+        if self.ctx.is_dc:
+            self.ctx.cib("cib_query", "crm_config", None, 0, self._write_properties)
 
     def _write_properties(self, rc: int, crm_config: etree._Element | None) -> None:
         """Write the DC-maintained cluster properties that differ from those in the CIB."""

@@ -135,6 +135,7 @@ class Devices(Power):
 
     def _record_exclusion(self, victim: Node) -> None:
         known = self._exclusions[victim] = _Exclusion(victim.started, self._list_reported(victim))
+        self._world.judge.may_stop = True  # If it returns, its resources count as active twice.
         self._world.at(_REPORT_SECONDS, lambda: setattr(known, "fencer", victim.processes.get("stonithd")))
 
     def _list_reported(self, victim: Node) -> set[str]:

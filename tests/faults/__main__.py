@@ -1,6 +1,6 @@
 """Inject overlapping faults into real daemons on lab hosts, and check the cluster from outside after each round.
 
-A seed fixes the topology and the faults, but not the timing.
+A seed fixes the cluster, the operations and the faults, but not the timing.
 """
 
 from __future__ import annotations
@@ -10,12 +10,15 @@ import fnmatch
 import shlex
 import signal
 import sys
+import textwrap
 import time
 
 from tests import prerequisites
+from tests.combinations import Meetings
 from tests.faults import plan
-from tests.faults.runner import format_replay, run_rounds
+from tests.faults.runner import MEETINGS, format_replay, run_rounds
 from tests.faults.scripts import REPRODUCTIONS, SCRIPTS
+from tests.faults.topology import REMOTE, TOPOLOGIES, Topology
 from tests.lab.harness import peerlab
 
 _PROGRAMS = {**peerlab.REQUIRED_PROGRAMS, "fsfreeze": "util-linux", "nft": "nftables", "prlimit": "util-linux"}
@@ -31,10 +34,14 @@ def _select_rounds(words: list[str]) -> tuple[list[plan.Round], bool]:
     choice.add_argument("--faults", help="run one round with these faults, in the form that --list prints")
     choice.add_argument("--smoke", action="store_true", help="run the reproductions of past bugs")
     choice.add_argument("--fixed-seeds", action="store_true", help="run a few seeds that cover many kinds of fault")
+    choice.add_argument("--pairs", action="store_true", help="print the pairs of choices that no round has combined")
     parser.add_argument("--rounds", type=int, default=1, help="the number of seeds (default: 1)")
-    parser.add_argument("--topology", choices=plan.TOPOLOGIES, default="udpu", help="for --faults (default: udpu)")
+    parser.add_argument("--topology", choices=TOPOLOGIES, default="udpu", help="for --faults (default: udpu)")
     parser.add_argument("--list", action="store_true", help="print the rounds without running them")
     options = parser.parse_args(words)
+    if options.pairs:
+        print(Meetings(MEETINGS).describe(plan.list_labels()))
+        parser.exit()
     if options.smoke:
         rounds = list(REPRODUCTIONS)
     elif options.fixed_seeds:
@@ -45,7 +52,7 @@ def _select_rounds(words: list[str]) -> tuple[list[plan.Round], bool]:
         rounds = [SCRIPTS[name] for pattern in options.script for name in fnmatch.filter(SCRIPTS, pattern)]
     elif options.faults:
         try:
-            rounds = [_parse_round(options.faults, plan.TOPOLOGIES[options.topology])]
+            rounds = [_parse_round(options.faults, TOPOLOGIES[options.topology])]
         except ValueError as error:
             parser.error(str(error))
     else:
@@ -53,12 +60,14 @@ def _select_rounds(words: list[str]) -> tuple[list[plan.Round], bool]:
     return rounds, options.list
 
 
-def _parse_round(text: str, topology: plan.Topology) -> plan.Round:
+def _parse_round(text: str, topology: Topology) -> plan.Round:
     faults = plan.parse_faults(text)
-    if not topology.has_remote and any("remote" in (fault.node, fault.peer) for fault in faults):
-        raise ValueError(f"the topology {topology.name} has no remote node; add --topology remote")
+    roles = {role for fault in faults for role in (fault.node, fault.peer)}
+    if absent := roles & {"guest", "arbiter", *["remote"] * (REMOTE not in topology.remotes)}:
+        raise ValueError(f"the topology {topology.name} has no {absent.pop()}; only `--topology remote` has a remote")
     replay = f"--topology {topology.name} --faults {shlex.quote(text)}"
-    return plan.Round("custom", topology, faults, "allowed" if plan.justifies_fencing(faults) else "forbidden", replay)
+    fencing = "allowed" if plan.justifies_fencing(faults, topology) else "forbidden"
+    return plan.Round("custom", topology, faults, fencing, replay)
 
 
 def _interrupt(_number: int, _frame: object) -> None:
@@ -71,9 +80,7 @@ def main(words: list[str]) -> int:
     rounds, is_listing = _select_rounds(words)
     if is_listing:
         for round_ in rounds:
-            print(
-                f"{round_.name} ({round_.topology.name}, fencing {round_.fencing}) {plan.format_faults(round_.faults)}"
-            )
+            print(round_.name, textwrap.indent(round_.describe(), "    "), sep="\n")
         return 0
     if message := prerequisites.describe_missing(_PROGRAMS):
         print(message, file=sys.stderr)

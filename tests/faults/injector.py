@@ -10,11 +10,12 @@ import signal
 import subprocess
 import threading
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from hashell.model.events import EventId
-from tests.faults.cluster import DISK, MEMBERS, REMOTE, Cluster
+from tests.faults.cluster import DISK, Cluster
 from tests.faults.plan import KINDS, Fault
 from tests.lab.harness import stalls
 from tests.lab.harness.oracle import uptime
@@ -25,7 +26,8 @@ _SHUTDOWN_SECONDS = 120
 # Thaws when its input ends, so that not even a killed driver leaves a file system frozen.
 _FREEZER = "fsfreeze -f . || exit; read -r _; fsfreeze -u ."
 _REACTION_SECONDS = 90
-_FLAPS = 30
+_EVENT_SECONDS = 15  # for which faults wait for their event, besides the time to exclude a node
+_HELD_SECONDS = 0.1  # for which an event is prolonged, so that it outlasts the beginning of its faults
 # The default of `stonith-max-attempts`, and more time than one failing attempt takes.
 _MAX_ATTEMPTS, _ATTEMPT_SECONDS = 10, 20
 _LOOP_MAJOR = 7
@@ -35,16 +37,75 @@ _BURST_ATTRIBUTES, _BURST_UPDATES = 100, 100
 class Injector:
     """Injects faults into a cluster. Each public method but `inject` applies one kind and removes it again."""
 
-    def __init__(self, cluster: Cluster, nodes: Mapping[str, int]) -> None:
+    def __init__(self, cluster: Cluster, nodes: Mapping[str, int], is_served: Callable[[], bool]) -> None:
         self._cluster = cluster
         self._nodes = nodes  #: by role
+        self._is_served = is_served
+        self._others_ended = threading.Event()  # all faults but stuck disks
 
-    def inject(self, fault: Fault) -> None:
-        """Wait for the fault's time, and return when it is over."""
+    def inject(self, faults: Sequence[Fault]) -> list[str]:
+        """Apply each fault at its time. When all are over, return the labels of those that took effect."""
+        labels = [f"fault:{fault.kind}" for fault in faults if not self._is_void(fault)]
+        with ThreadPoolExecutor(len(faults) + 1) as pool:
+            tasks = {pool.submit(self._apply, fault): fault for fault in faults if not fault.on}
+            try:
+                for event in dict.fromkeys(fault.on for fault in faults if fault.on):
+                    timed = [fault for fault in faults if fault.on == event]
+                    with self._hold_event(event, self._nodes.get(timed[0].node, 1)) as has_occurred:
+                        tasks |= {pool.submit(self._apply, fault): fault for fault in timed}
+                        time.sleep(_HELD_SECONDS)
+                    labels += [f"event:{event}"] * has_occurred
+                for task, fault in tasks.items():
+                    if fault.kind != "stuck_disk":
+                        task.result()
+            finally:
+                self._others_ended.set()
+            for task in tasks:
+                task.result()
+        return labels
+
+    def _is_void(self, fault: Fault) -> bool:
+        """Return whether a fault would hit Pacemaker's daemons, which are not under test."""
+        is_foreign = self._cluster.topology.runs_pacemaker(self._nodes.get(fault.node, 0))
+        return is_foreign and (fault.target == "daemon" or fault.kind == "restart")
+
+    def _apply(self, fault: Fault) -> None:
         time.sleep(fault.at)
         options = {name: getattr(fault, name) for name in KINDS[fault.kind].options}
         options |= {name: self._nodes[options[name]] for name in ("node", "peer") if name in options}
-        getattr(self, fault.kind)(**options)
+        if not self._is_void(fault):
+            getattr(self, fault.kind)(**options)
+
+    @contextlib.contextmanager
+    def _hold_event(self, event: str, node: int) -> Iterator[bool]:
+        """Provoke an event, prolong it for the duration of the block, and yield whether it has occurred in time.
+
+        The guest or the promoted role moves to the node, or away from it if it is there.
+        """
+        cluster = self._cluster
+        if event == "fencing":
+            flag, has_occurred = "run/fencing-hangs", self._has_fencing_begun
+        else:
+            name, role, action = (
+                ("vm", "started", "migrate_to") if event == "migration" else ("db", "promoted", "promote")
+            )
+            is_usable = node in cluster.members and cluster.read_roles().get((name, node)) != role
+            target = node if is_usable else cluster.find_next(node)
+            flag, has_occurred = f"run/hang.{action}", lambda: cluster.read_roles().get((name, target)) == role
+        for member in cluster.members:
+            cluster.locate(member, "run/fencing-began").unlink(missing_ok=True)
+        with self._flag(cluster.nodes, flag):
+            if event != "fencing":
+                cluster.move(name, target, 1)
+            try:
+                wait_for(event, has_occurred, _EVENT_SECONDS + cluster.topology.absence * (event == "fencing"), 0.02)
+            except LabError:  # Another fault or an operation may prevent the event.
+                yield False
+            else:
+                yield True
+
+    def _has_fencing_begun(self) -> bool:
+        return any(self._cluster.locate(node, "run/fencing-began").exists() for node in self._cluster.members)
 
     # Daemons
 
@@ -69,16 +130,23 @@ class Injector:
             self.kill(node, daemon)
             time.sleep(1)
 
+    def crash_loop(self, node: int, daemon: str, times: float) -> None:
+        """Kill a daemon and each of its successors, which the supervisor starts later and later."""
+        pid = None
+        for _ in range(int(times)):
+            if not (pid := self._signal(node, daemon, signal.SIGKILL, pid)):
+                return
+
     def return_in_fencing(self, node: int, daemon: str) -> None:
         """Kill a daemon, and let its successor start only while the device is fencing the node."""
-        cluster, events = self._cluster, stalls.EventLog(map(Host, MEMBERS))
-        peer = node % len(MEMBERS) + 1
+        cluster, events = self._cluster, stalls.EventLog(map(Host, self._cluster.members))
+        peer = cluster.find_next(node)
 
         def is_online() -> bool:
             cib = cluster.query_cib(peer)
             return cib is not None and bool(cib.xpath(f"status/node_state[@id={node} and @crmd!='0']"))
 
-        with self._flag(MEMBERS, "run/fencing-hangs"):
+        with self._flag(self._cluster.members, "run/fencing-hangs"):
             self._signal(node, "supervisor", signal.SIGSTOP)
             self.kill(node, daemon)
             wait_for("a fencing request", lambda: events.find(EventId.FENCING_REQUESTED, Host(node)), _REACTION_SECONDS)
@@ -90,14 +158,14 @@ class Injector:
         self._wait_for_recovery(node)
 
     def _is_fence_agent_running(self) -> bool:
-        return any(self._cluster.find_daemon(node, "fence agent") for node in MEMBERS)
+        return any(self._cluster.find_daemon(node, "fence agent") for node in self._cluster.members)
 
     def _wait_for_recovery(self, node: int) -> None:
         """Wait until a host that is kept off has been fenced and its resources run elsewhere, and then let it boot."""
         cluster = self._cluster
 
         def is_recovered() -> bool:
-            cib = cluster.query_cib(node % len(MEMBERS) + 1)
+            cib = cluster.query_cib(cluster.find_next(node))
             is_down = cib is not None and cib.xpath(f"status/node_state[@id={node} and @expected='down']")
             roles = {(name, role) for (name, _), role in cluster.read_roles().items()}
             return bool(is_down) and roles >= {("db", "promoted"), ("g2", "started"), ("vm", "started")}
@@ -106,7 +174,7 @@ class Injector:
         cluster.kept_off.discard(node)
 
     def kill_everywhere(self, daemon: str) -> None:
-        for node in MEMBERS:
+        for node in self._cluster.members:
             self.kill(node, daemon)
 
     def stop(self, node: int, daemon: str, seconds: float, other_than: int | None = None) -> None:
@@ -136,6 +204,8 @@ class Injector:
 
     def _signal(self, node: int, daemon: str, number: int, other_than: int | None = None) -> int | None:
         """Signal a daemon once it exists, and return its process id. Give up if it stays absent."""
+        if self._cluster.topology.runs_pacemaker(node):
+            return None
         deadline = uptime() + _SUCCESSOR_SECONDS
         while uptime() < deadline:
             if (pid := self._cluster.find_daemon(node, daemon)) and pid != other_than:
@@ -159,7 +229,7 @@ class Injector:
         self._drop(seconds, {node: "iifname eth0"})
 
     def loss(self, percent: float, seconds: float) -> None:
-        self._drop(seconds, dict.fromkeys(self._cluster.nodes, f"iifname eth0 numgen random mod 100 < {percent:.0f}"))
+        self._drop(seconds, dict.fromkeys(self._cluster.hosts, f"iifname eth0 numgen random mod 100 < {percent:.0f}"))
 
     def _drop(self, seconds: float, rules: Mapping[int, str]) -> None:
         """Drop the incoming packets that match each node's nftables rule."""
@@ -183,7 +253,7 @@ class Injector:
 
     def cut_in_migration(self, node: int, seconds: float) -> None:
         """Migrate the guest to a node, and cut that node off between the handover and the end of `migrate_to`."""
-        cluster, source = self._cluster, node % len(MEMBERS) + 1
+        cluster, source = self._cluster, self._cluster.find_next(node)
         cluster.move("vm", source, source)
         wait_for("the guest on its source", lambda: ("vm", source) in cluster.read_roles(), _REACTION_SECONDS)
         with contextlib.ExitStack() as outage:
@@ -194,30 +264,39 @@ class Injector:
                 outage.enter_context(stalls.cut(Host(node)))
             time.sleep(seconds)
 
-    def flap(self, node: int, seconds: float, gap: float) -> None:
-        """Cut a node off repeatedly, with `gap` seconds in between, until it is fenced."""
+    def flap(self, node: int, seconds: float, gap: float, times: float) -> None:
+        """Cut a node off `times` times, with `gap` seconds in between, or until it is fenced."""
         cluster = self._cluster
         boot = cluster.find_init(node)
-        for _ in range(_FLAPS):
+        for _ in range(int(times)):
             if cluster.find_init(node) != boot:
                 return
-            self._drop(seconds, dict.fromkeys(MEMBERS, f"ip saddr {NET}.{node}") | {node: "iifname eth0"})
+            self._drop(seconds, dict.fromkeys(self._cluster.members, f"ip saddr {NET}.{node}") | {node: "iifname eth0"})
             time.sleep(gap)
 
     def reboot(self, node: int) -> None:
         self._cluster.cycle_power(node, 1)
 
+    def blackout(self, node: int, seconds: float) -> None:
+        """Cut the power of all members. The node returns `seconds` after the others."""
+        cluster = self._cluster
+        cluster.kept_off.add(node)
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(self.reboot, cluster.members))
+        time.sleep(seconds)
+        cluster.kept_off.discard(node)
+
     def restart(self, node: int) -> None:
         """Stop the cluster services gracefully and start them again."""
-        cluster, daemon = self._cluster, "remoted" if node == REMOTE else "supervisor"
-        with cluster.keeping_power(node):
+        cluster, daemon = self._cluster, "remoted" if node in self._cluster.topology.remotes else "supervisor"
+        with cluster.switches[node]:
             boot = cluster.find_init(node)
         pid = self._signal(node, daemon, signal.SIGTERM)
         if pid:
             wait_for(f"the shutdown of node{node}", lambda: cluster.find_daemon(node, daemon) != pid, _SHUTDOWN_SECONDS)
             cluster.restarts.append((uptime(), node))
         with cluster.switches[node]:
-            if cluster.find_init(node) == boot:
+            if pid and cluster.find_init(node) == boot:
                 cluster.start_stack(node)
 
     # Disks
@@ -232,6 +311,18 @@ class Injector:
                 while uptime() < end and self._cluster.find_init(node) == boot:
                     time.sleep(0.05)
             time.sleep(0.05)
+
+    def stuck_disk(self, node: int) -> None:
+        """Block all writes to the node's disk until it is fenced, or the client is served after the other faults."""
+        cluster = self._cluster
+        with self._freeze_disk(node) as boot:
+
+            def is_over() -> bool:
+                return cluster.find_init(node) != boot
+
+            wait_for("the end of the other faults", lambda: is_over() or self._others_ended.is_set(), 600, 0.05)
+            seconds = _REACTION_SECONDS + 2 * cluster.topology.absence
+            wait_for(f"service despite the disk of node{node}", lambda: is_over() or self._is_served(), seconds, 0.05)
 
     def hung_disk(self, node: int, peer: int) -> None:
         """Block all writes to the node's disk until the cluster has recovered a resource of `peer`, and then `peer`."""
@@ -296,21 +387,21 @@ class Injector:
             time.sleep(seconds)
 
     def hung_fencing(self, seconds: float) -> None:
-        with self._flag(MEMBERS, "run/fencing-hangs"):
+        with self._flag(self._cluster.members, "run/fencing-hangs"):
             time.sleep(seconds)
 
     def failing_fencing(self, seconds: float) -> None:
-        with self._flag(MEMBERS, "run/fencing-fails"):
+        with self._flag(self._cluster.members, "run/fencing-fails"):
             time.sleep(seconds)
 
     def fencing_outage(self, node: int) -> None:
         """Cut a node's power, and let the fence device fail until the DC has used up `stonith-max-attempts`."""
-        cluster, events = self._cluster, stalls.EventLog(map(Host, MEMBERS))
+        cluster, events = self._cluster, stalls.EventLog(map(Host, self._cluster.members))
 
         def count_attempts() -> int:
             return len(events.find(EventId.FENCING_REQUESTED, Host(node)))
 
-        with self._flag(MEMBERS, "run/fencing-fails"):
+        with self._flag(self._cluster.members, "run/fencing-fails"):
             cluster.kept_off.add(node)
             self.reboot(node)
             wait_for("the last quick attempt", lambda: count_attempts() >= _MAX_ATTEMPTS, 2 * _REACTION_SECONDS, 1)
@@ -326,7 +417,7 @@ class Injector:
 
     def attribute_burst(self, node: int, seconds: float) -> None:
         """Have a peer send thousands of attribute updates while the node's attrd runs only in short slices."""
-        cluster, sender = self._cluster, node % len(MEMBERS) + 1
+        cluster, sender = self._cluster, self._cluster.find_next(node)
         create = f"for n in $(seq {_BURST_ATTRIBUTES}); do attrd_updater -p -n burst$n -U 0; done"
         update = f"for n in $(seq {_BURST_UPDATES}); do attrd_updater -p -P ^burst -U $n; done"
         Host(sender).run("sh", "-ec", create, timeout=120, check=True)

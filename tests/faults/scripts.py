@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Literal
 
-from tests.faults.plan import DAEMONS, TOPOLOGIES, Round, parse_faults
+from tests.faults.plan import DAEMONS, Round, parse_faults
+from tests.faults.topology import TOPOLOGIES
 
 
 def _script(
@@ -47,9 +48,9 @@ _OTHERS = (
     _script("short-cut", "lease", "cut:node=primary,seconds=2", is_still=True),
     _script("long-freeze", "lease", "freeze:node=primary,seconds=12", "once"),
     _script("migration-to-lost-dc", "lease", "cut_in_migration:node=dc,seconds=12", "once"),
-    _script("flapping-slowly", "lease", "flap:node=dc,seconds=3,gap=9", "once"),
+    _script("flapping-slowly", "lease", "flap:node=dc,seconds=3,gap=9,times=30", "once"),
     # The DC regains its role before its successor has run the scheduler.
-    _script("flapping-quickly", "lease", "flap:node=dc,seconds=0.5,gap=1.5", "once"),
+    _script("flapping-quickly", "lease", "flap:node=dc,seconds=0.5,gap=1.5,times=30", "once"),
     # A new controller process is no new boot, so the fencing counts.
     _script("controller-back-in-fencing", "lease", "return_in_fencing:node=other,daemon=crmd", "once"),
     _script("fencing-outage", "lease", "fencing_outage:node=other", "once", has_clients=False),

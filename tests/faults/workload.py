@@ -7,8 +7,9 @@ import random
 import threading
 from collections.abc import Iterator
 
-from tests.faults.cluster import MEMBERS, Cluster
+from tests.faults.cluster import Cluster
 from tests.faults.plan import Round
+from tests.faults.topology import REMOTE
 from tests.lab.harness.oracle import uptime
 
 #: The ids of the added configuration entries begin with this.
@@ -16,7 +17,7 @@ ENTRY_PREFIX = "entry-"
 
 
 class Workload:
-    """One client per member, which adds configuration entries, sets a node attribute and moves resources."""
+    """A client on up to three members, which adds configuration entries, sets an attribute and moves resources."""
 
     def __init__(self, cluster: Cluster, round_: Round) -> None:
         self._cluster, self._round = cluster, round_
@@ -27,9 +28,10 @@ class Workload:
 
     @contextlib.contextmanager
     def running(self) -> Iterator[None]:
-        for node in MEMBERS:
+        for node in self._cluster.members:
             self._set_attribute(node, "constant", self.constant)
-        threads = [threading.Thread(target=self._work, args=(node,)) for node in MEMBERS if self._round.has_clients]
+        nodes = self._cluster.members[:3] if self._round.has_clients else ()
+        threads = [threading.Thread(target=self._work, args=(node,)) for node in nodes]
         for thread in threads:
             thread.start()
         try:
@@ -57,11 +59,16 @@ class Workload:
 
     def _move_resource(self, node: int, dice: random.Random) -> None:
         topology = self._cluster.topology
-        names = ["g", "db"] + ["ip"] * topology.has_address + ["node4"] * topology.has_remote
-        if all(fault.kind != "cut_in_migration" for fault in self._round.faults):
-            names.append("vm")
-        name = dice.choice(names)
-        self._cluster.move(name, dice.choice(self._cluster.nodes if name in ("g", "vm") else MEMBERS), node)
+        events = {"migration" if fault.kind == "cut_in_migration" else fault.on for fault in self._round.faults}
+        movable = {
+            "g": True,
+            "db": "promotable" in topology.workload and "promotion" not in events,
+            "vm": "migration" in topology.workload and "migration" not in events,
+            "free-ip": "free-ip" in topology.workload,
+            f"node{REMOTE}": REMOTE in topology.remotes,
+        }
+        name = dice.choice([name for name in movable if movable[name]])
+        self._cluster.move(name, dice.choice(topology.nodes if name in ("g", "vm") else topology.members), node)
 
     def _add_entry(self, node: int) -> None:
         name = f"{ENTRY_PREFIX}{node}-{_make_value()}"

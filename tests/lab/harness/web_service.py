@@ -368,6 +368,13 @@ def _parse_responses(lines: Iterable[str]) -> list[Response]:
 @contextlib.contextmanager
 def run_client_host(notes: Path, every: float, patience: float) -> Iterator[None]:
     """Run the client in its own network namespace on the hosts' network."""
+    with create_client_host(), run_client(ADDRESS, notes, every, patience):
+        yield
+
+
+@contextlib.contextmanager
+def create_client_host() -> Iterator[None]:
+    """Provide the network namespace for `run_client`."""
     space, card = f"{PREFIX}{_VISITOR}", f"{PREFIX}v{_VISITOR}"
     # A run that was killed leaves them, and the card outlives its machine for a moment.
     for words in (f"link del {card}", f"netns del {space}"):
@@ -381,8 +388,7 @@ def run_client_host(notes: Path, every: float, patience: float) -> Iterator[None
     ):
         subprocess.run(["ip", *words.split()], check=True)
     try:
-        with run_client(ADDRESS, notes, every, patience):
-            yield
+        yield
     finally:
         subprocess.run(["ip", "netns", "del", space], check=True)
 

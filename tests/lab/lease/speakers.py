@@ -78,11 +78,11 @@ def changes(spoken: list[Speech]) -> list[float]:
 
 
 @contextlib.contextmanager
-def listening(hosts: list[Host]) -> Iterator[None]:
+def listening(hosts: list[Host], addresses: Iterable[str] = tuple(ADDRESSES)) -> Iterator[None]:
     """Capture every frame that the hosts send from the addresses."""
     _FRAMES.write_text("")
     cards = [f"{PREFIX}v{host.number}" for host in hosts]
-    listener = subprocess.Popen([sys.executable, str(_HERE / "listener.py"), ",".join(ADDRESSES), str(_FRAMES), *cards])
+    listener = subprocess.Popen([sys.executable, str(_HERE / "listener.py"), ",".join(addresses), str(_FRAMES), *cards])
     try:
         yield
     finally:

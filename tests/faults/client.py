@@ -1,0 +1,46 @@
+"""Clients outside the cluster, which poll the service behind each virtual IP."""
+
+from __future__ import annotations
+
+import contextlib
+import time
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+from tests.faults.configuration import SERVICES
+from tests.lab.harness import web_service
+from tests.lab.harness.peerlab import HOME
+from tests.lab.harness.web_service import Response
+
+_INTERVAL, _TIMEOUT = 0.2, 1.0
+#: A client counts as served if it got an answer within this time.
+_RECENT_SECONDS = 1.0
+_LATEST_BYTES = 256
+
+
+@contextlib.contextmanager
+def polling(names: Sequence[str]) -> Iterator[None]:
+    """Poll these virtual IPs for the duration of the block."""
+    with contextlib.ExitStack() as stack:
+        stack.enter_context(web_service.create_client_host())
+        for name in names:
+            server = ":".join(map(str, SERVICES[name]))
+            stack.enter_context(web_service.run_client(server, _locate_log(name), _INTERVAL, _TIMEOUT))
+        yield
+
+
+def find_server(name: str) -> int | None:
+    """Return the node that answers at a virtual IP, or None if the client is not served."""
+    answers = web_service.read_responses(_locate_log(name), _LATEST_BYTES)
+    if answers and answers[-1].answered > time.monotonic() - _RECENT_SECONDS:
+        return int(answers[-1].host.removeprefix("node"))
+    return None
+
+
+def read_answers(name: str, since: float) -> list[Response]:
+    """Return the answers of a virtual IP from a time of `time.monotonic` on."""
+    return [answer for answer in web_service.read_responses(_locate_log(name)) if answer.answered >= since]
+
+
+def _locate_log(name: str) -> Path:
+    return HOME / f"visits-{name}"

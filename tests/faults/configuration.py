@@ -17,7 +17,7 @@ SERVICES = {"free-ip": (f"{NET}.100", 80), "tied-ip": (f"{NET}.101", 8080)}
 TICKET = "site"
 #: The seconds after which a watchdog resets its host.
 WATCHDOG_SECONDS = 5
-_SLOW_SECONDS = 2
+_SLOW_SECONDS = 1.5
 
 
 def format_corosync_conf(topology: Topology) -> str:

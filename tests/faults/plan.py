@@ -253,6 +253,9 @@ def _draw_faults(dice: random.Random, topology: Topology) -> tuple[Fault, ...]:
         fault = _draw_fault(dice, topology, kinds, node, dice.choice([role for role in roles if role != node]))
         if fault is None or (is_harmless and justifies_fencing([*faults, fault], topology)):
             continue
+        if sum(other.kind == fault.kind for other in faults) > dice.randrange(2):  # One kind must not fill the round.
+            count -= dice.random() < 0.2  # The other kinds may not apply.
+            continue
         if event and dice.random() < 0.5:
             fault = replace(fault, on=event, at=dice.choice((0, 0, 0.2, 1)))
         faults.append(fault)

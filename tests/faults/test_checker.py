@@ -1,10 +1,10 @@
-"""Tests for the detection of exclusive roles that two nodes held at once."""
+"""Tests for the detection of exclusive roles that two nodes held at once, and of disruptions that no plan announced."""
 
 from __future__ import annotations
 
 import pytest
 
-from tests.faults.checker import RoleChange, find_double_roles
+from tests.faults.checker import RoleChange, find_double_roles, find_unannounced
 
 FIRST, SECOND = RoleChange(1, 1, "db", "promoted"), RoleChange(5, 2, "db", "promoted")
 
@@ -32,3 +32,19 @@ def test_only_clones_may_be_started_twice(resource: str, violations: int) -> Non
 
 def test_role_from_an_earlier_round_counts() -> None:
     assert len(list(find_double_roles([FIRST, SECOND], since=4))) == 1
+
+
+@pytest.mark.parametrize(
+    ("change", "announced", "surprises"),
+    [
+        (RoleChange(3, 1, "db", "started"), [], 1),
+        (RoleChange(3, 1, "db", "started"), [("db", 1)], 0),
+        (RoleChange(3, 1, "db", "started"), [("db", 0)], 0),
+        (RoleChange(3, 2, "db", "stopped"), [("db", 1)], 1),
+        (RoleChange(3, 2, "db", "started"), [], 0),
+    ],
+)
+def test_only_unannounced_stops_and_demotions_are_surprises(
+    change: RoleChange, announced: list[tuple[str, int]], surprises: int
+) -> None:
+    assert len(find_unannounced([FIRST, change], 2, announced)) == surprises

@@ -1,4 +1,4 @@
-"""Tests for the drawing, text form and classification of faults."""
+"""Tests for the drawing of rounds, and for the text form and classification of faults."""
 
 from __future__ import annotations
 
@@ -6,10 +6,12 @@ import inspect
 
 import pytest
 
+from hashell.operations.actions import DECLARATIONS
 from tests.faults.injector import Injector
-from tests.faults.plan import KINDS, TOPOLOGIES, draw_round, format_faults, justifies_fencing, parse_faults
+from tests.faults.plan import EXCLUDED, KINDS, draw_round, format_faults, justifies_fencing, list_labels, parse_faults
+from tests.faults.topology import GUEST, REMOTE, TOPOLOGIES
 
-ROUNDS = [draw_round(seed) for seed in range(120)]
+ROUNDS = [draw_round(seed) for seed in range(400)]
 
 
 def test_printed_faults_replay_the_round() -> None:
@@ -17,14 +19,32 @@ def test_printed_faults_replay_the_round() -> None:
         assert parse_faults(format_faults(round_.faults)) == round_.faults == draw_round(round_.seed).faults
 
 
-def test_seeds_cover_every_kind_and_topology() -> None:
-    assert {fault.kind for round_ in ROUNDS for fault in round_.faults} == {n for n, k in KINDS.items() if k.weight}
-    assert {round_.topology.name for round_ in ROUNDS if round_.fencing == "forbidden"} == set(TOPOLOGIES)
+def test_seeds_draw_every_label() -> None:
+    drawn = set()
+    for round_ in ROUNDS:
+        drawn.update(round_.topology.list_labels())
+        drawn.update(f"operation:{operation.verb}" for operation in (*round_.before, *round_.during))
+        drawn.update(f"fault:{fault.kind}" for fault in round_.faults)
+        drawn.update(f"event:{fault.on}" for fault in round_.faults if fault.on)
+    assert drawn == set(list_labels())
 
 
-def test_only_the_remote_topology_has_faults_on_a_remote_node() -> None:
-    hit = {one.topology.name for one in ROUNDS for fault in one.faults if "remote" in (fault.node, fault.peer)}
-    assert hit == {"remote"}
+def test_every_declared_action_is_drawn_or_excluded_with_a_reason() -> None:
+    assert {f"operation:{verb}" for verb in DECLARATIONS} <= {*list_labels(), *EXCLUDED}
+    assert all(EXCLUDED.values())
+
+
+def test_half_of_the_faults_are_timed_to_an_event() -> None:
+    timed = [bool(fault.on) for round_ in ROUNDS for fault in round_.faults]
+    assert 0.4 < sum(timed) / len(timed) < 0.6
+
+
+def test_faults_name_only_hosts_that_exist() -> None:
+    for round_ in ROUNDS:
+        topology, roles = round_.topology, {role for fault in round_.faults for role in (fault.node, fault.peer)}
+        assert "remote" not in roles or REMOTE in topology.remotes
+        assert "guest" not in roles or GUEST in topology.remotes
+        assert "arbiter" not in roles or topology.third_vote
 
 
 def test_injector_accepts_the_options_of_every_kind() -> None:
@@ -38,7 +58,7 @@ def test_injector_accepts_the_options_of_every_kind() -> None:
         ("kill:node=dc,daemon=attrd;full_disk:node=dc,seconds=60", False),
         ("kill:node=dc,daemon=membership", True),
         ("freeze:node=dc,seconds=2", False),
-        ("flap:node=dc,seconds=1,gap=2", True),
+        ("flap:node=dc,seconds=1,gap=2,times=3", True),
         ("freeze:node=dc,seconds=9", True),
         ("freeze:node=dc,seconds=2;restart:node=other", True),
         ("hung_agent:node=dc,action=start,seconds=18", False),
@@ -46,7 +66,7 @@ def test_injector_accepts_the_options_of_every_kind() -> None:
     ],
 )
 def test_only_some_faults_justify_fencing(text: str, is_justified: bool) -> None:
-    assert justifies_fencing(parse_faults(text)) is is_justified
+    assert justifies_fencing(parse_faults(text), TOPOLOGIES["lease"]) is is_justified
 
 
 @pytest.mark.parametrize("text", ["melt:node=dc", "kill:node=dc", "reboot:node=7", "cut:node=dc,seconds=long"])

@@ -141,7 +141,7 @@ def draw_topology(dice: Random) -> Topology:
     """Draw a cluster that the manual supports. Long tokens are rare, because their rounds take minutes."""
     (layout,) = dice.choices(list(_LAYOUTS), (2, 2, 2, 3, 3, 1))
     size, third_vote = _LAYOUTS[layout]
-    weights = [{FAST_TOKEN_MS: 10, SAFE_TOKEN_MS: 8, TOLERANT_TOKEN_MS: 4}.get(token, 1) for token in TOKENS]
+    weights = [{FAST_TOKEN_MS: 10, SAFE_TOKEN_MS: 8, TOLERANT_TOKEN_MS: 4}.get(token, 0.5) for token in TOKENS]
     (token,) = dice.choices(TOKENS, weights)
     remotes = tuple(node for node in (REMOTE, GUEST) if dice.random() < 0.2)
     # A voter needs hashell on all nodes, and the lab runs no corosync-qdevice.
@@ -151,7 +151,7 @@ def draw_topology(dice: Random) -> Topology:
     is_unguarded = layout == "pair" or remotes or peer == PACEMAKER or options.get("no-quorum-policy") == "ignore"
     (fencing,) = dice.choices(_FENCING, (2, 2, 2, 1, 0 if is_unguarded else 3))
     device = () if fencing == "watchdog" else tuple(leave_some_out(dice, _DEVICE_TRAITS, least=0))
-    workload = {dice.choice(_ADDRESSES), *leave_some_out(dice, _WORKLOAD), *leave_some_out(dice, _WORKLOAD)}
+    workload = {dice.choice(_ADDRESSES), dice.choice(("promotable", "migration")), *leave_some_out(dice, _WORKLOAD)}
     if workload & {"tied-ip", "notifications"} or options.get("op.on-fail") == "demote":
         workload.add("promotable")
     if "promotable" in workload and options.get("start-alone") == "any-node":  # `commit` refuses this combination

@@ -27,7 +27,7 @@ CONF, KEY = "/etc/corosync/corosync.conf", "/etc/corosync/authkey"
 _HERE = Path(__file__).resolve().parent
 _BEACON, _BEACON_TARGET = _HERE.parent / "lab/lease/beacon.py", f"{NET}.91"
 _FENCED_SECONDS = 3  # for which a fenced host stays off
-_FABRIC_SECONDS = 10  # after which the operator reboots a host that the fabric has cut off
+_FABRIC_SECONDS = 10  # after which the operator reboots a host that the fabric still cuts off
 _PROCESS_NAMES = {"supervisor": "hashelld", "remoted": "python3", "fence agent": "fence_driver"}
 # The second server stands for the database, so it answers only on the primary.
 _NGINX = """user root; pid /run/nginx.pid; error_log /dev/null; events {} http { access_log off;
@@ -258,6 +258,7 @@ class Cluster:
         if outlet == "fabric":
             self.fabric.append((uptime(), node, is_on))
         if is_on:
+            self.reboot_times.pop(node, None)
             return
         if outlet == "fabric":
             self.fencings.append((uptime(), node))

@@ -23,10 +23,18 @@ def install_release(host: Host, version: str) -> None:
 def build_layer(revision: str) -> Path:
     """Return an overlay directory like `peerlab.library_layer`, with a git revision of hashell."""
     layer = peerlab.HOME / f"hashell-{revision}"
+    library, stamp = peerlab.library_layer(), layer / ".built-from"
+    commit = subprocess.run(
+        ["git", "rev-parse", revision], cwd=peerlab.REPO, capture_output=True, text=True, check=True
+    )
+    wanted = commit.stdout + (library / ".libraries").read_text()
+    if stamp.exists() and stamp.read_text() == wanted:
+        return layer
     shutil.rmtree(layer, ignore_errors=True)
-    shutil.copytree(peerlab.library_layer(), layer, symlinks=True)
+    shutil.copytree(library, layer, symlinks=True)
     _replace_package(layer, revision)
     peerlab._compile(layer, layer / _LIBRARY / "hashell")
+    stamp.write_text(wanted)
     return layer
 
 

@@ -34,10 +34,12 @@ _NGINX = """user root; pid /run/nginx.pid; error_log /dev/null; events {} http {
 server { listen 80; return 200 "NAME\\n"; }
 server { listen 8080; if (!-f /run/primary) { return 503; } return 200 "NAME\\n"; } }
 """
-# All hosts have the layer's host key, which also serves as root's key.
+# All hosts have the layer's host key, which also serves as root's key. A procedure runs about a hundred commands over
+# SSH, so they share connections.
 _SSH = """mkdir -p /root/.ssh /run/sshd; cd /root/.ssh; key=/etc/ssh/ssh_host_ed25519_key
 [ -e id_ed25519 ] || { cp $key id_ed25519; cp $key.pub id_ed25519.pub; cp $key.pub authorized_keys
-echo "* $(cat $key.pub)" >known_hosts; }; /usr/sbin/sshd"""
+echo "* $(cat $key.pub)" >known_hosts
+printf '%s\\n' "ControlMaster auto" "ControlPersist 2" "ControlPath /run/ssh-%C" >config; }; /usr/sbin/sshd"""
 
 
 class Cluster:

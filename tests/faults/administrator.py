@@ -34,21 +34,28 @@ class Administrator:
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
-        self._is_calm = True
+        self._is_calm = False
         self.steps: list[dict[str, Any]] = []  #: what the plans have announced, while there was no fault
         self.labels: list[str] = []  #: of the operations that succeeded
         self.log: list[str] = []
         self.pending: list[Callable[[], bool]] = []  #: to be done after the faults, each until it succeeds
 
     def run(self, operations: Sequence[Operation], *, is_calm: bool) -> None:
-        """Run each operation at its time. Without faults, a procedure is repeated until it succeeds."""
+        """Run each operation at its time.
+
+        A procedure may be refused because of another operation. Without faults, it is repeated at once, after the
+        actions have been undone. Otherwise it is left to `finish`.
+        """
         self._is_calm = is_calm
         with ThreadPoolExecutor(len(operations) + 1) as pool:
-            list(pool.map(self._run_one, operations))
+            failed = [each for each, is_done in zip(operations, pool.map(self._run_one, operations)) if not is_done]
+        self.pending[:0] = [partial(self._run_procedure, operation) for operation in failed]
+        if failed and is_calm:
+            self.finish()
+        self._is_calm = False
 
     def finish(self) -> None:
-        """Complete the interrupted procedures, and undo the actions. Raises LabError."""
-        self._is_calm = False
+        """Undo the actions, and then complete the procedures that have failed. Raises LabError."""
         while self.pending:
             self._insist(self.pending.pop())
 
@@ -68,16 +75,13 @@ class Administrator:
         is_accepted = done.returncode == 0 or "Restore this backup" in done.stderr
         return [] if is_accepted else [f"the backup cannot be restored: {done.stderr.strip()}"]
 
-    def _run_one(self, operation: Operation) -> None:
+    def _run_one(self, operation: Operation) -> bool:
+        """Run an operation, and return False if it is a procedure that has to be repeated."""
         time.sleep(operation.at)
-        if operation.verb not in PROCEDURES:
-            self._run_action(operation)
-            return
-        procedure = partial(self._run_procedure, operation)
-        if self._is_calm:  # It may have to wait for another procedure's lock.
-            self._insist(procedure)
-        elif not procedure():
-            self.pending.append(procedure)
+        if operation.verb in PROCEDURES:
+            return self._run_procedure(operation)
+        self._run_action(operation)
+        return True
 
     def _insist(self, step: Callable[[], bool]) -> None:
         try:
@@ -117,9 +121,10 @@ class Administrator:
             self._confirm(action, *operation.nodes)
             return
         elif causes:
-            self._act(replace(action, verb=causes[0]))
-            if not self._act(self._undo(replace(action, verb=causes[0]))):
-                self.pending.append(partial(self._act, self._undo(replace(action, verb=causes[0]))))
+            cause = replace(action, verb=causes[0])
+            self._act(cause)
+            if not self._act(self._undo(cause)):
+                self.pending.append(partial(self._act, self._undo(cause)))
             return
         elif action.verb in UNDO:
             self.pending.append(partial(self._act, self._undo(action)))

@@ -23,6 +23,7 @@ from tests.faults.checker import Checker
 from tests.faults.cluster import Cluster
 from tests.faults.configuration import SERVICES
 from tests.faults.injector import Injector
+from tests.faults.operations import MEMBERSHIP_VERBS
 from tests.faults.plan import Round, format_faults
 from tests.faults.topology import GUEST, QNETD, REMOTE
 from tests.faults.workload import ENTRY_PREFIX, Workload
@@ -171,7 +172,9 @@ class Runner:
         administrator.run(round_.before, is_calm=True)
         if any(operation.verb in ("join", "remove", "token") for operation in round_.before):
             time.sleep(_LEASE_SECONDS)
-        is_exact = len(round_.before) == 1 and len(round_.before[0].nodes) <= 1
+        # A node that leaves and returns gets its resources back, and each plan of a removal assumes that the rest stay.
+        first, *others = round_.before
+        is_exact = not others and len(first.nodes) <= 1 and first.verb not in set(MEMBERSHIP_VERBS) - {"remove"}
         stopped = {step["resource"] for step in administrator.steps if step["action"] == "stop" or not is_exact}
         served = set(self.cluster.topology.addresses) - (stopped if administrator.pending else set())
         failures = [f"not at rest after the operations: {reason}"] if (reason := checker.wait_for_rest(served)) else []

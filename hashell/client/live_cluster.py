@@ -22,7 +22,13 @@ from hashell.client.fencing.device_check import FenceTest, probe_device
 from hashell.client.fencing.history import FencingEvent
 from hashell.client.pending_operations import describe_pending_operations
 from hashell.client.reconnection import wait_for_fencing_result
-from hashell.client.resource_history import HistoryPlace, find_cleaned_failures, find_histories, select_deletable
+from hashell.client.resource_history import (
+    HistoryPlace,
+    find_cleaned_failures,
+    find_histories,
+    has_failure,
+    select_deletable,
+)
 from hashell.client.sources import LiveSource
 from hashell.client.storage_errors import ChangeNotStored, ChangeProvisional, ChangeUnconfirmed, find_storage_failure
 from hashell.model.cib import patchset
@@ -422,7 +428,7 @@ class LiveCluster(Cluster):
 
     async def cleanup(self, resource: str = "", node: str = "", operation: str = "", interval: str = "") -> None:
         cib = await self.cib()
-        places = select_deletable((p for p in find_histories(cib, resource, node) if self._has_failed(cib, p)), node)
+        places = select_deletable((p for p in find_histories(cib, resource, node) if has_failure(cib, p)), node)
         remote = is_remote(cib, node)
         await self._check_delete_permission(places)
         if self._cib.user and not places:  # the attribute manager would act with this process's rights
@@ -484,14 +490,6 @@ class LiveCluster(Cluster):
                     raise self._daemons.explain_result(place.deletion_description, Rc.EACCES) from None
                 except CrmdError as error:
                     raise HashellError(Refused(what=place.deletion_description, reason=str(error))) from None
-
-    def _has_failed(self, cib: etree._Element, place: HistoryPlace) -> bool:
-        path = f"status/node_state[@uname='{place.node}']/lrm/lrm_resources/lrm_resource[@id='{place.agent.id}']"
-        operations = cib.iterfind(f"{path}/lrm_rsc_op")
-        return any(map(is_failure, operations)) or any(
-            nvpair.get("name", "").startswith(f"fail-count-{place.agent.id}#")
-            for nvpair in cib.iterfind(f"status/node_state[@uname='{place.node}']/transient_attributes//nvpair")
-        )
 
     # -- the cluster as a whole ------------------------------------------------------------------------------
 

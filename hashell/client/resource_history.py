@@ -11,7 +11,7 @@ from hashell.client.connection_host import host_of
 from hashell.client.diagnostics import failed
 from hashell.lightclass import dataclass
 from hashell.model.cib.node_kinds import NodeKind, remote_nodes
-from hashell.model.operation.history import was_active
+from hashell.model.operation.history import needs_cleanup, was_active
 from hashell.model.query.agent import read_agent
 from hashell.model.values.scalars import is_true
 from hashell.stack.wire.crmd.client import ResourceAgent
@@ -65,6 +65,15 @@ def find_histories(cib: etree._Element, resource: str, node: str) -> Iterator[Hi
                 agent = ResourceAgent(ident, *read_agent(entry))
                 left = unknown and not read_agent(entry).is_fencing and was_active(entry)
                 yield HistoryPlace(agent, name, online, router if online else "", left)
+
+
+def has_failure(cib: etree._Element, place: HistoryPlace) -> bool:
+    """Return whether a resource has a failed operation or a fail count on a node."""
+    state = f"status/node_state[@uname='{place.node}']"
+    operations = cib.iterfind(f"{state}/lrm/lrm_resources/lrm_resource[@id='{place.agent.id}']/lrm_rsc_op")
+    names = (nvpair.get("name", "") for nvpair in cib.iterfind(f"{state}/transient_attributes//nvpair"))
+    prefix = f"fail-count-{place.agent.id}#"
+    return any(map(needs_cleanup, operations)) or any(name.startswith(prefix) for name in names)
 
 
 def select_deletable(places: Iterable[HistoryPlace], node: str) -> list[HistoryPlace]:

@@ -7,7 +7,13 @@ from contextlib import nullcontext
 import pytest
 from lxml import etree
 
-from hashell.client.resource_history import check_nothing_left, find_cleaned_failures, find_histories, select_deletable
+from hashell.client.resource_history import (
+    check_nothing_left,
+    find_cleaned_failures,
+    find_histories,
+    has_failure,
+    select_deletable,
+)
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import parse
 from tests.stack.pengine.cibs import cib, primitive, ran, state
@@ -47,3 +53,18 @@ def test_a_node_is_deleted_only_if_its_probes_have_found_nothing(rc: str, left: 
     root.find("status//lrm_rsc_op").attrib.update({"operation": "monitor", "rc-code": rc})
     with pytest.raises(HashellError, match="may still run") if left else nullcontext():
         check_nothing_left(root, "n1")
+
+
+@pytest.mark.parametrize(
+    ("status", "rc", "is_failed"), [("0", "0", False), ("-1", "193", False), ("0", "1", True), ("2", "1", True)]
+)
+@pytest.mark.parametrize("action", ["migrate_to", "migrate_from"])
+def test_cleanup_selects_a_failed_migration(action: str, status: str, rc: str, is_failed: bool) -> None:
+    root = etree.fromstring(
+        f"""<cib><status><node_state uname="n1" crmd="online"><lrm><lrm_resources>
+        <lrm_resource id="vm" class="ocf" provider="heartbeat" type="VirtualDomain">
+        <lrm_rsc_op id="vm_{action}_0" operation="{action}" op-status="{status}" rc-code="{rc}"/>
+        </lrm_resource></lrm_resources></lrm></node_state></status></cib>"""
+    )
+    (place,) = find_histories(root, "", "")
+    assert has_failure(root, place) is is_failed

@@ -175,6 +175,17 @@ def is_failure(entry: etree._Element) -> bool:
     return not (probe and done and integer_of(entry, "rc-code", -1) in _FOUND)
 
 
+def needs_cleanup(entry: etree._Element) -> bool:
+    """Return whether an `<lrm_rsc_op>` records a failure that stays until a cleanup.
+
+    A failed migration keeps its own entry instead of becoming the last failure, and raises no fail count.
+    """
+    if entry.get("operation") not in MIGRATIONS:
+        return is_failure(entry)
+    status = integer_of(entry, "op-status", ExecStatus.PENDING)
+    return status != ExecStatus.PENDING and (status != ExecStatus.DONE or entry.get("rc-code") != "0")
+
+
 def has_failed(resource: etree._Element) -> bool:
     """Return whether an `<lrm_resource>` has a failure with no later non-recurring operation."""
     last = (entry for entry in resource if entry.get("id") == f"{resource.get('id')}_last_0")

@@ -8,7 +8,7 @@ from copy import deepcopy
 from typing import TYPE_CHECKING
 
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
-from hashell.model.operation.history import is_failure
+from hashell.model.operation.history import needs_cleanup
 from hashell.model.values.scalars import is_true
 from hashell.status.simulation.plan import Plan, plan_from, schedule_cib
 
@@ -30,7 +30,7 @@ def without_failures(cib: _Element, resource: str = "", node: str = "") -> _Elem
             continue
         for history in state.iterfind("lrm/lrm_resources/lrm_resource"):
             if (history.get("id") or "").partition(":")[0] in names:
-                for entry in [each for each in history if is_failure(each)]:
+                for entry in [each for each in history if needs_cleanup(each)]:
                     history.remove(entry)
         for block in state.iterfind("transient_attributes/instance_attributes"):
             for pair in list(block):

@@ -176,7 +176,7 @@ class Checker:
         has_split = bool(targets & {"network", "host"}) or any(fault.daemon == "membership" for fault in round_.faults)
         weaknesses = {
             "safeguards": topology.options.get("no-quorum-policy") == "ignore",
-            "fence-devices": "stateless" in topology.device,
+            "fence-devices": "stateless" in topology.device or bool(self._cluster.dead_outlets),
             "releases": bool(topology.peer),
         }
         history = ["keeps exiting"] * ("daemon" in targets)

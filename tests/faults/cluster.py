@@ -63,7 +63,7 @@ class Cluster:
         self.reboot_times: dict[int, float] = {}  #: of the hosts that the fabric has cut off
         self._booted: dict[int, float] = {}  # in epoch seconds
         self._inits: dict[int, int] = {}  # of the hosts whose power loss has not been recorded
-        self._dead_outlets: set[tuple[int, str]] = set()
+        self.dead_outlets: set[tuple[int, str]] = set()  #: an interrupted fencing can leave one off
         self._guest_owner = 0
         self._watchdogs = contextlib.ExitStack()
         self._closed = threading.Event()
@@ -224,7 +224,7 @@ class Cluster:
 
     def _publish_power_states(self) -> None:
         """Give the fence agents the state of each outlet. Only the main switch knows whether its host runs."""
-        dead = self._dead_outlets | {(node, "main") for node in self.hosts if node not in self._inits}
+        dead = self.dead_outlets | {(node, "main") for node in self.hosts if node not in self._inits}
         names = {f"off.node{node}.{outlet}" for node, outlet in dead}
         for reader in self.ring_hosts:
             directory = self.locate(reader, "run")
@@ -255,7 +255,7 @@ class Cluster:
     def _switch(self, node: int, outlet: str, *, is_on: bool) -> None:
         """Switch a host's main power, its power supply `a` or `b`, or its port in the storage fabric."""
         if outlet != "main":
-            (self._dead_outlets.discard if is_on else self._dead_outlets.add)((node, outlet))
+            (self.dead_outlets.discard if is_on else self.dead_outlets.add)((node, outlet))
             self._publish_power_states()
         if outlet == "fabric":
             self.fabric.append((uptime(), node, is_on))
@@ -266,7 +266,7 @@ class Cluster:
             self.fencings.append((uptime(), node))
             if node in self._inits:
                 self.reboot_times.setdefault(node, uptime() + _FABRIC_SECONDS)
-        elif outlet == "main" or self._dead_outlets >= {(node, "a"), (node, "b")}:
+        elif outlet == "main" or self.dead_outlets >= {(node, "a"), (node, "b")}:
             self.fencings.append((uptime(), node))
             self.cycle_power(node, _FENCED_SECONDS)
 
@@ -334,7 +334,7 @@ class Cluster:
             if node in self.ring_hosts:
                 self._prepare_member(host)
             self._booted[node] = time.time()
-            self._dead_outlets -= {(node, "a"), (node, "b")}
+            self.dead_outlets -= {(node, "a"), (node, "b")}
             self._publish_power_states()
             self.start_stack(node)
 

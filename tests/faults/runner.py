@@ -102,8 +102,6 @@ class Runner:
         """Return a summary of the round and its failures. The cluster is removed when `lifetime` is closed."""
         cluster, began = self.cluster, uptime()
         workload, self._administrator = Workload(cluster, round_), Administrator(cluster)
-        starts = []
-        show_step = lambda text: starts.append(f"{text[:9]}@{uptime() - began:.0f}")  # TEMP
         try:
             if not self._is_started:
                 show_step("starting the cluster")
@@ -119,7 +117,7 @@ class Runner:
             failures = traceback.format_exc().splitlines()
         fencings = sum(when >= began for when, _ in cluster.fencings)
         summary = f"{len(round_.before + round_.during)} operations, {len(round_.faults)} faults, {fencings} fencings"
-        summary += f", {len(workload.entries)} changes {starts}"
+        summary += f", {len(workload.entries)} changes"
         return f"{summary}, {uptime() - began:.0f} s, load {os.getloadavg()[0]:.0f}", failures + cluster.errors
 
     def save_logs(self, round_: Round) -> Path:

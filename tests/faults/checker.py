@@ -176,7 +176,7 @@ class Checker:
         has_split = bool(targets & {"network", "host"}) or any(fault.daemon == "membership" for fault in round_.faults)
         weaknesses = {
             "safeguards": topology.options.get("no-quorum-policy") == "ignore",
-            "fence-devices": "stateless" in topology.device or bool(self._cluster.dead_outlets),
+            "fence-devices": bool(self._cluster.dead_outlets),
             "releases": bool(topology.peer),
         }
         history = ["keeps exiting"] * ("daemon" in targets)
@@ -187,7 +187,9 @@ class Checker:
                 yield f"cluster health of a sound cluster: {check['id']}: {check['message']}"
 
     def _check_health(self) -> subprocess.CompletedProcess[str]:
-        return self._cluster.execute(1, "hashell", "--output-as=json", "cluster", "health", timeout=120)
+        # Devices that report no power state would fail the check, and only after all retries.
+        words = ("cluster", "health", *["--no-devices"] * ("stateless" in self._cluster.topology.device))
+        return self._cluster.execute(1, "hashell", "--output-as=json", *words, timeout=120)
 
     def list_unserved(self) -> list[str]:
         return [name for name in self._cluster.topology.addresses if not client.find_server(name)]

@@ -72,7 +72,9 @@ def _list_fencing(topology: Topology) -> Iterator[str]:
     if topology.fencing == "watchdog":
         yield f"property stonith-watchdog-timeout={2 * WATCHDOG_SECONDS}s"
         return
-    targets = [f"node{node}" for node in (*topology.nodes, topology.spare) if node not in (0, GUEST)]
+    # A guest node is fenced through its resource, but it needs a device for its unfencing.
+    nodes = [node for node in topology.nodes if node != GUEST or topology.fencing == "fabric"]
+    targets = [f"node{node}" for node in (*nodes, topology.spare) if node]
     traits = {"delayed": "pcmk_delay_base=3s", "slow": "takes=4", "stateless": "stateless=1"}
     common = f'pcmk_host_list="{" ".join(targets)}" ' + " ".join(traits.get(trait, "") for trait in topology.device)
     is_failing = "failing" in topology.device

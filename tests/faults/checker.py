@@ -181,6 +181,7 @@ class Checker:
         }
         history = ["keeps exiting"] * ("daemon" in targets)
         history += ["keeps dropping out", "keeps losing quorum", "were discarded"] * has_split
+        history += [f"the DC node{PEER} runs Pacemaker"] * topology.runs_pacemaker(PEER)
         for check in json.loads(self._check_health().stdout)["checks"]:
             is_true = weaknesses.get(check["id"]) or any(words in check["message"] for words in history)
             if check["state"] not in ("ok", "note") and not is_true:

@@ -10,11 +10,10 @@ from lxml import etree
 
 from hashell.client.diagnostics import failed
 from hashell.client.live_cluster import _build_patch
-from hashell.client.resource_history import HistoryPlace, find_histories, select_deletable
+from hashell.client.resource_history import HistoryPlace, find_histories, has_failure, select_deletable
 from hashell.grammar.editable_cib import Cib
 from hashell.model.cib.document import CallOption, Rc
 from hashell.model.cib.version import FEATURE_SET
-from hashell.model.operation.history import is_failure
 from hashell.stack.wire.attrd import messages as attrd_messages
 from hashell.stack.wire.cib import messages as cib_messages
 from hashell.stack.wire.pacemaker.envelope import Envelope
@@ -76,12 +75,7 @@ class Session:
 
     async def cleanup(self, resource: str, node: str) -> None:
         cib = self.read()
-
-        def has_failed(place: HistoryPlace) -> bool:
-            count = f"//node_state[@uname='{place.node}']//nvpair[starts-with(@name,'fail-count-{place.agent.id}#')]"
-            return any(map(is_failure, cib.xpath(f"{place.path}/lrm_rsc_op"))) or bool(cib.xpath(count))
-
-        self._forget(select_deletable(filter(has_failed, find_histories(cib, resource, node)), node))
+        self._forget(select_deletable((p for p in find_histories(cib, resource, node) if has_failure(cib, p)), node))
 
     async def refresh(self, resource: str, node: str) -> None:
         self._forget(select_deletable(find_histories(self.read(), resource, node), node))

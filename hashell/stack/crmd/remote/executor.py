@@ -45,7 +45,10 @@ class RemoteExecutor(NodeExecutor):
         self.state, self.connected = ExecutorState(), True
 
     def adopt_history(self, history: etree._Element | None) -> None:
-        """Load a remote node's resources and monitors from its CIB history after its connection migrated here."""
+        """Load a remote node's resources and monitors from its CIB history after its connection migrated here.
+
+        The monitors are scheduled again, because the executor has cancelled them if the former host left first.
+        """
         for entry in history.iter("lrm_resource") if history is not None else ():
             resource = Resource(entry.get("id", ""), agent_of(entry), traits=self.traits_of(agent_of(entry)))
             self.state.resources[resource.id] = resource
@@ -54,6 +57,7 @@ class RemoteExecutor(NodeExecutor):
                 if interval and each.get("id") == each.get("operation_key"):
                     op = Operation(resource.id, each.get("operation", ""), interval, key)
                     resource.recurring[op.key] = self.state.running[self.ctx.next_token()] = op
+                    self._delete_monitor_entry(op)
         early, self._early = self._early or [], None
         for done in early:
             self.result(done)
@@ -82,6 +86,9 @@ class RemoteExecutor(NodeExecutor):
         if any(cancel.resource == monitor.resource for cancel, _ in self._cancels.values()):
             return
         self.ctx.log("notice", f"{monitor.key} on {self.node} was cancelled by another node; scheduling it again")
+        self._delete_monitor_entry(monitor)
+
+    def _delete_monitor_entry(self, monitor: Operation) -> None:
         if (resource := self.state.resources.get(monitor.resource)) is not None:
             resource.written.pop(monitor.key, None)
         path = f"{self._resource_path(monitor.resource)}/lrm_rsc_op[@id={xpath_literal(monitor.key)}]"

@@ -101,7 +101,7 @@ def test_a_connection_moves_and_nothing_is_interrupted() -> None:
     world.configure("constraints", '<constraints><rsc_location id="l3" rsc="r1" node="n2" score="5000"/></constraints>')
     world.run_until(lambda: list(remote.links) == ["n2"], 30)
     world.run(30)
-    assert (remote.operations, list(remote.active)) == (before, ["d"])
+    assert (remote.operations, list(remote.active)) == ([*before, "d_monitor_5000"], ["d"])
     assert not any(host.fencing for host in world.hosts.values())
     known = world.hosts[3].core.ctx.remotes.get("r1")
     assert known is not None and (known.here, known.host) == (True, "n2")
@@ -133,7 +133,7 @@ def test_connection_migrates_when_its_host_shuts_down() -> None:
     world.run_until(lambda: not host.alive, 60)
     world.reap()
     world.run(10)
-    assert (remote.operations, list(remote.active)) == (before, ["d"])
+    assert (remote.operations, list(remote.active)) == ([*before, "d_monitor_5000"], ["d"])
     assert len(remote.links) == 1 and "n1" not in remote.links
 
 

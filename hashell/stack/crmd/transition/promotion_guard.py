@@ -98,25 +98,29 @@ def probe_first(graph: Transition) -> None:
 def probe_before_stops(graph: Transition, erased: Collection[tuple[str, str]], configuration: etree._Element) -> None:
     """Order stops and demotions after the probes of tied resources that the scheduler may wrongly take for stopped.
 
-    These are the (node, resource) pairs `erased`, and unmanaged resources, whose history a refresh has deleted: the
-    scheduler plans no start for them, and so would stop their dependents.
+    These are the (node, resource) pairs `erased`, and those whose history a refresh may have deleted: the resources of
+    the stop's own node, and unmanaged ones, for which the scheduler plans no start.
     """
     probes = [a for a in graph.actions.values() if a.is_probe]
-    stops = [s for s in graph.synapses if any(a.task in ("stop", "demote") for a in s.actions)] if probes else []
-    if not stops or not (erased or has_unmanaged_setting(configuration)):
+    stops = [s for s in graph.synapses if s.actions[0].task in ("stop", "demote")] if probes else []
+    is_refreshed = not {a.node for a in probes}.isdisjoint(s.actions[0].node for s in stops)
+    if not stops or not (erased or is_refreshed or has_unmanaged_setting(configuration)):
         return
     chains, followers = Chains(configuration), graph.followers()
     unmanaged = dict(find_unmanaged(chains))
 
-    def is_misjudged(probe: Action) -> bool:
-        is_unmanaged = base_name(probe.resource_id) in unmanaged and not probe.router
-        return is_unmanaged or (probe.node, probe.resource_id) in erased
+    def is_misjudged(probe: Action, stop: Action) -> bool:
+        may_be_refreshed = probe.node == stop.node or base_name(probe.resource_id) in unmanaged
+        return (probe.node, probe.resource_id) in erased or (may_be_refreshed and not probe.router)
 
-    probes = list(filter(is_misjudged, probes))
-    tied = chains.find_connected(base_name(a.resource_id) for a in probes)
+    tied: dict[str, set[str]] = {}
     for synapse in stops:
-        if any(base_name(a.resource_id) in tied for a in synapse.actions):
-            _add_inputs(synapse, [a.id for a in probes], followers)
+        stop, name = synapse.actions[0], base_name(synapse.actions[0].resource_id)
+        if suspects := [probe for probe in probes if is_misjudged(probe, stop)]:
+            if name not in tied:
+                connected = chains.find_connected([name])
+                tied |= dict.fromkeys(connected, connected)
+            _add_inputs(synapse, [a.id for a in suspects if base_name(a.resource_id) in tied[name]], followers)
 
 
 def fence_first(graph: Transition, waiting: list[PendingNode]) -> None:

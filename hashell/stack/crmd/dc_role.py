@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from lxml import etree
 
-from hashell.model.cib.document import CallOption
+from hashell.model.cib.document import CallOption, Rc
 from hashell.model.events import EventId
 from hashell.model.options.self_fencing import read_watchdog_option_ms
 from hashell.stack.crmd.context import Context
@@ -71,7 +71,7 @@ class DcRole:
         known = {p.get("name"): p for p in crm_config.iter("nvpair")} if crm_config is not None and not rc else {}
         self._announce_watchdog(known)
         for name, value in self.properties.items():
-            if name not in known or name != "cluster-name":
+            if name != "cluster-name" or (name not in known and rc in (Rc.OK, Rc.ENXIO)):
                 self._set(name, value, known)
 
     def _set(self, name: str, value: str, known: Mapping[str | None, etree._Element]) -> None:

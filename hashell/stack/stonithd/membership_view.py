@@ -63,7 +63,7 @@ class MembershipView:
 
     def unfence(self, op: FenceOp) -> None:
         """Record that the target of a pending fencing is being unfenced, which may undo that fencing."""
-        op.boot = ""
+        op.boot = op.mark = ""
         self._boots[op.target.lower()].unfence(next(self._numbers))
 
     def _restore_arrival(self, node: str) -> None:

@@ -473,7 +473,7 @@ class Fencer(Operations):
             if op.id in self._drives:  # peers wait for the owner's result
                 effects.append(SendPeer(messages.fence_broadcast(op)))
             effects += self._finish(op, op.completed or at.wall)
-        for op in merged.learned:
+        for op in (op for op in merged.learned if op.action != "on"):  # this fencer has seen its latest unfencing
             effects += self._report_own_fencing() if self._note_own_fencing(op) else []
         if merged.changed:
             effects += self._clients.notify("st_notify_history", SUCCESS, None)

@@ -21,6 +21,7 @@ from hashell.model.query import CibQuery
 from hashell.model.start_alone import read_policy
 from hashell.model.survivor_record import Mode
 from hashell.model.text.xml_format import xpath_literal
+from hashell.model.values.durations import interval_ms
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
 from hashell.operations.goals import Goal, explain_unmet_goal, find_unmet_goals
@@ -245,8 +246,10 @@ def find_shutdown_locks(cib: _Element, nodes: Collection[str]) -> Iterator[Warne
     request_shutdown(after, nodes)
     anyway = predict_standby_outage(cib, list(nodes)).services
     if locked := [name for name in predict_outage(cib, after).services if name not in anyway]:
+        limit = CibQuery(cib).option("shutdown-lock-limit")
+        until = f"until the node is back, or for {limit}" if interval_ms(limit) else "until the node is back"
         yield Warned(
-            message=f"because of shutdown-lock, {format_name_list(locked)} will stay down until the node is back",
+            message=f"because of shutdown-lock, {format_name_list(locked)} will stay down {until}",
             hint=f"to move the resources instead, first run `node standby {' '.join(nodes)}`",
         )
 

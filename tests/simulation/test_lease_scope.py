@@ -11,6 +11,7 @@ from tests.simulation.cluster import Layout
 from tests.simulation.cluster_scenario import WITH_REMOTE, ClusterScenario
 from tests.simulation.forks import Fork
 from tests.simulation.node import Node
+from tests.simulation.script import Settings
 from tests.simulation.sites import COLD, Site, pairs
 
 DELAYS = (0.0, 0.05, 0.15, 0.4)  #: from a commit to the partition; a lease changes within the last of them
@@ -189,3 +190,20 @@ def test_only_stateless_services_fail_over_early_with_unfencing() -> None:
     scenario.net.run(2.0)
     assert set(scenario.cluster.holders("a")) <= {scenario.second.name}
     scenario.recover()
+
+
+def test_recovery_from_an_expired_lease_answers_a_monitor_that_the_dc_waits_for():
+    scenario = ClusterScenario(Settings())
+    scenario.begin()
+    cluster, net = scenario.cluster, scenario.net
+    cluster.judge.touch(*net.members)
+    cluster.slow = 0.0
+    node = next(node for node in cluster.nodes.values() if "web" in node.machine.active)
+    node.machine.ends("web")
+    assert net.run_until(lambda: node.machine.changing.get("web") == "start", 30)
+    node.machine.takes["web", "monitor"] = 5.0
+    net.run(1.0)
+    node.machine.takes.clear()
+    node.machine.filter.left_out()
+    assert net.run_until(lambda: not cluster.holders("web"), 10)
+    assert net.run_until(lambda: cluster.holders("web"), 10)

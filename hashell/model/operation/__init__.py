@@ -73,6 +73,7 @@ class Operation:
     start_delay_ms: int = 0
     call_id: int = -1  #: the executor's number for the request
     removed: bool = False  # the resource was deleted while the operation ran
+    lock_time: int = 0  #: when `shutdown-lock` tied the resource to this node, in epoch seconds
 
     @property
     def key(self) -> str:

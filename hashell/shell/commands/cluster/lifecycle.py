@@ -276,10 +276,11 @@ def _warn_before_stop(session: Session, names: list[str]) -> None:
                 reports = await cluster.storage_reports()
                 session.tell(*describe_storage_problems(each for each in reports if each.has_write_problem))
                 cib = await cluster.cib()
-                session.tell(*find_blocked_shutdown(cib, names), *find_shutdown_locks(cib, names))
+                session.tell(*find_blocked_shutdown(cib, names))
                 session.tell(*find_start_alone_resets(cib, await read_membership(cluster.source), names))
                 if names and session.has_agreed and isinstance(cluster.source, LiveSource):
                     warn_of_stop_outage(session, cib, await quorum(cluster.source.settings), names)
+                session.tell(*find_shutdown_locks(cib, names))
             finally:
                 await cluster.close()
 

@@ -223,7 +223,9 @@ class NodeExecutor:
         for token, op in self.state.operations_of(resource.id):
             if op.interval_ms:
                 del self.state.running[token]
-                self._askers.pop(token, None)
+                if (asker := self._askers.pop(token, None)) and op.key not in resource.recurring:
+                    # A transition still waits for its first result.
+                    self.ack(replace(op, result=OperationResult(OcfCode.OK, ExecStatus.CANCELLED)), asker)
                 cancel = CancelOperation(self.ctx.next_token(), op.resource, op.action, op.interval_ms)
                 self.order(cancel, resource.agent)
         resource.recurring.clear()
@@ -275,6 +277,7 @@ class NodeExecutor:
             return
         asked = self.state.running[token]
         done.parameters, done.removed = asked.parameters or done.parameters, asked.removed
+        done.lock_time = asked.lock_time
         resource = self.state.resources.get(done.resource)
         excerpt = extract_evidence(done, resource.traits.private if resource else (), remote=self.node != self.ctx.name)
         done.result = replace(done.result, output=excerpt)
@@ -367,6 +370,10 @@ class NodeExecutor:
 
     def _write(self, resource: Resource, op: Operation, origin: str) -> None:
         element = resource.element()
+        if op.lock_time and op.result.status != ExecStatus.PENDING:
+            # The lock lasts until the resource is active on this node again.
+            is_inactive = (op.action, op.result.rc) in (("stop", OcfCode.OK), ("monitor", OcfCode.NOT_RUNNING))
+            element.set("shutdown-lock", str(op.lock_time if is_inactive else 0))
         element.extend(record(op, self.ctx.name, origin, resource.traits))
         update = node_history(self.node_id, self.node, origin, element)
         self.ctx.cib("cib_modify", "status", update, CallOption.CAN_CREATE)
@@ -507,6 +514,7 @@ def parse_operation_request(request: etree._Element, target: etree._Element) -> 
         parameters=parameters,
         timeout_ms=integer(parameters.get("CRM_meta_timeout")),
         start_delay_ms=integer(parameters.get("CRM_meta_start_delay")),
+        lock_time=integer(request.get("shutdown-lock")),
     )
 
 

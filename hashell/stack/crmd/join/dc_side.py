@@ -361,7 +361,8 @@ class DcJoin:
         transaction = etree.Element("cib_transaction")
         path = f"//node_state[@uname={xpath_literal(peer.name)}]/lrm"
         if self.ctx.options.shutdown_lock:
-            path += "/lrm_resources/lrm_resource[not(@shutdown-lock) or lrm_rsc_op]"
+            resource, is_locked = f"{path}/lrm_resources/lrm_resource", "@shutdown-lock > 0"
+            path = f"{resource}[not({is_locked})] | {resource}[{is_locked}]/lrm_rsc_op"
         every_match = CallOption.XPATH | CallOption.MULTIPLE | CallOption.TRANSACTION
         _add_to_transaction(transaction, "cib_delete", path, None, every_match)
         _add_to_transaction(transaction, "cib_modify", "status", state, CallOption.CAN_CREATE | CallOption.TRANSACTION)

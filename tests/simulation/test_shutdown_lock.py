@@ -1,0 +1,52 @@
+"""With `shutdown-lock`, a stopped node's resources wait for it, and the lock ends when they run there again."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.simulation.combined_scenario import CombinedScenario
+from tests.simulation.script import Settings
+
+
+def stop_holder(is_dc, **options):
+    """Return a run, and the node on which the service ran before that node was stopped."""
+    named = tuple((name.replace("_", "-"), value) for name, value in options.items())
+    scenario = CombinedScenario(Settings(site="combined", options=(("shutdown-lock", "true"), *named)))
+    scenario.begin()
+    cluster = scenario.cluster
+    holder = next(cluster.nodes[core.ctx.node_id] for core in cluster.controllers([1, 2, 3]) if core.ctx.is_dc is is_dc)
+    cluster.judge.touch(*cluster.nodes)
+    for score in ("INFINITY", "0"):
+        location = f'<constraints><rsc_location id="home" rsc="a" node="{holder.name}" score="{score}"/></constraints>'
+        cluster.configure(1, "constraints", location)
+        assert scenario.net.run_until(lambda: cluster.holders("a") == [holder.name] and cluster.is_idle(), 30)
+        scenario.net.run(6.0)
+    holder.stop()
+    assert scenario.net.run_until(lambda: not holder.up, 60)
+    return scenario, holder
+
+
+@pytest.mark.parametrize("is_dc", [False, True])
+def test_a_resource_waits_for_its_node_and_can_move_afterwards(is_dc):
+    scenario, holder = stop_holder(is_dc)
+    cluster, net = scenario.cluster, scenario.net
+    assert not net.run_until(lambda: cluster.holders("a"), 30)
+    holder.boot()
+    assert net.run_until(lambda: cluster.holders("a"), 30) and cluster.holders("a") == [holder.name]
+    assert net.run_until(cluster.is_idle, 30)
+    cluster.set_standby(holder, True)
+    assert net.run_until(lambda: cluster.holders("a") not in ([], [holder.name]), 30)
+
+
+def test_the_lock_ends_after_its_limit():
+    scenario, _ = stop_holder(False, shutdown_lock_limit="40s")
+    assert not scenario.net.run_until(lambda: scenario.cluster.holders("a"), 20)
+    assert scenario.net.run_until(lambda: scenario.cluster.holders("a"), 40)
+
+
+def test_fencing_ends_the_lock():
+    scenario, holder = stop_holder(False)
+    cluster = scenario.cluster
+    cluster.power.wrecks.append(holder)
+    cluster.fence(holder, cluster.nodes[cluster.up()[0]])
+    assert scenario.net.run_until(lambda: cluster.holders("a"), 30)

@@ -86,7 +86,7 @@ class Meetings:
         met = {pair for each in runs.values() for pair in itertools.combinations(each, 2)}
         missing = [pair for pair in pairs if pair not in met]
         lines = [f"{len(pairs) - len(missing)} of {len(pairs)} pairs of choices met in {len(runs)} runs"]
-        while missing:
+        while missing and runs:
             partners = defaultdict(list)
             for first, second in missing:
                 partners[first].append(second)

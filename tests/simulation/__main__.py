@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import argparse
 import os
+import signal
 import sys
 import time
 from datetime import date
@@ -20,9 +21,9 @@ from tests.simulation.batches import Batch, Record, version
 from tests.simulation.cluster_scenario import FAILED
 from tests.simulation.combined_scenario import FIRST_COMBINED_SEED, list_labels
 from tests.simulation.forks import MEETINGS, ClusterPool, failures
-from tests.simulation.reduction import classify, reduce_script
+from tests.simulation.reduction import classify, find_failure, reduce_script
 from tests.simulation.scenario_files import read_script
-from tests.simulation.script import ScriptError
+from tests.simulation.script import Script, ScriptError
 
 _BLOCK = 50  #: clusters for each process before they are written down; all wait for the last of them
 
@@ -30,7 +31,16 @@ _BLOCK = 50  #: clusters for each process before they are written down; all wait
 def reduce_file(path: Path) -> bool:
     """Write the reduced form of a failing scenario beside it, and print that. Return False if it does not fail."""
     print(f"Reducing {path}", file=sys.stderr, flush=True)
-    script, failure = reduce_script(read_script(path))
+    script = read_script(path)
+    if not script.steps:
+        raise ScriptError(f"{path} has no steps")
+
+    def run(candidate: Script) -> str:
+        if sys.stderr.isatty():
+            print(f"trying {len(candidate.steps)} steps\x1b[K", end="\r", file=sys.stderr, flush=True)
+        return find_failure(candidate)
+
+    script, failure = reduce_script(script, run)
     if not failure:
         print(f"{path} does not fail")
         return False
@@ -52,7 +62,10 @@ def main() -> int:
     parser.add_argument("--count", type=int, default=sys.maxsize, help="stop after this many seeds")
     parser.add_argument("--reduce", type=Path, metavar="FILE", help="only reduce this failing scenario")
     parser.add_argument("--pairs", action="store_true", help="only list the pairs of choices that have never met")
+    parser.add_argument("--no-reduce", action="store_true", help="do not reduce the first failure of each kind")
     given = parser.parse_args()
+    if given.jobs < 1:
+        parser.error("--jobs must be at least 1")
     if given.pairs:
         print(Meetings(MEETINGS).describe(list_labels()))
         return 0
@@ -87,10 +100,14 @@ def _run_batch(given: argparse.Namespace) -> int:
         record.add(Batch(first, seeds[-1], code, date.today().isoformat(), failed))
     print(record.sum(what), flush=True)
     for path in (FAILED / f"seed-{seed}.scenario" for seed in kinds.values()):
-        if not given.noise and path.exists():
+        if not (given.noise or given.no_reduce) and path.exists():
             reduce_file(path)
     return 1 if kinds else 0
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    signal.signal(signal.SIGPIPE, signal.SIG_DFL)
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        sys.exit(130)

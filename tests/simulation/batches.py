@@ -68,4 +68,4 @@ class Record:
     def sum(self, what: str = "clusters") -> str:
         seeds = sum(batch.count for batch in self.batches)
         failed = sum(len(batch.failed) for batch in self.batches)
-        return f"{seeds} {what} in {len(self.batches)} portions, {failed} failed"
+        return f"{seeds} {what} so far, {failed} failed"

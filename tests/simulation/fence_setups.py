@@ -120,6 +120,7 @@ class Devices(Power):
             if not is_on:
                 super()._check_fencing(victim)
                 for resource in list(victim.machine.active):
+                    victim.machine.filter.drop(resource)
                     victim.machine.ends(resource)
                 self._record_exclusion(victim)
             else:

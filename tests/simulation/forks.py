@@ -47,6 +47,7 @@ class Fork:
     def _run(self, action: Callable[[], object], writer: int) -> None:
         words = "the process has died"
         gc.set_threshold(_GARBAGE)
+        signal.signal(signal.SIGINT, signal.SIG_DFL)  # Ctrl-C is no failure of the seed.
         try:
             signal.signal(signal.SIGPROF, _raise_timeout)
             signal.setitimer(signal.ITIMER_PROF, self._longest)

@@ -149,16 +149,13 @@ class Operator:
                 victim.power_off()
         if action.verb == "restart":
             yield from session.commit(Action("stop", action.subject).edit)
-            yield partial(self._is_stopped, action.subject), _PATIENCE
+            yield lambda: False, 1.0
+            yield cluster.is_idle, _PATIENCE
         if action.declaration.edit is not None:
             yield from session.commit(action.edit)
         if (request := action.declaration.request) is not None:
             with suppress(StopIteration):
                 request(session, action).send(None)
-
-    def _is_stopped(self, name: str) -> bool:
-        members = self._baseline.xpath(f"//*[@id='{name}']/descendant-or-self::primitive/@id")
-        return not any(map(self._cluster.holders, members)) and self._cluster.is_idle()
 
     # -- procedures ------------------------------------------------------------------------------------------
 

@@ -11,6 +11,7 @@ from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
 from hashell.client.tickets import VERBS as TICKET_VERBS
+from hashell.operations.actions import DECLARATIONS
 from tests.combinations import OPTIONS
 from tests.simulation.sites import (
     JOB,
@@ -193,6 +194,7 @@ _SETTINGS: Mapping[str, Reader] = {
     "token": _number(int, 1),
     "drift": _number(float, 0, 0.5),
 }
+_COMBINED_ONLY = ("workload", "slow_agents", "slow_boots", "fencing", "fence_delay", "device", "tuned", "options")
 #: The reader and the default of each argument. The default for a node is the first one that the step can use.
 ARGUMENTS: Mapping[str, tuple[Reader, Any]] = {
     **dict.fromkeys(("node", "other", "through", "cut"), (_node, None)),
@@ -250,6 +252,7 @@ def parse_script(text: str, source: str, list_steps: Callable[[Settings], Signat
             kind = _require(words[0], ("set", *signatures, "serve", "recover"))
             if kind == "set":
                 _apply_settings(script, words[1:])
+                _check_settings(script.settings)
             elif kind in ("serve", "recover"):
                 if kind == "serve" and not script.settings.is_combined:
                     raise ValueError(f"serve needs the setting site={COMBINED}")
@@ -281,9 +284,20 @@ def _apply_settings(script: Script, words: list[str]) -> None:
     for name, text in _split_pairs(words, [*_SETTINGS, *options]).items():
         settings = script.settings
         if name in options:
-            script.settings = replace(settings, options=(*settings.options, (name, text)))
+            script.settings = replace(settings, options=(*settings.options, (name, _require(text, OPTIONS[name]))))
         else:
             script.settings = replace(settings, **{name: _SETTINGS[name](text, settings)})
+
+
+def _check_settings(settings: Settings) -> None:
+    """Raise ValueError for a setting that would have no effect, because a scenario would then pass for no reason."""
+    plain = Settings()
+    if not settings.is_combined and (given := [n for n in _COMBINED_ONLY if getattr(settings, n) != getattr(plain, n)]):
+        raise ValueError(f"{given[0]} needs the setting site={COMBINED}")
+    if settings.is_combined and (settings.guest or settings.nodes + settings.voters > MOST_HOSTS):
+        raise ValueError(f"site={COMBINED} takes at most {MOST_HOSTS} hosts, and its guest from workload=guest")
+    if not settings.tuned and (named := [name for name, _ in settings.options if name.startswith(("meta.", "op."))]):
+        raise ValueError(f"{named[0]} needs the setting tuned=RESOURCE")
 
 
 def _parse_step(kind: str, words: list[str], signatures: Mapping[str, Signature], settings: Settings) -> Step:
@@ -295,4 +309,9 @@ def _parse_step(kind: str, words: list[str], signatures: Mapping[str, Signature]
     for name, texts in _split_pairs(words[1:], signature.arguments).items():
         read, _ = ARGUMENTS[name]
         step.arguments[name] = [read(text, settings) for text in texts.split(",")]
+    if kind == "operation" and step.name in DECLARATIONS:
+        is_on_node = DECLARATIONS[step.name].on_node
+        for subject in step.arguments.get("subject", ()):
+            if is_on_node != (subject in _list_hosts(settings)):
+                raise ValueError(f"{step.name} needs a {'node' if is_on_node else 'resource'}, not {subject}")
     return step

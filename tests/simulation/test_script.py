@@ -53,6 +53,12 @@ def test_every_argument_of_a_step_has_a_reader():
         ("fault power_loss wait=inf", "inf"),
         ("fault cut side=n1+n9", "n9"),
         ("fault inbound_loss link=n3", "n3"),
+        ("set fencing=fabric", "site=combined"),
+        ("set site=combined shutdown-lock=banana", "banana"),
+        ("set site=combined meta.requires=quorum", "tuned"),
+        ("set site=combined nodes=9", "hosts"),
+        ("set site=combined\noperation standby subject=a", "node"),
+        ("serve", "site=combined"),
     ],
 )
 def test_bad_line_is_reported_with_file_and_line(tmp_path, lines, culprit):

@@ -269,7 +269,8 @@ class CombinedScenario(ClusterScenario):
     def _count_fault(self, name: str) -> None:
         self._faults += 1
         self.labels.add(f"fault:{name}")
-        if "meta.requires" in self._options:  # A second instance may start, and both are then restarted.
+        # A second instance may start, and both are then restarted. A primary returns to its locked virtual IP.
+        if self._options.keys() & {"meta.requires", "shutdown-lock"}:
             self.cluster.judge.may_stop = True
         if self._options.get("op.on-fail") == "block":
             self.cluster.judge.may_leave_active = True
@@ -419,6 +420,7 @@ class CombinedScenario(ClusterScenario):
     def _check_disruptions(self) -> None:
         judge, operator = self.cluster.judge, self.operator
         is_single = len([name for name in operator.begun if name != "rollback"]) == 1
+        is_single &= "shutdown-lock" not in self._options  # A primary moves twice.
         if not self._faults and (found := find_unannounced(judge.disruptions, operator.announced, is_single=is_single)):
             self.cluster.violated(found)
         is_alone = len(judge.hit) == 1 and not {"fence", "confirm"} & {*operator.begun}

@@ -88,6 +88,7 @@ class CombinedFaults(RandomFaults):
             seconds = self._pick.choice("seconds", (0.5, 1.5, 3.0, self.durations[-2]))
             gap = self._pick.choice("gap", (0.5, 1.5, 9.0))
             self._note(f"{node.name} is cut off for {seconds}, again and again after {gap}")
+            self._cluster.judge.touch(node.id)
             self._repeat(self._pick.choice("hits", (3, 8)), seconds + gap, lambda: self._isolate(node, seconds))
 
     @step("daemon gap hits node", site=COMBINED)

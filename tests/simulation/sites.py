@@ -152,11 +152,11 @@ def tune_resource(site: Site, name: str, options: Mapping[str, str]) -> Site:
             for monitor in primitive.iter("op") if kind == "op" else ():
                 if value != "demote" or monitor.get("role") == "Promoted":
                     monitor.set(key, value)
-    is_stateless = name == "data" and options.get("meta.fencing-lease") == "yes"
+    may_move_early = name == "data" and (options.get("meta.fencing-lease") == "yes" or "meta.requires" in options)
     return replace(
         site,
         resources="".join(etree.tostring(child, encoding="unicode") for child in root),
-        covered=site.covered | {"data", "data-ip"} if is_stateless else site.covered,
+        covered=site.covered | {"data", "data-ip"} if may_move_early else site.covered,
     )
 
 

@@ -16,22 +16,8 @@ from tests.simulation.combined_scenario import (
     list_labels,
 )
 from tests.simulation.fence_setups import Devices
-from tests.simulation.scenario_files import build_scenario, read_script
 
 PAIR = "set nodes=2 site=combined workload=free_ip\n"
-
-
-@pytest.fixture
-def replay(tmp_path):
-    def run(text):
-        path = tmp_path / "test.scenario"
-        path.write_text(text)
-        script = read_script(path)
-        scenario = build_scenario(script.settings)
-        scenario.replay(script.steps)
-        return scenario
-
-    return run
 
 
 def test_seeds_draw_every_setting():

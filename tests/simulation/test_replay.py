@@ -11,22 +11,8 @@ from tests.simulation.cluster_scenario import FIRST_GUEST_SEED, KINDS, ClusterSc
 from tests.simulation.fault_scenarios import FaultScenarios
 from tests.simulation.forks import ClusterPool, failures
 from tests.simulation.random_faults import RandomFaults
-from tests.simulation.scenario_files import read_script
 
 SEED = FIRST_GUEST_SEED + KINDS + 1
-
-
-@pytest.fixture
-def replay(tmp_path):
-    def run(text):
-        path = tmp_path / "test.scenario"
-        path.write_text(text)
-        script = read_script(path)
-        scenario = ClusterScenario(script.settings)
-        scenario.replay(script.steps)
-        return scenario
-
-    return run
 
 
 @pytest.fixture(scope="module")

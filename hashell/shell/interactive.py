@@ -289,6 +289,7 @@ class Prompt:
         state = buffer.complete_state
         waits = state.current_completion is None if state is not None else buffer.text[-1:] in ("=", " ", "/")
         if waits and buffer.text.strip() and self.completer.history is None:
+            buffer.cancel_completion()  # prompt_toolkit does not complete again while a menu is open
             buffer.start_completion(select_first=False)
 
     def _toolbar(self) -> StyleAndTextTuples:

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 from prompt_toolkit.application import create_app_session
-from prompt_toolkit.completion import CompleteEvent
+from prompt_toolkit.completion import CompleteEvent, WordCompleter
 from prompt_toolkit.document import Document
 from prompt_toolkit.input import create_pipe_input
 from prompt_toolkit.output import DummyOutput
@@ -306,6 +306,27 @@ def test_real_terminal_shows_the_menu_error_mark_and_toolbar(hashell: Hashell, c
         expect("1 pending: commit, diff")
     finally:
         subprocess.run([*base, "kill-server"], check=False)
+
+
+def test_an_open_menu_gets_the_completions_that_arrive_later(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    monkeypatch.setenv("HOME", str(tmp_path))
+    words = ["meta", "op"]
+
+    async def list_menu_after(prompt: Prompt) -> list[str]:
+        prompt._restart_completion()
+        await asyncio.gather(*asyncio.all_tasks() - {asyncio.current_task()}, return_exceptions=True)
+        return [each.text for each in prompt._prompt.default_buffer.complete_state.completions]
+
+    async def run() -> None:
+        with create_pipe_input() as keys, create_app_session(keys, DummyOutput()):
+            prompt = Prompt(Session())
+            buffer = prompt._prompt.default_buffer
+            buffer.completer, buffer.document = WordCompleter(words), Document("params ")
+            assert await list_menu_after(prompt) == ["meta", "op"]
+            words.append("ip=")
+            assert await list_menu_after(prompt) == ["meta", "op", "ip="]
+
+    asyncio.run(run())
 
 
 def test_prompt_names_cib_and_level(cib_file: Path) -> None:

@@ -230,7 +230,7 @@ FAULTS = (
         "lost-fencer-awaited",
         f"{_FENCER}.coordinator",
         "peer_lost",
-        "if host == drive.peer and not drive.resetting:",
+        "if drive.peer and host == drive.peer and not drive.resetting:",
         "if False:",
         "dead_fencer",
     ),

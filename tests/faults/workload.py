@@ -55,7 +55,9 @@ class Workload:
                 self._add_entry(node)
 
     def _set_attribute(self, node: int, name: str, value: int) -> bool:
-        return self._cluster.run(node, "attrd_updater", "-n", name, "-U", str(value), "--wait=cluster", timeout=10)[0]
+        # Pacemaker's attribute manager crashes if a peer leaves while it waits for the cluster's confirmation.
+        wait = "--wait=local" if self._cluster.topology.runs_pacemaker(node) else "--wait=cluster"
+        return self._cluster.run(node, "attrd_updater", "-n", name, "-U", str(value), wait, timeout=10)[0]
 
     def _move_resource(self, node: int, dice: random.Random) -> None:
         topology = self._cluster.topology

@@ -60,19 +60,25 @@ def main() -> int:
         "--first-seed", type=int, help=f"skip lower seeds (default for clusters: {FIRST_COMBINED_SEED})"
     )
     parser.add_argument("--count", type=int, default=sys.maxsize, help="stop after this many seeds")
-    parser.add_argument("--reduce", type=Path, metavar="FILE", help="only reduce this failing scenario")
-    parser.add_argument("--pairs", action="store_true", help="only list the pairs of choices that have never met")
+    mode = parser.add_mutually_exclusive_group()
+    mode.add_argument("--reduce", type=Path, metavar="FILE", help="only reduce this failing scenario")
+    mode.add_argument("--pairs", action="store_true", help="only list the pairs of choices that have never met")
     parser.add_argument("--no-reduce", action="store_true", help="do not reduce the first failure of each kind")
     given = parser.parse_args()
-    if given.jobs < 1:
-        parser.error("--jobs must be at least 1")
+    for name in ("jobs", "count", "minutes"):
+        if getattr(given, name) <= 0:
+            parser.error(f"--{name} must be positive")
+    if (given.first_seed or 0) < 0:
+        parser.error("--first-seed must not be negative")
+    if given.record and given.record.is_dir():
+        parser.error(f"--record: {given.record} is a directory; name a file")
     if given.pairs:
         print(Meetings(MEETINGS).describe(list_labels()))
         return 0
     if given.reduce:
         try:
             return 0 if reduce_file(given.reduce) else 1
-        except (OSError, UnicodeError, ScriptError) as error:
+        except (OSError, ScriptError) as error:
             parser.error(str(error))
     return _run_batch(given)
 

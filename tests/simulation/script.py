@@ -132,7 +132,10 @@ def _words(*allowed: str) -> Reader:
 
 def _number(kind: type, low: float = 0, high: float = math.inf) -> Reader:
     def read(text: str, _: Settings) -> float:
-        value = kind(text)
+        try:
+            value = kind(text)
+        except ValueError:
+            raise ValueError(f"'{text}' is not a{' whole' * (kind is int)} number") from None
         if not (math.isfinite(value) and low <= value <= high):
             raise ValueError(f"{text} is not between {low} and {high}")
         return value

@@ -102,7 +102,8 @@ def _actions() -> tuple[Command, ...]:
                 crmsh="better: refuses unknown names"),
         Command("refresh", "resource.control:refresh",
             "delete the operation history of resources and probe them again", (_OPT_RSC, _NODE, _FORCE),
-                "refresh [RESOURCE] [NODE] [force]", ("reprobe",), changes=True,
+                "refresh [RESOURCE] [NODE] [force]\n\nWith RESOURCE, it also releases that resource's shutdown lock.",
+                ("reprobe",), changes=True,
                 example="refresh web node1", needs="cluster",
                 crmsh="better: refuses unknown names"),
     )  # fmt: skip

@@ -78,7 +78,9 @@ def _describe_ban(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: N
         case Kind.LOCK:
             home = rsc.lock_node.name if rsc.lock_node is not None else "another node"
             id, remedy = case.option("shutdown-lock"), f"resource refresh {rsc.id} {home}"
-            text = f"it is locked to {home}, which was shut down (shutdown-lock)"
+            limit = f", for at most {case.ws.shutdown_lock_ms // 1000} s" if case.ws.shutdown_lock_ms > 0 else ""
+            text = f"it is locked to {home}, which was shut down (shutdown-lock{limit})"
+            return Cause(kind=entry.kind, id=id, node=home, text=text, remedy=remedy)
         case Kind.EXCLUSIVE:
             exclusive = case.ws.cib.iterfind("configuration/constraints/rsc_location[@resource-discovery='exclusive']")
             id = next((each.get("id", "") for each in exclusive if each.get("rsc") in (rsc.id, top)), "")

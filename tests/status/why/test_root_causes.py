@@ -12,7 +12,7 @@ from hashell.model.values.dates import from_epoch
 from hashell.status.why import build_explanation, explain, failure_summary
 from hashell.status.why.explanation import INCIDENT, walk
 from hashell.status.why.resources import explain_resource
-from tests.stack.pengine.cibs import NOW, cib, clone, group, primitive, ran, state
+from tests.stack.pengine.cibs import NOW, cib, clone, group, options, primitive, ran, state
 from tests.status.why.situations import failcount, failed, location
 
 
@@ -79,3 +79,13 @@ def test_group_gives_each_reason_once() -> None:
     causes = [cause for answer in answers for cause in walk(answer.causes)]
     assert len(answers) == 3 and [cause.id for cause in causes].count("off") == 1
     assert [cause.remedy for cause in causes].count("configure delete off") == 1
+
+
+def test_a_shutdown_lock_is_given_once() -> None:
+    locked = ran("web", "stop").replace("<lrm_resource ", '<lrm_resource shutdown-lock="1699999999" ')
+    stopped = state(1, locked, online=False).replace('expected="member"', 'expected="down"')
+    root = etree.XML(
+        cib(primitive("web"), nodes=3, states=stopped + state(2) + state(3), config=options(shutdown_lock="true"))
+    )
+    causes = explain_resource(root, "web").answers[0].causes
+    assert [cause.remedy for cause in causes] == ["cluster start n1", "resource refresh web n1"]

@@ -103,7 +103,8 @@ class Results:
         if effective_rc(rc) != key.target_rc and not ignored:
             synapse = self.te.graph.fail(action)
             self.te.graph.abort(synapse.priority + 1, Completion.RESTART, "Event failed")
-            self.ctx.log("notice", f"{action.key} on {action.node} failed: rc={rc}, expected {key.target_rc}")
+            outcome = "found another state" if action.is_probe and effective_rc(rc) in _FOUND else "failed"
+            self.ctx.log("notice", f"{action.key} on {action.node} {outcome}: rc={rc}, expected {key.target_rc}")
         self._count_failure(node_id, element, key, ignored=ignored)
         self.te.advance()
 

@@ -217,7 +217,7 @@ class Cluster(ABC):
         raise self._needs_live(f"asking {device}")
 
     async def is_powered_on(self, node: str) -> bool | None:
-        """Return whether the local fence devices report a node as on, or None if they report no power state."""
+        """Return whether the local fence devices report a node as on, or None if its power state is unknown."""
         raise self._needs_live(f"querying the power state of {node}")
 
     async def fence(

@@ -14,18 +14,13 @@ from hashell.model.fencing_lease_policy.overrides import Overrides
 from hashell.model.fencing_lease_policy.unsafe_states import uses_unfencing
 from hashell.model.query import CibQuery
 from hashell.model.query.dlm import uses_dlm
-from hashell.model.query.fencing import find_fence_primitives, has_fencing_method, is_fencing_enabled
+from hashell.model.query.fencing import FABRIC_AGENTS, find_fence_primitives, has_fencing_method, is_fencing_enabled
 from hashell.model.release import HASHELL_MARKER
 from hashell.model.values.durations import interval_ms
 from hashell.model.values.scalars import is_true
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
-
-#: Agents that only cut a node off from its storage or network, even if `provides=unfencing` is not set.
-_FABRIC_AGENTS = frozenset(
-    {"fence_brocade", "fence_cisco_mds", "fence_ifmib", "fence_mpath", "fence_sanbox2", "fence_scsi"}
-)
 
 
 def find_tolerant_resources(configuration: _Element) -> frozenset[str]:
@@ -71,7 +66,7 @@ def _fences_before_recovery(query: CibQuery) -> bool:
 def has_fabric_fencing(query: CibQuery) -> bool:
     """Return whether a node may stay up after it has been fenced."""
     agents = (query.agent(device).type for device in find_fence_primitives(query))
-    return uses_unfencing(query.root) or not _FABRIC_AGENTS.isdisjoint(agents)
+    return uses_unfencing(query.root) or not FABRIC_AGENTS.isdisjoint(agents)
 
 
 def _find_unprotected(configuration: _Element, chains: Chains) -> Iterator[str]:

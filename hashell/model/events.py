@@ -63,6 +63,12 @@ class EventId(StrEnum):
     FENCING_HELD = "fencing.held", "fencing", "node remaining_ms", "The DC waits for a lost node before it fences it"
     FENCING_HOLD_ENDED = "fencing.hold-ended", "fencing", "node reason", "The DC no longer waits for that node"
     FENCING_REQUESTED = "fencing.requested", "fencing", "node action", "Fencing of a node was requested"
+    FENCING_DELAY_ENDED = (
+        "fencing.delay-ended",
+        "fencing",
+        "node devices remaining_ms",
+        "The rest of a fencing delay is skipped, because these devices report that the node is off",
+    )
     FENCING_SUCCEEDED = "fencing.succeeded", "fencing", "node action executor client", "A device completed the action"
     FENCING_CONFIRMED = "fencing.confirmed", "fencing", "node action client", "A user confirmed that the node is down"
     FENCING_FAILED = "fencing.failed", "fencing", "node action executor client reason", "No device completed the action"

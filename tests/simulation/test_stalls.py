@@ -226,6 +226,16 @@ def test_a_node_that_loses_power_during_the_hold_is_fenced_early():
     assert stalls.measure(lambda: stalls.count(EventId.FENCING_REQUESTED)) < 1.2
 
 
+def test_the_hold_asks_again_after_errors_of_the_device():
+    stalls = start()
+    stalls.cluster.power.reports_state = False
+    stalls.power_off(stalls.find_holder("b"))
+    stalls.net.run(2.0)
+    stalls.cluster.power.reports_state = True
+    stalls.measure(lambda: stalls.count(EventId.FENCING_REQUESTED))
+    assert stalls.list_hold_ends() == ["powered-off"]
+
+
 def test_a_wrong_report_of_off_is_not_taken_for_fencing():
     stalls = start()
     stalls.cluster.power.reports_off, stalls.cluster.power.delay = True, 3.0

@@ -338,7 +338,7 @@ class Controller(StateMachine):
         return self._finish()
 
     def power_state(self, token: int, is_on: bool | None, now: float) -> list[Effect]:
-        """Handle the fencer's reply to a QueryPowerState; `is_on` is None if no device reports a power state."""
+        """Handle the fencer's reply to a QueryPowerState; `is_on` is None if the power state is unknown."""
         self._turn(now)
         self.te.fencing_hold.handle_power_state(token, is_on)
         return self._finish()

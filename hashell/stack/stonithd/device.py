@@ -9,12 +9,25 @@ from dataclasses import dataclass, field
 from enum import IntFlag, StrEnum
 
 from hashell.model.agent_metadata import AgentMetadata
+from hashell.model.query.fencing import FABRIC_AGENTS, WATCHDOG_AGENT
 from hashell.model.values.durations import interval_ms, ms_to_s
 from hashell.model.values.fence_parameters import delay_base_seconds, parse_host_list, parse_host_map, seconds
-from hashell.stack.stonithd.agent_arguments import agent_arguments
+from hashell.stack.stonithd.agent_arguments import agent_action, agent_arguments
 
 FENCING_ACTIONS = ("off", "reboot", "on")
-LIST_CACHE_SECONDS = 60.0
+_LIST_CACHE_SECONDS = 60.0
+#: Agents that switch no power. If they have a `status`, it describes a registration, a message slot or a lease.
+_WITHOUT_SWITCH = FABRIC_AGENTS | {
+    WATCHDOG_AGENT,
+    "external/kdumpcheck",
+    "external/sbd",
+    "fence_compute",
+    "fence_evacuate",
+    "fence_heuristics_ping",
+    "fence_kdump",
+    "fence_lease",
+    "fence_sbd",
+}
 
 
 class Support(IntFlag):
@@ -71,6 +84,7 @@ class Device:
     aliases: dict[str, str] = field(default_factory=dict)
     listed_at: float | None = None  #: when `list` last succeeded, monotonic seconds
     list_failed: bool = False  #: `list` never worked: the status action is asked instead
+    answer_seconds: float = 0.0  #: how long the latest successful `status` or `monitor` took
 
     def __post_init__(self) -> None:
         self.aliases = parse_host_map(self.params.get("pcmk_host_map", ""))
@@ -112,11 +126,42 @@ class Device:
             return name in listed or name in self.aliases
         return self.listed_at is not None and self.aliases.get(name, name).lower() in listed
 
+    def has_fresh_list(self, now: float) -> bool:
+        """Return whether the output of the agent's last `list` is recent enough to be used again."""
+        return bool(self.targets) and self.listed_at is not None and now - self.listed_at < _LIST_CACHE_SECONDS
+
+    def store_list(self, output: str, now: float) -> None:
+        """Remember the targets that the agent's `list` has printed."""
+        self.targets, self.listed_at = parse_host_list(output), now
+
+    @property
+    def may_replace_list_with_status(self) -> bool:
+        """Whether a failure of `list` means that the device lacks that action, so that `status` decides instead."""
+        return self.listed_at is None and not self.params.get("pcmk_host_check")
+
+    @property
+    def _is_plugin(self) -> bool:
+        return self.agent == "fence_legacy" or not self.agent.startswith("fence_")
+
+    @property
+    def switches_power(self) -> bool:
+        """Whether the device fences by cutting the power, unlike a fabric device, an SBD disk or a watchdog."""
+        return self.agent not in _WITHOUT_SWITCH and not self.provides_unfencing and not self.unfences
+
     def may_report_power(self, target: str) -> bool:
-        """Return whether the agent has a `status` action, and the device is not known to be for other nodes only."""
-        check = self.host_check()
-        has_list = check == HostCheck.STATIC or (check == HostCheck.DYNAMIC and self.listed_at is not None)
-        return Support.STATUS in self.support and (not has_list or self.names(target))
+        """Return whether the device's `status` describes the node, as far as the configuration and any metadata show.
+
+        A cluster-glue plugin reports only whether its device answers. An action that `pcmk_status_action` substitutes
+        has an unknown meaning, and might even switch the power.
+        """
+        has_status = self.meta is None or Support.STATUS in self.support
+        is_standard = not self._is_plugin and agent_action(self.params, "status") == "status"
+        return has_status and is_standard and (self.host_check() != HostCheck.STATIC or self.names(target))
+
+    @property
+    def has_agent_delay(self) -> bool:
+        """Whether the agent itself waits before it fences, which the fencer can neither end nor cancel."""
+        return bool(seconds(self.params.get("delay")))
 
     def effective_action(self, action: str) -> str:
         """Return the action to run: `off` instead of `reboot` if the agent cannot reboot."""
@@ -177,7 +222,7 @@ class Device:
         `nodeid` is '' if the target's id is unknown.
         """
         declared = [parameter.name for parameter in self.meta.parameters] if self.meta else []
-        if self.agent == "fence_legacy" or not self.agent.startswith("fence_"):
+        if self._is_plugin:
             declared = []  # cluster-glue plugins take the node's name; their `port` is a network port
         return agent_arguments(self.params, declared, self.effective_action(action), target, nodeid)
 

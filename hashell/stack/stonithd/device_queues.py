@@ -2,8 +2,10 @@
 
 At most `pcmk_action_limit` actions of a device run at once (docs/reference/daemons.md 5.1). The rest wait in order,
 with monitors last, because recovery waits for fencing. A monitor that blocks other actions is killed after a few
-seconds and rerun later. A start delay counts from the request and blocks only monitors. An optional call, such as a
-power query, is abandoned as soon as fencing needs the device.
+seconds and rerun later. A start delay counts from the request and blocks only monitors.
+
+An optional call, such as a power query, never postpones fencing: it is killed as soon as fencing needs the device. A
+killed agent can leave a session open on the device, so the call does not start if it might not end before a delay does.
 
 A failure other than a timeout is retried after one second, up to `pcmk_ACTION_retries` attempts, while less than 70 %
 of the timeout has passed. The retry gets the remaining time.
@@ -11,6 +13,7 @@ of the timeout has passed. The retry gets the remaining time.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable
 from dataclasses import dataclass
 
@@ -23,16 +26,21 @@ from hashell.stack.stonithd.device import Device
 RETRY_SECONDS = 1.0
 # Seconds for which a monitor may block other actions. Most finish by then, and some devices mishandle aborts.
 _MONITOR_GRACE = 3.0
+# Seconds before the end of a fencing delay by which an optional call must have ended.
+_CLEARANCE = 1.0
+# The time that an optional call must have before then, in seconds and as a multiple of the device's last answer time.
+_SHORTEST_CALL, _ANSWER_MARGIN = 1.0, 1.5
 _RETRY_SHARE = 0.7
 _FINAL = (ExecStatus.TIMEOUT, ExecStatus.NOT_INSTALLED, ExecStatus.CANCELLED)
 TARGET_IS_OFF = 2  #: the status action's answer, as good as 0
+ABANDONED = FenceResult(1, ExecStatus.CANCELLED, "the device is needed for fencing")
 
 Done = Callable[[FenceResult, float], list[Effect]]
 # Returns a substitute result if the action has become redundant, otherwise None.
 RedundancyCheck = Callable[[], FenceResult | None]
 
 
-@dataclass
+@dataclass(eq=False)
 class Run:
     """A queued or running fence agent call. `begun` is when its first attempt started, or None while queued."""
 
@@ -47,8 +55,10 @@ class Run:
     tries: int = 0
     begun: float | None = None
     delayed: bool = False
+    due: float = 0.0  # when its configured delay ends
     yields: bool = False  # deferred in case a more urgent action arrives
     is_optional: bool = False  # never retried or logged as a failure
+    precedes: Run | None = None  # the delayed action, on any device, before which an optional call must end
 
     @property
     def is_monitor(self) -> bool:
@@ -78,19 +88,24 @@ class RunQueue:
         needless: RedundancyCheck = lambda: None,
         yields: float = 0.0,
         is_optional: bool = False,
+        precedes: Run | None = None,
+        while_delayed: Callable[[Run, float], list[Effect]] | None = None,
     ) -> list[Effect]:
         """Queue an action for a fence device, and call `done(result, now)` once when the action has finished.
 
         The action waits for the longer of `delay` and `yields`, both in seconds. `delay` is a fencing delay. `yields`
         holds back a monitor so that imminent fencing can use the device first. `done` returns any further I/O requests.
+        `while_delayed(run, now)` is called at the start of a fencing delay.
         """
-        effects = [] if is_optional or action == "monitor" else self._abandon_optional(device.id, now)
+        is_urgent = not is_optional and action != "monitor" and not delay
+        effects = self._abandon_optional(device.id, now) if is_urgent else []
         contended = self._is_contended(device)
         self._next += 1
         run = Run(self._next, device, action, target, nodeid, timeout, done, needless)
         run.delayed, run.yields, run.is_optional = delay > 0, yields > 0, is_optional
+        run.due, run.precedes = now + delay, precedes
         self._waiting.setdefault(device.id, []).append(run)
-        effects += [SetTimer(f"run:{run.id}", max(delay, yields))] if delay or yields else []
+        effects += [SetTimer(f"delay:{run.id}", max(delay, yields))] if delay or yields else []
         if run.delayed:
             effects.append(
                 LogLine("notice", f"delaying {action} of {target} with fence device {device.id} by {delay:g} s")
@@ -99,21 +114,35 @@ class RunQueue:
         if not contended and self._is_contended(device):
             looks = [r for r in self._active.values() if r.device.id == device.id and r.is_monitor]
             effects += [SetTimer(f"look:{look.id}", _MONITOR_GRACE) for look in looks]
-        return effects
+        return effects + (while_delayed(run, now) if run.delayed and while_delayed else [])
+
+    def end_delay(self, run: Run, now: float) -> list[Effect]:
+        """Start a delayed action early. An optional call that occupies the device gets a few seconds to finish."""
+        run.delayed = False
+        grace = min(_MONITOR_GRACE, max(0.0, run.due - now))
+        return [SetTimer(f"delay:{run.id}", grace), *self._advance(run.device.id, now)]
 
     def _abandon_optional(self, device_id: str, now: float) -> list[Effect]:
-        effects: list[Effect] = [
-            KillRun(run.id) for run in self._active.values() if run.is_optional and run.device.id == device_id
-        ]
-        for run in [run for run in self._waiting.get(device_id, ()) if run.is_optional]:
+        """Cancel a device's optional calls. The device is free at once, because a killed agent may be slow to exit."""
+        running = [run for run in self._active.values() if run.is_optional and run.device.id == device_id]
+        queued = [run for run in self._waiting.get(device_id, ()) if run.is_optional]
+        for run in running:
+            del self._active[run.id]
+        for run in queued:
             self._waiting[device_id].remove(run)
-            effects += run.done(FenceResult(1, ExecStatus.CANCELLED, "the device is needed for fencing"), now)
-        return effects
+        effects: list[Effect] = [KillRun(run.id) for run in running]
+        return effects + [effect for run in (*running, *queued) for effect in run.done(ABANDONED, now)]
+
+    def _find_next_due(self, call: Run) -> float:
+        """Return when the first fencing delay that concerns an optional call ends, or infinity if there is none."""
+        actions = (*self._waiting.get(call.device.id, ()), call.precedes)
+        return min((action.due for action in actions if action is not None and action.delayed), default=math.inf)
 
     def _is_contended(self, device: Device) -> bool:
         """Return whether an action other than a monitor is waiting because the device is at its concurrency limit."""
         waiting = sum(not (run.is_monitor or run.is_optional) for run in self._waiting.get(device.id, []))
-        return waiting > 0 and 0 <= device.limit < waiting + self._count_active(device.id)
+        active = sum(run.device.id == device.id and not run.is_optional for run in self._active.values())
+        return waiting > 0 and 0 <= device.limit < waiting + active
 
     def _count_active(self, device_id: str) -> int:
         return sum(run.device.id == device_id for run in self._active.values())
@@ -141,7 +170,11 @@ class RunQueue:
     def _next_of(self, device_id: str) -> Run | None:
         """Return the next queued fence agent call that may start on a device now, or None."""
         waiting = self._waiting.get(device_id, [])
-        run = min((r for r in waiting if not r.yields and not r.delayed), key=lambda r: r.is_monitor, default=None)
+        run = min(
+            (r for r in waiting if not r.yields and not r.delayed),
+            key=lambda r: (r.is_monitor, r.is_optional),
+            default=None,
+        )
         if run is None:
             return None
         reserved = sum(r.delayed for r in waiting) if run.is_monitor else 0
@@ -150,6 +183,11 @@ class RunQueue:
     def _try(self, run: Run, now: float) -> list[Effect]:
         if (result := run.needless()) is not None:
             return self.finished(run.id, result, now)
+        if run.is_optional:
+            available = self._find_next_due(run) - _CLEARANCE - now
+            if available < max(_SHORTEST_CALL, _ANSWER_MARGIN * run.device.answer_seconds):
+                return self.finished(run.id, ABANDONED, now)
+            run.timeout = min(run.timeout, available)
         if run.begun is None:
             run.begun = now
         run.tries += 1
@@ -158,16 +196,19 @@ class RunQueue:
         agent = AgentId("stonith", "", run.device.agent)
         return [RunAgent(run.id, AgentJob(agent, run.device.id, run.action, left, params=options))]
 
-    def timer(self, ident: int, now: float) -> list[Effect]:
-        """Resume a queued fence agent call whose delay has expired."""
-        if (active := self._active.get(ident)) is not None:
-            return self._try(active, now)
-        for device_id, queue in self._waiting.items():
-            for run in queue:
-                if run.id == ident:
-                    run.yields = run.delayed = False
-                    return self._advance(device_id, now)
-        return []
+    def retry(self, ident: int, now: float) -> list[Effect]:
+        """Repeat a failed fence agent call after its pause."""
+        active = self._active.get(ident)
+        return [] if active is None else self._try(active, now)
+
+    def release(self, ident: int, now: float) -> list[Effect]:
+        """Let a queued fence agent call start, because its delay has expired."""
+        run = next((run for queue in self._waiting.values() for run in queue if run.id == ident), None)
+        if run is None:
+            return []
+        run.yields = run.delayed = False
+        effects = [] if run.is_monitor else self._abandon_optional(run.device.id, now)
+        return effects + self._advance(run.device.id, now)
 
     def finished(self, ident: int, result: FenceResult, now: float) -> list[Effect]:
         """Handle a fence agent's exit: retry the call, queue it again, or report its result."""
@@ -179,7 +220,10 @@ class RunQueue:
         ):
             return self._requeue(run, now)
         elapsed = now - (run.begun if run.begun is not None else now)
-        failed = not (result.ok or run.is_optional) and not (run.action == "status" and result.rc == TARGET_IS_OFF)
+        has_answered = result.ok or (run.action == "status" and result.rc == TARGET_IS_OFF)
+        if has_answered and run.tries == 1 and run.action in ("monitor", "status"):
+            run.device.answer_seconds = elapsed
+        failed = not has_answered and not run.is_optional
         again = failed and result.status not in _FINAL
         if again and run.tries < run.device.retries(run.action) and elapsed < _RETRY_SHARE * run.timeout:
             return [_log_failure(run, result, ", trying again"), SetTimer(f"run:{ident}", RETRY_SECONDS)]
@@ -205,7 +249,8 @@ class RunQueue:
         result = FenceResult(1, ExecStatus.NO_FENCE_DEVICE, f"{device_id} was removed")
         effects: list[Effect] = []
         for run in self._waiting.pop(device_id, []):
-            effects += [CancelTimer(f"run:{run.id}"), *run.done(result, now)]
+            run.delayed = False
+            effects += [CancelTimer(f"delay:{run.id}"), *run.done(result, now)]
         return effects
 
     def check_invariants(self) -> None:

@@ -12,11 +12,10 @@ from dataclasses import dataclass, field
 
 from hashell.model.agent_metadata import AgentMetadata
 from hashell.model.result_codes import ExecStatus
-from hashell.model.values.fence_parameters import parse_host_list
 from hashell.ra.agent_types import AgentId, FenceResult
 from hashell.stack.effects import CancelTimer, Effect, FetchMetadata, LogLine, SetTimer
 from hashell.stack.stonithd.agent_arguments import agent_action
-from hashell.stack.stonithd.device import LIST_CACHE_SECONDS, Device, HostCheck, Support
+from hashell.stack.stonithd.device import Device, HostCheck, Support
 from hashell.stack.stonithd.device_queues import RunQueue
 
 METADATA_RETRY = 10.0
@@ -238,7 +237,7 @@ class DeviceTable:
             case HostCheck.STATUS:
                 return self._ask_status(search, device, now)
             case HostCheck.DYNAMIC:
-                if device.targets and device.listed_at is not None and now - device.listed_at < LIST_CACHE_SECONDS:
+                if device.has_fresh_list(now):
                     return self._decide(search, device, device.names(search.target), now)
                 return self._ask_list(search, device, now)
 
@@ -246,9 +245,8 @@ class DeviceTable:
         def listed(result: FenceResult, then: float) -> list[Effect]:
             effects: list[Effect] = []
             if result.ok:
-                device.targets = parse_host_list(result.stdout)
-                device.listed_at = then
-            elif device.listed_at is None and not device.params.get("pcmk_host_check"):
+                device.store_list(result.stdout, then)
+            elif device.may_replace_list_with_status:
                 device.list_failed = True
                 text = f"fence device {device.id} cannot list its targets: {result.reason}"
                 return [LogLine("warning", text), *self._check(search, device, then)]

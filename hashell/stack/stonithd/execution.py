@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Callable, Sequence
+from functools import partial
 
 from lxml import etree
 
@@ -20,11 +21,11 @@ from hashell.model.values.scalars import integer_of
 from hashell.ra.agent_types import FenceResult
 from hashell.stack.effects import Effect, LogLine
 from hashell.stack.stonithd.device import FENCING_ACTIONS, Device
-from hashell.stack.stonithd.device_queues import TARGET_IS_OFF
 from hashell.stack.stonithd.device_registry import DeviceTable, Found
 from hashell.stack.stonithd.history import History
 from hashell.stack.stonithd.input_context import InputContext
 from hashell.stack.stonithd.node_ids import NodeIds
+from hashell.stack.stonithd.power_state import PowerStates
 from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED, RedundancyTracker
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.messages import TYPE, CallOption, find_data
@@ -41,7 +42,10 @@ Send = Callable[[etree._Element], list[Effect]]
 class Execution:
     """Executes queries and actions on this node's fence devices."""
 
-    def __init__(self, table: DeviceTable, needless: RedundancyTracker, history: History, nodes: NodeIds) -> None:
+    def __init__(
+        self, table: DeviceTable, needless: RedundancyTracker, history: History, nodes: NodeIds, power: PowerStates
+    ) -> None:
+        self._power = power
         self._nodes = nodes
         self._history = history
         self._table = table
@@ -114,38 +118,10 @@ class Execution:
     def query_power_state(
         self, command: etree._Element, at: InputContext, send: Callable[[bool | None], list[Effect]]
     ) -> list[Effect]:
-        """Ask the local devices for a node's power state, and call `send(is_on)` when all have answered.
-
-        The node is on if any device reports that, because it may have several power supplies. `is_on` is None if no
-        device reports a state, or if the node is being fenced: that operation then reports its own result.
-        """
+        """Answer a client's question for a node's power state through `send(is_on)`; see `PowerStates.query`."""
         data = find_data(command, "st_target")
         target = (data.get("st_target") or "") if data is not None else ""
-        devices = [device for device in self._table.devices.values() if target and device.may_report_power(target)]
-        codes: list[int | None] = []
-
-        def done(result: FenceResult, _now: float) -> list[Effect]:
-            codes.append(result.rc if result.status in (ExecStatus.DONE, ExecStatus.ERROR) else None)
-            if len(codes) < len(devices):
-                return []
-            if any(self._history.in_flight(target, action) for action in ("off", "reboot")):
-                return send(None)
-            return send(True if 0 in codes else False if TARGET_IS_OFF in codes else None)
-
-        effects = [] if devices else send(None)
-        for device in devices:
-            effects += self._table.runs.submit(
-                device,
-                "status",
-                target,
-                nodeid=self._nodes.cluster_id(target),
-                timeout=device.timeout("status") or _timeout(command),
-                delay=0,
-                now=at.now,
-                done=done,
-                is_optional=True,
-            )
-        return effects
+        return self._power.query(target, _timeout(command), at.now, send)
 
     def fence(self, command: etree._Element, op: FenceOp | None, at: InputContext, send: Send) -> list[Effect]:
         """Run a fencing action on local devices at the request of the coordinating fencer.
@@ -207,6 +183,11 @@ class Execution:
             now=at.now,
             done=done,
             needless=lambda: None if action == "on" or (goes_on and op and op.pending) else self._result(op),
+            while_delayed=partial(
+                self._power.end_delay_if_off, command.get("st_remote_op") or "", bool(command.get("st_device_id"))
+            )
+            if action != "on"
+            else None,
         )
 
     def _result(self, op: FenceOp | None) -> FenceResult | None:

@@ -57,6 +57,11 @@ class History:
                 return op
         return None
 
+    def is_being_fenced(self, target: str, besides: str = "") -> bool:
+        """Return whether an operation is fencing the node, other than the one with the id `besides`."""
+        active = (op for op in self.ops.values() if op.state in (State.QUERY, State.EXECUTING) and op.id != besides)
+        return any(op.action != "on" and op.target.lower() == target.lower() for op in active)
+
     def has_node_to_fence(self) -> bool:
         """Whether a node is being fenced, or soon will be."""
         return any(op.pending and op.action != "on" for op in self.ops.values())

@@ -24,6 +24,7 @@ from hashell.stack.stonithd.history import History
 from hashell.stack.stonithd.membership_view import MembershipView
 from hashell.stack.stonithd.node_ids import NodeIds
 from hashell.stack.stonithd.owned_operation import TIMEOUT_SHARE, TIMERS, OwnedOperation, end
+from hashell.stack.stonithd.power_state import PowerStates
 from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED, TARGET_REJOINED, RedundancyTracker
 from hashell.stack.stonithd.self_fencing import SelfFencing
@@ -45,8 +46,9 @@ class Operations:
         self.runs = RunQueue()
         self.table = DeviceTable(local, self.runs)
         self.nodes = NodeIds()
-        self._execution = Execution(self.table, self._needless, self.history, self.nodes)
         self.topology = Topology()
+        self._power = PowerStates(self.table, self.topology, self.history, self._ring, self.nodes)
+        self._execution = Execution(self.table, self._needless, self.history, self.nodes, self._power)
         self._selves = SelfFencing(local, told)
         self._members: list[str] = []
         self._clients = Callers()

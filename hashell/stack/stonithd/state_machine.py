@@ -28,7 +28,7 @@ from hashell.model.ring_timing import RingTiming
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent_types import AgentId, FenceResult
 from hashell.stack.effects import AckClient, Effect, LogLine, ReplyClient, SendPeer
-from hashell.stack.stonithd import coordinator, history_sync, watchdog_fencing
+from hashell.stack.stonithd import coordinator, history_sync, power_state, watchdog_fencing
 from hashell.stack.stonithd.client_requests import Call, Caller
 from hashell.stack.stonithd.configuration import FencingConfiguration
 from hashell.stack.stonithd.device import FENCING_ACTIONS
@@ -494,7 +494,11 @@ class Fencer(Operations):
             return self._telling.send_scheduled_broadcast()
         kind, _, rest = name.partition(":")
         if kind == "run":
-            return self.runs.timer(int(rest), at.now)
+            return self.runs.retry(int(rest), at.now)
+        if kind == "delay":
+            return self.runs.release(int(rest), at.now)
+        if kind == power_state.TIMER:
+            return self._power.timer(int(rest), at.now)
         if kind == "look":
             return self.runs.interrupt_monitor(int(rest))
         if kind == "meta":

@@ -9,6 +9,7 @@ from lxml import etree
 
 from hashell.model.values import regular_expressions
 from hashell.model.values.scalars import integer_of
+from hashell.stack.stonithd.device import Device
 
 MAX_LEVEL = 9
 
@@ -80,6 +81,24 @@ class Topology:
                 if key.kind == kind and levels and key.matches(node, attributes):
                     return {number: list(levels[number]) for number in sorted(levels)}
         return {}
+
+
+def list_power_levels(
+    levels: Mapping[int, list[str]], devices: Mapping[str, Device], target: str
+) -> list[list[Device]]:
+    """Return the sets of devices whose unanimous answer "off" shows that a node is off.
+
+    `levels` is the node's topology, and `devices` are those that the asking node may use. A set consists of the power
+    devices of one level. There is none for a level with a device that is unavailable, or that switches power without
+    reporting it. Without a topology, any device suffices to fence the node, so each is a level of its own.
+    """
+    found = []
+    for ids in levels.values() or [[ident] for ident in devices]:
+        if all(ident in devices for ident in ids):
+            switches = [devices[ident] for ident in ids if devices[ident].switches_power]
+            if switches and all(device.may_report_power(target) for device in switches):
+                found.append(switches)
+    return found
 
 
 def read_level(element: etree._Element) -> tuple[LevelKey, int, list[str]] | None:

@@ -16,7 +16,7 @@ OK, FAILED, TIMED_OUT = ("0", "0"), ("4", "1"), ("2", "1")
 
 
 class Recorder(Bus):
-    """Three fencers, of which n1 has the devices. Calls are recorded as `DEVICE ACTION SECONDS`."""
+    """Three fencers, of which n1 has the devices. Calls but `status` are recorded as `DEVICE ACTION SECONDS`."""
 
     def __init__(self, *levels: str, **devices: str) -> None:
         super().__init__("n1", "n2", "n3")
@@ -30,6 +30,8 @@ class Recorder(Bus):
         self.behaviour, self.begun, self.tool = self._record, self.now, self.client("n1")
 
     def _record(self, node: str, given: dict[str, str]) -> tuple[float, FenceResult] | None:
+        if given["action"] == "status":
+            return 0.01, GOOD
         self.calls.append(f"{given['tag']} {given['action']} {self.now - self.begun:.0f}")
         if given.get("hangs") == given["action"]:
             return None

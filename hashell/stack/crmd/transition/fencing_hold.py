@@ -33,6 +33,8 @@ from hashell.stack.effects import CancelTimer, SetTimer
 TIMER = "fencing-hold"
 # Seconds between a fence device's answer "on" and the next query.
 _QUERY_PAUSE = 1.0
+# Seconds. While the power state is unknown, the pause doubles up to this limit.
+_LONGEST_PAUSE = 16.0
 # Seconds. A timer that fires a moment early is set again for at least this long.
 _SHORTEST_TIMER = 0.001
 _END_TEXTS = {
@@ -53,8 +55,9 @@ class _HeldNode:
 
     peer: Peer
     actions: list[Action] = field(default_factory=list)  # those held in the latest transition
-    query: int = 0  # token of the unanswered power query
-    next_query: float = 0.0
+    query: int = 0  # token of the last power query, or 0 if another is to follow
+    next_query: float = 0.0  # when it is due, or when the last one was sent
+    error_pause: float = _QUERY_PAUSE
     is_off: bool = False
 
 
@@ -198,16 +201,21 @@ class FencingHold:
             self._end(peer, HoldEnd.REQUESTED)
 
     def handle_power_state(self, token: int, is_on: bool | None) -> None:
-        """Fence a node that its devices report as off. Otherwise ask again later, if they report a state at all."""
+        """Fence a node that its devices report as off. Otherwise ask again later."""
         held = next((held for held in self._held.values() if held.query == token), None)
-        if held is None or is_on is None:
+        if held is None:
             return
-        if is_on:
-            held.query, held.next_query = 0, self._ctx.now + _QUERY_PAUSE
-            self._set_timer()
-        else:
+        if is_on is False:
             held.is_off = True
             self.check()
+            return
+        pause = _QUERY_PAUSE if is_on else held.error_pause
+        took = self._ctx.now - held.next_query
+        if self._ctx.now + pause + took >= self._compute_deadline(held.peer):
+            return  # Fencing would interrupt the next query, which can leave the device's only session open.
+        held.query, held.next_query = 0, self._ctx.now + pause
+        held.error_pause = _QUERY_PAUSE if is_on else min(2 * pause, _LONGEST_PAUSE)
+        self._set_timer()
 
     def check(self) -> None:
         """Fence the nodes that are off or have been away for too long, and repeat the power queries that are due."""
@@ -223,7 +231,7 @@ class FencingHold:
     def _query_devices(self) -> None:
         for name, held in self._held.items():
             if not held.query and held.next_query <= self._ctx.now:
-                held.query = self._ctx.next_token()
+                held.query, held.next_query = self._ctx.next_token(), self._ctx.now
                 self._ctx.emit(QueryPowerState(held.query, name, self._ctx.options.stonith_timeout))
         self._set_timer()
 

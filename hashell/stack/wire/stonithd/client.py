@@ -211,7 +211,7 @@ class FencerClient:
         return _outcome(await self._call("st_execute", data, timeout=timeout))
 
     async def is_powered_on(self, node: str, timeout: float) -> bool | None:
-        """Return whether the local fence devices report a node as on, or None if they report no power state.
+        """Return whether the local fence devices report a node as on, or None if its power state is unknown.
 
         Only hashell's fencer knows this request.
         """

@@ -35,7 +35,7 @@ FIRST = "hashell-first"
 RESETS_IN = "hashell-resets-in"
 #: In an order to fence: another device has already acted for this operation, so the order must not be skipped.
 CONTINUES = "hashell-continues"
-# In the reply to `st_power_state`: "on" or "off". It is missing if no device reports a state.
+# In the reply to `st_power_state`: "on" or "off". It is missing if the state is unknown.
 _POWER = "hashell-power"
 
 
@@ -254,7 +254,7 @@ def read_history_entry(element: etree._Element) -> FenceOp | None:
 
 
 def build_power_state_reply(request: etree._Element, is_on: bool | None) -> etree._Element:
-    """Build the reply to an `st_power_state` request. `is_on` is None if no device reports a power state."""
+    """Build the reply to an `st_power_state` request. `is_on` is None if the power state is unknown."""
     answer = reply(request, SUCCESS)
     if is_on is not None:
         answer.set(_POWER, "on" if is_on else "off")

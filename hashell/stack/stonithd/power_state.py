@@ -1,0 +1,227 @@
+"""Finds out whether a node is off, for the fencing hold, `start-alone` and the fencing delays. No I/O.
+
+A node is off if all power devices of one fencing level say so in the same round of queries. `list_power_levels` selects
+the devices. The levels are asked independently, because a management controller often loses power with its host. An
+error, a timeout or a missing answer is never taken for "off".
+
+The answer only lets fencing begin sooner, and never replaces it. See docs/internals/controller.md.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from functools import partial
+
+from hashell.model.events import EventId
+from hashell.model.result_codes import ExecStatus
+from hashell.ra.agent_types import FenceResult
+from hashell.stack.effects import Effect, LogLine, SetTimer
+from hashell.stack.stonithd.device import Device, HostCheck
+from hashell.stack.stonithd.device_queues import ABANDONED, TARGET_IS_OFF, Done, Run
+from hashell.stack.stonithd.device_registry import DeviceTable
+from hashell.stack.stonithd.history import History
+from hashell.stack.stonithd.membership_view import MembershipView
+from hashell.stack.stonithd.node_ids import NodeIds
+from hashell.stack.stonithd.topology import Topology, list_power_levels
+
+TIMER = "power"
+# Seconds between a level's first two rounds. The pause doubles with each further round.
+_FIRST_PAUSE = 1.0
+# The shortest pause, as a multiple of the time that the round took. In a fence race, the other node may need the
+# same device, and some devices accept only one session.
+_PAUSE_FACTOR = 4.0
+# The rounds after which a client gets the answer "unknown".
+_CLIENT_ROUNDS = 2
+
+# Takes whether the node is on, or None if that is unknown, and the time.
+Report = Callable[[bool | None, float], list[Effect]]
+
+
+@dataclass
+class _Level:
+    """The power devices of one fencing level, and the progress of their queries."""
+
+    devices: list[Device]
+    rounds: int = 0
+    asked_at: float = 0.0
+    answers: list[bool | None] = field(default_factory=list)  # of the latest round
+    is_settled: bool = False  # a client need not wait for another round
+
+
+@dataclass
+class _Inquiry:
+    """The queries about one node, for a client or during the delay of the action `delayed`."""
+
+    target: str
+    levels: list[_Level]
+    deadline: float
+    report: Callable[[_Level, bool | None, float], list[Effect]]
+    delayed: Run | None = None
+    operation: str = ""  # the id of the fencing operation that `delayed` belongs to
+    is_on: bool | None = None
+    is_reported: bool = False
+
+    @property
+    def is_open(self) -> bool:
+        """Whether an answer is still of use."""
+        return self.delayed.delayed if self.delayed else not self.is_reported
+
+
+class PowerStates:
+    """Asks this node's fence devices whether other nodes are off."""
+
+    def __init__(
+        self, table: DeviceTable, topology: Topology, history: History, ring: MembershipView, nodes: NodeIds
+    ) -> None:
+        self._table, self._topology, self._history, self._ring, self._nodes = table, topology, history, ring, nodes
+        self._next = 0
+        self._paused: dict[int, tuple[_Inquiry, _Level]] = {}  # by timer number
+
+    def query(
+        self, target: str, timeout: float, now: float, send: Callable[[bool | None], list[Effect]]
+    ) -> list[Effect]:
+        """Ask for a node's power state, and call `send(is_on)` once.
+
+        `is_on` is False as soon as one level reports the node as off. Otherwise it follows when all levels have
+        answered, and is True if a device reports "on". It is None if no device does, or if the node is being fenced:
+        that operation then reports its own result.
+        """
+        levels = self._list_levels(target) if target else []
+        if not levels or self._history.is_being_fenced(target):
+            return send(None)
+
+        def report(_level: _Level, is_on: bool | None, _now: float) -> list[Effect]:
+            inquiry.is_on = is_on if is_on is not None else inquiry.is_on
+            inquiry.is_reported = is_on is False or all(level.is_settled for level in levels)
+            return send(inquiry.is_on) if inquiry.is_reported else []
+
+        inquiry = _Inquiry(target, levels, now + timeout, report)
+        return [effect for level in levels for effect in self._ask_level(inquiry, level, now)]
+
+    def end_delay_if_off(self, operation: str, is_in_level: bool, run: Run, now: float) -> list[Effect]:
+        """Ask for the power state of a delayed action's target, and start the action as soon as the target is off.
+
+        A node that is off cannot take part in a fence race. `is_in_level` means that the coordinating fencer has a
+        topology for the target.
+        """
+        if is_in_level and not any(run.device.id in ids for ids in self._topology.levels_for(run.target).values()):
+            return []  # A client has added the levels on that node only, so the other power supplies are unknown here.
+
+        def report(level: _Level, is_on: bool | None, then: float) -> list[Effect]:
+            return [] if is_on is not False else [_log_end(run, level, then), *self._table.runs.end_delay(run, then)]
+
+        inquiry = _Inquiry(run.target, self._list_levels(run.target), run.due, report, run, operation)
+        return [effect for level in inquiry.levels for effect in self._ask_level(inquiry, level, now)]
+
+    def timer(self, number: int, now: float) -> list[Effect]:
+        """Ask a level again after its pause."""
+        return self._ask_level(*self._paused.pop(number), now)
+
+    def _list_levels(self, target: str) -> list[_Level]:
+        known = {ident: device for ident, device in self._table.devices.items() if device.meta is not None}
+        return [_Level(devices) for devices in list_power_levels(self._topology.levels_for(target), known, target)]
+
+    def _is_pointless(self, inquiry: _Inquiry) -> bool:
+        """Return whether the devices' answer would not count now.
+
+        Another fencing operation needs the devices, and may have switched the node off for a moment. A delayed action
+        that waits for its result can be skipped, instead of rebooting the node twice. And a member is running.
+        """
+        is_member = inquiry.delayed is not None and inquiry.target in self._ring
+        return is_member or self._history.is_being_fenced(inquiry.target, besides=inquiry.operation)
+
+    def _ask_level(self, inquiry: _Inquiry, level: _Level, now: float) -> list[Effect]:
+        if not inquiry.is_open:
+            return []
+        level.rounds, level.asked_at, level.answers = level.rounds + 1, now, []
+        if self._is_pointless(inquiry):
+            return self._end_round(inquiry, level, now)
+        collect = partial(self._collect, inquiry, level)
+        return [effect for device in level.devices for effect in self._ask_device(inquiry, device, collect, now)]
+
+    def _ask_device(self, inquiry: _Inquiry, device: Device, report: Report, now: float) -> list[Effect]:
+        """Ask one device, provided that the fencer would use it for this node.
+
+        Some agents answer "off" for a host that they do not know, so a dynamic list must include the node.
+        """
+
+        def answered(result: FenceResult, then: float) -> list[Effect]:
+            has_exited = result.status in (ExecStatus.DONE, ExecStatus.ERROR)
+            return report({0: True, TARGET_IS_OFF: False}.get(result.rc) if has_exited else None, then)
+
+        def ask_status(then: float) -> list[Effect]:
+            return self._submit(inquiry, device, "status", answered, then)
+
+        def ask_if_listed(then: float) -> list[Effect]:
+            return ask_status(then) if device.names(inquiry.target) else report(None, then)
+
+        def listed(result: FenceResult, then: float) -> list[Effect]:
+            if result.ok:
+                device.store_list(result.stdout, then)
+            elif result.status != ExecStatus.ERROR:
+                return report(None, then)
+            return ask_status(then) if device.may_replace_list_with_status else ask_if_listed(then)
+
+        if device.host_check() != HostCheck.DYNAMIC:
+            return ask_status(now)
+        return ask_if_listed(now) if device.has_fresh_list(now) else self._submit(inquiry, device, "list", listed, now)
+
+    def _submit(self, inquiry: _Inquiry, device: Device, action: str, done: Done, now: float) -> list[Effect]:
+        remaining = inquiry.deadline - now
+        if remaining <= 0 or self._table.devices.get(device.id) is not device:
+            return done(ABANDONED, now)
+        target = inquiry.target if action == "status" else ""
+        return self._table.runs.submit(
+            device,
+            action,
+            target,
+            nodeid=self._nodes.cluster_id(target),
+            timeout=min(device.timeout(action) or remaining, remaining),
+            delay=0,
+            now=now,
+            done=done,
+            needless=lambda: None if inquiry.is_open else ABANDONED,
+            is_optional=True,
+            precedes=inquiry.delayed,
+        )
+
+    def _collect(self, inquiry: _Inquiry, level: _Level, is_on: bool | None, now: float) -> list[Effect]:
+        level.answers.append(is_on)
+        is_complete = len(level.answers) == len(level.devices)
+        return self._end_round(inquiry, level, now) if is_complete and inquiry.is_open else []
+
+    def _end_round(self, inquiry: _Inquiry, level: _Level, now: float) -> list[Effect]:
+        """Report what a level has answered, and schedule its next round if the answer is still wanted."""
+        is_pointless = self._is_pointless(inquiry)
+        is_on = None if is_pointless else _combine(level.answers)
+        pause = max(_FIRST_PAUSE * 2 ** (level.rounds - 1), _PAUSE_FACTOR * (now - level.asked_at))
+        has_time = now + pause < inquiry.deadline
+        level.is_settled |= is_on is not None or is_pointless or level.rounds >= _CLIENT_ROUNDS or not has_time
+        effects = inquiry.report(level, is_on, now)
+        if inquiry.is_open and has_time:
+            self._next += 1
+            self._paused[self._next] = inquiry, level
+            effects.append(SetTimer(f"{TIMER}:{self._next}", pause))
+        return effects
+
+
+def _combine(answers: list[bool | None]) -> bool | None:
+    """Return whether a node is on, given an answer for each of its power supplies."""
+    if True in answers:
+        return True
+    return None if None in answers else False
+
+
+def _log_end(run: Run, level: _Level, now: float) -> LogLine:
+    devices, remaining = [device.id for device in level.devices], max(0.0, run.due - now)
+    text = (
+        f"ending the delay of fence device {run.device.id} {remaining:.1f} s early: "
+        f"{run.target} is off according to {' and '.join(devices)}"
+    )
+    if run.device.has_agent_delay:
+        text += "; the agent's own `delay` still applies"
+    event = EventId.FENCING_DELAY_ENDED.create(
+        node=run.target, devices=" ".join(devices), remaining_ms=round(1000 * remaining)
+    )
+    return LogLine("notice", text, event)

@@ -18,7 +18,7 @@ from hashell.status.history.names import Names
 #: Seconds within which the reports of several nodes are about the same event.
 _SAME = 10.0
 #: Only one node logs each of these, so a repetition is another event.
-_LOGGED_ONCE = (EventId.FENCING_HELD, EventId.FENCING_HOLD_ENDED, EventId.LEASE_RESUMED)
+_LOGGED_ONCE = (EventId.FENCING_HELD, EventId.FENCING_HOLD_ENDED, EventId.FENCING_DELAY_ENDED, EventId.LEASE_RESUMED)
 _DONE = {
     "start": "started",
     "stop": "stopped",
@@ -47,6 +47,13 @@ def merge_cluster_events(lines: list[LogLine], names: Names) -> list[Event]:
         if line.field(EventId.MEMBERSHIP_FORMED, "joined"):
             met[line.node] = line.when
     return list(_drop_repetitions(sorted([*_find_failures(lines), *found], key=lambda event: event.when)))
+
+
+def describe_delay_end(event: Event) -> str:
+    """Describe by how much and why a fencing delay was shortened."""
+    node, seconds = event["node"], integer(event["remaining_ms"]) / 1000
+    devices = " and ".join(event["devices"].split())
+    return f"the fencing delay for {node} ended {seconds:.1f} s early, because {devices} reported that it was off"
 
 
 def _drop_repetitions(events: list[Event]) -> Iterator[Event]:
@@ -102,6 +109,8 @@ def _describe(line: LogLine, names: Names) -> Iterator[Event]:
             yield replace(event, text=f"the fencing of {node} is held for up to {seconds:.1f} s, in case it returns")
         case EventId.FENCING_HOLD_ENDED:
             yield replace(event, text=f"the fencing hold for {node} ended: {describe_hold_end(event['reason'])}")
+        case EventId.FENCING_DELAY_ENDED:
+            yield replace(event, text=describe_delay_end(event))
         case EventId.LEASE_RESUMED:
             yield replace(event, text=f"{', '.join(event['resources'].split())} resumed on {node} without a restart")
         case EventId.FENCING_SUCCEEDED:

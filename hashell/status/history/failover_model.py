@@ -31,6 +31,7 @@ class Stage(StrEnum):
     HELD = "fencing-held"
     HOLD_ENDED = "hold-ended"
     CONDEMNED = "fencing-asked"
+    DELAY_ENDED = "delay-ended"
     FENCED = "fenced"
     NOT_FENCED = "fencing-failed"
     SPARED = "fencing-dropped"

@@ -34,6 +34,7 @@ _NODE_STAGES = {
     EventId.FENCING_HELD: (Stage.HELD, "node"),
     EventId.FENCING_HOLD_ENDED: (Stage.HOLD_ENDED, "node"),
     EventId.FENCING_REQUESTED: (Stage.CONDEMNED, "node"),
+    EventId.FENCING_DELAY_ENDED: (Stage.DELAY_ENDED, "node"),
     EventId.FENCING_SUCCEEDED: (Stage.FENCED, "node"),
     EventId.FENCING_CANCELLED: (Stage.SPARED, "node"),
     EventId.FENCING_CONFIRMED: (Stage.CONFIRMED, "node"),

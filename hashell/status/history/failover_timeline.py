@@ -33,6 +33,7 @@ _TEXTS = {
     Stage.HELD: "holds the fencing of {about}",
     Stage.HOLD_ENDED: "ends the hold for {about} ({reason})",
     Stage.CONDEMNED: "requests fencing of {about}",
+    Stage.DELAY_ENDED: "ends the fencing delay: {about} is off",
     Stage.FENCED: "{about} {be} fenced",
     Stage.NOT_FENCED: "{about} could not be fenced",
     Stage.SPARED: "{about} rejoined, fencing cancelled",

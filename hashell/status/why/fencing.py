@@ -13,6 +13,7 @@ from hashell.model.values.dates import format_local_time
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of
 from hashell.model.wait_reasons import HoldEnd
+from hashell.status.history.cluster_events import describe_delay_end
 from hashell.status.history.failover_analysis import fencing_seconds, find_losses
 from hashell.status.history.failover_model import NAME_SEPARATOR, Loss, Stage
 from hashell.status.history.failover_timeline import describe_holds
@@ -95,10 +96,24 @@ def describe_fencing_and_loss(event: FencingEvent, records: Records | None) -> t
         )
         said += [f"{name} {led.format(target)}" for name, target in promoted.items() if name not in away]
         said += _describe_resource_recovery(gone, away, is_done)
-    seconds = fencing_seconds([line for line in lines if line.when <= moment + _LATER], event.target)
+    earlier = [line for line in lines if line.when <= moment + _LATER]
+    if not event.by_hand:
+        said += _describe_ended_delays(earlier, event.target, moment - _LATER)
+    seconds = fencing_seconds(earlier, event.target)
     if seconds is not None and is_done and not event.by_hand:
         said.append(f"fencing took {seconds:.1f} s")
     return said, may_be_lost
+
+
+def _describe_ended_delays(lines: list[LogLine], node: str, before: float) -> list[str]:
+    """Describe the delays that ended early since the last fencing of a node that was over by the time `before`."""
+    said: list[str] = []
+    for line in lines:
+        if (ended := line.match(EventId.FENCING_DELAY_ENDED)) and ended["node"] == node:
+            said.append(describe_delay_end(ended))
+        elif line.when < before and (end := line.match(*_FENCING_ENDS)) and end["node"] == node:
+            said.clear()
+    return said
 
 
 def describe_recent_stall(cib: _Element, node: str, last: FencingEvent | None, records: Records) -> str:

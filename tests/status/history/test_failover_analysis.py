@@ -680,6 +680,13 @@ def test_hold_that_a_new_dc_continues_until_the_fencing_counts_once() -> None:
     assert data["holds"] == [{"node": "node1", "began": 0.5, "ended": 6, "reason": "expired"}]
 
 
+def test_delay_that_ended_early_is_a_step_and_an_event() -> None:
+    ended = (6.5, "node2", "fencing.delay-ended node=node1 devices=bmc remaining_ms=9500")
+    data = report((6, "node2", "fencing.requested node=node1 action=reboot"), ended)
+    assert {"seconds": 6.5, "who": "node2", "event": "delay-ended", "about": "node1"} in data["steps"]
+    assert merge_cluster_events(make_log(*EXCLUDED, ended), NAMES)[-1].id == "fencing.delay-ended"
+
+
 def test_hold_in_progress_has_no_end() -> None:
     assert report()["holds"] == [{"node": "node1", "began": 0.5}]
 

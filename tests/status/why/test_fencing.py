@@ -141,6 +141,20 @@ def test_detail_preview_does_not_read_logs(records: Records, tab: str) -> None:
     assert "peer is no longer part of the cluster" in told and "fencing took" not in told
 
 
+@pytest.mark.parametrize(("between", "is_mentioned"), [("dc.idle", True), ("fencing.failed node=n1", False)])
+def test_a_delay_that_ended_early_is_mentioned_for_its_own_fencing(
+    records: Records, between: str, is_mentioned: bool
+) -> None:
+    log = records.places[0][2][0].parent / "hashell.log"
+    events = (("17", "fencing.delay-ended node=n1 devices=bmc-1 remaining_ms=9500"), ("19", between))
+    log.write_text(
+        "".join(f"2026-12-23 17:45:{at},000 n2 stonithd[3] NOTICE: text | event={id}\n" for at, id in events)
+    )
+    os.utime(log, (WHEN, WHEN))
+    told = describe_fencing(FENCED, stored_records(log.parent.parent))
+    assert any("bmc-1" in line and "9.5 s" in line for line in told) == is_mentioned
+
+
 @pytest.mark.parametrize(
     ("reason", "age", "is_mentioned"), [("returned", 60, True), ("returned", 7200, False), ("expired", 60, False)]
 )

@@ -78,7 +78,7 @@ def merge_timeline(read: Iterable[TimelineEntry], seen: Sequence[Event], until: 
 
 def _is_in_fencing_history(one: TimelineEntry, fenced: Iterable[tuple[float, str]]) -> bool:
     """Return whether a fencing entry from the logs duplicates an event in the fencer's history."""
-    if one.event in (EventId.FENCING_HELD, EventId.FENCING_HOLD_ENDED):
+    if one.event in (EventId.FENCING_HELD, EventId.FENCING_HOLD_ENDED, EventId.FENCING_DELAY_ENDED):
         return False
     return any(abs(one.when - when) <= _CLOCK_TOLERANCE and node == one.subject for when, node in fenced)
 

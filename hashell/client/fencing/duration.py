@@ -55,7 +55,8 @@ def _measure_devices(query: CibQuery, node: NodeFencing) -> float:
     """Return the seconds for trying each fence device of a node once, if every one uses up its timeout."""
     parameters = {each.get("id"): query.parameters(each) for each in find_fence_primitives(query)}
     level_sizes = Counter(device.level for device in node.devices if device.level)
-    total = 0.0
+    # Without a topology, each further device waits for the requested delay again.
+    total = 0.0 if level_sizes else max(0, len(node.devices) - 1) * _read_option(query, "priority-fencing-delay")
     for device in node.devices:
         if device.missing or device.agent == WATCHDOG_AGENT:
             continue

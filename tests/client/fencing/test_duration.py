@@ -36,6 +36,8 @@ def read(text):
         (f"{ONE}pcmk_delay_base=10s delay=15", 85),
         (f"{ONE}params rule #uname eq node2 pcmk_delay_base=10s", 70),
         (TWO, 80),
+        (f"{TWO}\nproperty priority-fencing-delay=15s", 110),
+        (f"{TWO}\nproperty priority-fencing-delay=15s\nfencing_topology node1: a b", 95),
         (f"{TWO}pcmk_host_list=node2", 60),
         (f"{TWO}meta target-role=Stopped", 60),
         (f"{TWO}\nfencing_topology node1: b", 20),

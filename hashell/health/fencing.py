@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from math import ceil
 
+from hashell.client.fencing.devices import find_agent_delays
 from hashell.client.fencing.duration import read_fencing_duration
 from hashell.client.host import Host
 from hashell.client.replication.checks import describe_unchecked, read_write_timeouts
@@ -38,6 +39,10 @@ def check_fencing(context: Context) -> Iterator[Check]:
     is_two_node = context.has_real_hosts and context.conf and context.conf.value("quorum.two_node") == "1"
     if is_two_node and has_fence_race(Cib(context.cib)):
         yield Check("fence-race", State.NOTE, *RACE)  # a note, because a device may have a delay of its own
+    for device in find_agent_delays(context.cib) if board.stonith_enabled else ():
+        message = f"{device} waits for its agent's `delay` even if the node is off"
+        advice = f"replace it with pcmk_delay_base, which ends early in that case: `configure edit {device}`"
+        yield Check("fence-delay", State.NOTE, message, advice, resource=device)
 
 
 def report_proofs(context: Context) -> Iterator[Check]:

@@ -9,21 +9,29 @@ import asyncio
 import logging
 import os
 import sys
-from collections.abc import Iterator
+import time
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from itertools import permutations
 from typing import TYPE_CHECKING
 
+from hashell.authoring.cluster_agents import ClusterAgents
 from hashell.client.cluster import Cluster
 from hashell.client.diagnostics import failed
 from hashell.client.factory import open_cluster
+from hashell.client.fencing.devices import find_power_levels
+from hashell.client.fencing.gaps import device_users
 from hashell.client.sources import LiveSource
 from hashell.health.results import Check, State
 from hashell.health.unblock import plan_unblock, read_start_alone, unblock
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.model.query.fencing import find_fence_devices
 from hashell.model.start_alone import Verdict, read_policy
 from hashell.model.survivor_record import START_ALONE_CLIENT, Mode
 from hashell.settings import NodeSettings
 from hashell.stack.process_setup import setup_logging
+from hashell.status.membership.start_alone import describe_no_report
 
 if TYPE_CHECKING:
     from hashell.health.context import Context
@@ -46,9 +54,29 @@ def check_start_alone(context: Context) -> Iterator[Check]:
         yield Check(_ID, State.NOTE, f"{setting} has no effect while {policy.obstacle}", "see `help Quorum`")
     elif not context.board.membership.absent:
         if policy.mode is Mode.ANY_NODE and not policy.replicated:
-            yield Check(_ID, State.OK, "after an outage, either node starts alone if its peer is powered off")
+            yield from _check_power_reports(context)
         else:
             yield Check(_ID, State.OK, "after an outage, a node starts alone only if it had outlived its peer")
+
+
+def _check_power_reports(context: Context) -> Iterable[Check]:
+    """Check that each node can find out that its peer is off, as `any-node` requires."""
+    agents, metadata = ClusterAgents(context.connection), {}
+    for agent in dict.fromkeys(device.agent for device in find_fence_devices(context.query)):
+        with suppress(HashellError):
+            metadata[agent] = agents.metadata("stonith", "", agent, fresh=False)
+    users, found = device_users(context.cib, time.time()), []
+    for node, peer in permutations(context.list_online("member"), 2):
+        levels = find_power_levels(context.cib, node, peer, users, metadata)
+        if not levels:
+            message = f"{node} starts alone only if it had outlived {peer}, because {describe_no_report(peer)}"
+        elif not any(all(device.meta for device in level) for level in levels):
+            message = f"it is unknown whether {node} can see that {peer} is off: cannot read the fence agent's metadata"
+        else:
+            continue
+        found.append(Check(_ID, State.NOTE, message, "see `help Quorum`", node))
+    promise = "after an outage, either node starts alone if its fence devices report that its peer is off"
+    return found or [Check(_ID, State.OK, promise)]
 
 
 async def start_alone(cluster: Cluster) -> None:
@@ -64,7 +92,11 @@ async def _require_permission(cluster: Cluster) -> None:
     if not view.may_start:
         raise failed(view.describe(), "see `status`", reason="no-quorum")
     if view.verdict is Verdict.ANY_NODE and (is_on := await cluster.is_powered_on(view.peer)) is not False:
-        message = f"{view.peer} is powered on" if is_on else f"no fence device reports the power state of {view.peer}"
+        message = (
+            f"a fence device reports that {view.peer} is powered on"
+            if is_on
+            else f"the power state of {view.peer} is unknown"
+        )
         raise failed(message, "see `status`", reason="node-active")
 
 

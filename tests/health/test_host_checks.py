@@ -135,6 +135,15 @@ def test_two_nodes_without_a_fencing_delay_are_warned_of_a_fence_race(
     assert ("fence-race" in [check.id for check in fencing.check_fencing(context)]) is races
 
 
+@pytest.mark.parametrize(
+    ("parameter", "notes"), [("delay=10", ["second"]), ("delay=0", []), ("pcmk_delay_base=10", [])]
+)
+def test_a_delay_inside_the_fence_agent_gets_a_note(settle: Settle, parameter: str, notes: list[str]) -> None:
+    context = pretend_live(settle(f"primitive second stonith:fence_x params {parameter}"))
+    context.conf = None
+    assert [check.resource for check in fencing.check_fencing(context) if check.id == "fence-delay"] == notes
+
+
 def test_disabled_or_blocked_lease_is_reported_with_its_remedy(settle: Settle, monkeypatch: pytest.MonkeyPatch) -> None:
     context = pretend_live(settle("property fencing-lease=no"))
     for lease, state, advice in (

@@ -8,12 +8,14 @@ from lxml.etree import _Element as Element
 
 from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import dataclass
+from hashell.model.agent_metadata import AgentMetadata
 from hashell.model.cib.node_kinds import NodeKind
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import (
     WATCHDOG_AGENT,
     WATCHDOG_DEVICE,
     find_fence_devices,
+    find_fence_primitives,
     find_watchdog_targets,
     has_watchdog_fencing,
 )
@@ -21,7 +23,7 @@ from hashell.model.release import HASHELL_MARKER
 from hashell.model.result_codes import ExecStatus
 from hashell.model.values.scalars import boolean, integer_of
 from hashell.stack.stonithd.device import Device, HostCheck
-from hashell.stack.stonithd.topology import Topology, read_level
+from hashell.stack.stonithd.topology import Topology, list_power_levels, read_level
 
 
 @dataclass(frozen=True)
@@ -184,6 +186,32 @@ def fencers_of(root: Element, nodes: Collection[str]) -> dict[str, tuple[str, ..
 def targets_of(root: Element, device: str) -> list[str]:
     """Return the nodes that a device is configured to fence."""
     return [each.node for each in fencing_of_nodes(root) if any(one.id == device for one in each.devices)]
+
+
+def find_power_levels(
+    root: Element,
+    asker: str,
+    target: str,
+    users: Mapping[str, Collection[str]],
+    metadata: Mapping[str, AgentMetadata] | None = None,
+) -> list[list[Device]]:
+    """Return the sets of devices from which the fencer of `asker` can learn that `target` is off.
+
+    `users` has the nodes that may use each restricted device. An agent that is not in `metadata` is assumed to have a
+    `status` action.
+    """
+    cib = Cib(root)
+    devices = {device.id: device for device in _devices(cib) if asker in users.get(device.id, (asker,))}
+    for primitive in find_fence_primitives(cib.query):
+        if device := devices.get(primitive.get("id", "")):
+            device.meta = (metadata or {}).get(device.agent)
+            device.provides_unfencing = cib.query.meta(primitive).get("provides", "").lower() == "unfencing"
+    return list_power_levels(_topology(cib).levels_for(target), devices, target)
+
+
+def find_agent_delays(root: Element) -> list[str]:
+    """Return the enabled power devices whose agent has a `delay` of its own."""
+    return [device.id for device in _devices(Cib(root)) if device.switches_power and device.has_agent_delay]
 
 
 def _devices(cib: Cib, *, switched_off: bool = False) -> list[Device]:

@@ -5,7 +5,8 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
-from hashell.client.fencing.devices import fencing_of_nodes
+from hashell.client.fencing.devices import fencing_of_nodes, find_power_levels
+from hashell.client.fencing.gaps import device_users
 from hashell.lightclass import dataclass
 from hashell.model.start_alone import Policy, Verdict, decide, read_policy
 from hashell.model.survivor_record import MAX_STARTS, Evidence, Mode, SurvivorState
@@ -26,6 +27,7 @@ class StartAloneView:
     policy: Policy
     state: SurvivorState
     is_waiting: bool  #: for the peer, under wait_for_all; otherwise the decision is for the next start
+    can_see_power: bool = True  #: the configuration lets `node` find out that `peer` is off
 
     @property
     def verdict(self) -> Verdict:
@@ -36,7 +38,8 @@ class StartAloneView:
     def may_start(self) -> bool:
         """Whether the node will try to start alone. A record that is not on disk does not survive a restart."""
         is_lost = self.verdict is Verdict.RAN_LAST and bool(self.state.error) and not self.is_waiting
-        return self.verdict.may_start and not is_lost
+        is_blind = self.verdict is Verdict.ANY_NODE and not self.can_see_power
+        return self.verdict.may_start and not is_lost and not is_blind
 
     @property
     def remaining(self) -> int:
@@ -79,6 +82,7 @@ class StartAloneView:
         if self.verdict is Verdict.NO_RECORD:
             return f", because {policy.replicated} keeps replicated data" if policy.mode is Mode.ANY_NODE else ""
         reasons = {
+            Verdict.ANY_NODE: describe_no_report(self.peer),
             Verdict.DISABLED: "start-alone is never",
             Verdict.OBSTACLE: policy.obstacle,
             Verdict.OLDER_CIB: "its configuration is older than the one that it last ran with",
@@ -86,6 +90,11 @@ class StartAloneView:
             Verdict.RAN_LAST: f"it cannot store that record ({self.state.error})",
         }
         return f", because {reasons[self.verdict]}" if self.verdict in reasons else ""
+
+
+def describe_no_report(peer: str) -> str:
+    """Return the reason why `any-node` does not apply if the fence devices have no power state."""
+    return f"its fence devices cannot report that {peer} is off"
 
 
 def assess_start_alone(cib: _Element, membership: Membership) -> StartAloneView | None:
@@ -98,4 +107,7 @@ def assess_start_alone(cib: _Element, membership: Membership) -> StartAloneView 
     elif not policy.obstacle and absence.is_running and membership.waits_for_all:
         policy = policy._replace(obstacle=f"the cluster is running on {absence.node}")
     node, state = membership.survivor
-    return StartAloneView(node, absence.node, policy, state, membership.waits_for_all)
+    can_see_power = policy.mode is not Mode.ANY_NODE or bool(
+        find_power_levels(cib, node, absence.node, device_users(cib, time.time()))
+    )
+    return StartAloneView(node, absence.node, policy, state, membership.waits_for_all, can_see_power)

@@ -45,6 +45,16 @@ def test_decision_is_a_problem_or_a_notice(view: StartAloneView, problems: int, 
     assert len(list(list_start_alone_notices(board))) == notices
 
 
+@pytest.mark.parametrize(("agent", "may_start"), [("fence_ipmilan", True), ("fence_sbd", False)])
+def test_any_node_is_announced_only_if_a_device_can_report_the_power(agent: str, may_start: bool) -> None:
+    cib = build_cib("any-node")
+    cib.find(".//primitive[@class='stonith']").set("type", agent)
+    survivor = "a", SurvivorState(1, 2, SurvivorRecord(), 0.0)
+    view = assess_start_alone(cib, Membership((Absence("b"),), True, survivor))
+    assert view.may_start is may_start
+    assert bool(list(list_start_alone_problems(Board(start_alone=view)))) is not may_start
+
+
 def test_decision_to_wait_precedes_the_consequences_of_the_wait() -> None:
     view = assess("last-survivor", SurvivorRecord())
     board = Board(start_alone=view, membership=Membership((Absence("b"),), True), have_quorum=True, dc="")

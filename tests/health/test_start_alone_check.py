@@ -1,0 +1,48 @@
+"""Health promises that either node starts alone only if each can find out that its peer is off."""
+
+from __future__ import annotations
+
+import pytest
+
+from hashell.authoring.cluster_agents import ClusterAgents
+from hashell.client.diagnostics import failed
+from hashell.health.results import State
+from hashell.health.start_alone import check_start_alone
+from hashell.lightclass import replace
+from hashell.model.survivor_record import SurvivorRecord, SurvivorState
+from hashell.status.membership.absent_nodes import Membership
+from tests.health.conftest import Settle
+from tests.stack.stonithd.bus import metadata
+
+BMC = "primitive bmc stonith:fence_bmc\n"
+SUPPLIES = "primitive left stonith:fence_pdu\nprimitive right stonith:fence_pdu\nfencing_topology left,right\n"
+
+
+def read_metadata(_agents: ClusterAgents, _standard: str, _provider: str, agent: str, *, fresh: bool):
+    if agent == "fence_absent":
+        raise failed("the agent is not installed", "install it")
+    return metadata("off") if agent == "fence_blind" else metadata()
+
+
+@pytest.mark.parametrize(
+    ("devices", "blind_nodes"),
+    [
+        (BMC, []),
+        (f"{BMC}primitive disk stonith:fence_sbd\nfencing_topology bmc disk\n", []),
+        (SUPPLIES, []),
+        (f"{SUPPLIES}location no-route right -inf: node2\n", ["node2"]),
+        ("primitive disk stonith:fence_sbd\n", ["node1", "node2"]),
+        ("primitive bmc stonith:fence_blind\n", ["node1", "node2"]),
+        ("primitive bmc stonith:fence_absent\n", ["node1", "node2"]),
+    ],
+)
+def test_any_node_needs_a_level_that_reports_the_power(
+    settle: Settle, monkeypatch: pytest.MonkeyPatch, devices: str, blind_nodes: list[str]
+) -> None:
+    context = settle(fencing=f"{devices}property stonith-enabled=true start-alone=any-node\n")
+    monkeypatch.setattr(ClusterAgents, "metadata", read_metadata)
+    membership = Membership((), False, ("node1", SurvivorState(1, 2, SurvivorRecord(), 0.0)))
+    nodes = tuple(node for node in context.board.nodes if node.name != "node3")
+    context.is_live, context.board = True, replace(context.board, membership=membership, nodes=nodes)
+    found = [(check.state, check.node) for check in check_start_alone(context)]
+    assert found == ([(State.NOTE, node) for node in blind_nodes] or [(State.OK, "")])

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from tests.simulation.choices import Choices, step
 from tests.simulation.cluster import Cluster, Event
-from tests.simulation.fence_setups import Devices
+from tests.simulation.fence_setups import FAVOURITE, Devices
 from tests.simulation.node import Node
 from tests.simulation.random_faults import RandomFaults
 from tests.simulation.script import COMBINED, EVENTS
@@ -81,6 +81,25 @@ class CombinedFaults(RandomFaults):
             seconds = self._pick.choice("seconds", self.durations)
             self._note(f"{node.name} is cut off for {seconds}")
             self._isolate(node, seconds)
+
+    @property
+    def can_race(self) -> bool:
+        """Whether the cluster is a calm pair, one of whose nodes is meant to win a fence race."""
+        return self._devices.has_favourite and set(self._net.members) == {1, 2} and not self._cluster.judge.touched
+
+    @step(site=COMBINED)
+    def fence_race(self) -> None:
+        """Cut a pair apart until the devices have acted. Exactly one node must be fenced, and not the favourite."""
+        if not self.can_race:
+            return
+        judge = self._cluster.judge
+        self._note("the two nodes race to fence each other")
+        judge.touch(1, 2)
+        self._net.partition()
+        self._net.run_until(lambda: judge.fencings.total() > 0 and not self._devices.acting, 90 + self.durations[-1])
+        if judge.fencings[FAVOURITE] or not judge.fencings.total():
+            self._cluster.violated(f"the fence race ends with these nodes fenced: {sorted(judge.fencings)}")
+        self._net.heal()
 
     @step("gap hits node seconds", site=COMBINED)
     def flapping(self) -> None:

@@ -88,8 +88,8 @@ def choose_combination(seed: int) -> Settings:
         slow_agents=dice.random() < 0.25,
         slow_boots=dice.random() < 0.4,
         fencing=dice.choice(setups),
-        fence_delay=dice.choice(("", "", *FENCE_DELAYS)),
-        device=dice.choice(("", "", *DEVICE_FLAWS)),
+        fence_delay=dice.choice(("", "", *FENCE_DELAYS, *("favourite",) * 3 * (nodes + voters == 2))),
+        device=dice.choice(("", "", "", *DEVICE_FLAWS)),
         tuned=tuned * is_tuned,
         options=tuple(options.items()),
     )
@@ -179,6 +179,8 @@ class CombinedScenario(ClusterScenario):
                 for _ in range(dice.choice((1, 1, 2))):
                     self._draw_step(dice, dice.choice(operations), _MOMENTS)
             else:
+                if self.trouble.can_race and dice.random() < 0.5:
+                    self._draw_step(dice, "fence_race", PAUSES)
                 self._draw_faults(dice, faults, operations)
             self._perform(Step("serve"))
             self._perform(Step("recover"))

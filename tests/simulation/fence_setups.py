@@ -2,6 +2,9 @@
 
 With two levels, the first is a management controller that shares its host's power. With two power supplies, a host
 runs while either outlet is on. Fabric fencing leaves a host running, but its services lose their storage and fail.
+
+The delay `favourite` lets one node win every fence race. A device with the flaw `one_session` refuses all other calls
+while it answers a power query, even if that agent is killed.
 """
 
 from __future__ import annotations
@@ -22,7 +25,14 @@ from tests.simulation.sites import REMOTE
 
 _DEVICES = {"two_levels": ("bmc", "pdu"), "two_supplies": ("left", "right"), "fabric": ("fabric",), "watchdog": ()}
 _LEVELS = {"two_levels": ("bmc", "pdu"), "two_supplies": ("left,right",)}
-_DELAYS = {"base": ("pcmk_delay_base", "5s"), "random": ("pcmk_delay_max", "10s")}
+FAVOURITE = "n1"
+_BASE_SECONDS, _FAVOURITE_SECONDS = 5, 30
+_DELAYS = {
+    "base": ("pcmk_delay_base", f"{_BASE_SECONDS}s"),
+    "random": ("pcmk_delay_max", "10s"),
+    "favourite": ("pcmk_delay_base", f"{FAVOURITE}:{_FAVOURITE_SECONDS}s"),
+}
+_SESSION_SECONDS = 2.0
 _SLOW_SECONDS = 6.0
 _REPORT_SECONDS = 0.6  #: by then, the fencers have a device's result
 _SLOW_BOOT = (20.0, 60.0)
@@ -73,17 +83,42 @@ class Devices(Power):
         self.repeats: list[str] = []  #: hosts that were powered off again, although they had not run since
         # With levels, a second loss gets an operation of its own, even while the first one is still running.
         self._merges_requests = settings.fencing not in _LEVELS
-        self._is_slow = settings.device == "slow"
+        self.has_favourite = settings.fence_delay == "favourite"
+        self._flaw, self._has_base_delay = settings.device, settings.fence_delay == "base"
+        self._sessions: dict[tuple[str, str], float] = {}  #: until when a query occupies each device
         self._open: set[tuple[str, str]] = set()  #: the outlets that are off, by host and device
         self._fenced: set[str] = set()  #: the hosts whose known boot a fencing has ended
         self._exclusions: dict[Node, _Exclusion] = {}
         self._calm_at = 0.0  #: The DC may not know a later boot, and then rightly fences again.
 
     def run(self, by: Node, job: AgentJob, done: Callable[[FenceResult], None]) -> None:
-        if job.params.get("part") == "bmc" and job.params.get("plug") in self.unplugged:
+        part, target, now = job.params.get("part", ""), job.params.get("plug", ""), self._world.now
+        device = (part, target if part == "bmc" else "")
+        if job.action in ("off", "reboot"):
+            self._check_delay(by, target)
+        if part == "bmc" and target in self.unplugged:
             by.after(2.0, lambda: done(FenceResult(1, ExecStatus.ERROR, "the device does not answer")))
+        elif target and self._sessions.get(device, 0.0) > now:
+            by.after(0.1, lambda: done(FenceResult(1, ExecStatus.ERROR, "the device has no free session")))
+        elif job.action == "status" and self._flaw == "hung_status":
+            by.after(job.timeout, lambda: done(FenceResult(1, ExecStatus.TIMEOUT, "no answer of the device")))
+        elif job.action == "status" and self._flaw == "one_session":
+            self._sessions[device] = now + _SESSION_SECONDS
+            self._world.at(_SESSION_SECONDS, lambda: done(self._report_state(job)))
         else:
             super().run(by, job, done)
+
+    def _check_delay(self, by: Node, target: str) -> None:
+        """Check that an action has waited for the fixed part of its delay, if its target has been running all along."""
+        victim = next((node for node in self._world.nodes.values() if node.name == target and node.up), None)
+        base = _FAVOURITE_SECONDS * (self.has_favourite and target == FAVOURITE) + _BASE_SECONDS * self._has_base_delay
+        orders = [order for order in by.processes["stonithd"].orders.values() if order.target == target]
+        for order in orders:
+            delay = 0 if order.requested_delay < 0 else order.requested_delay + base
+            waited = (self._world.now - order.received) * by.rate
+            if victim is None or victim.started > order.received or waited > delay - 0.001:
+                return
+        self._world.violated(f"{by.name} cuts the fencing delay short, although {target} is running: {orders}")
 
     def forget_fencings(self) -> None:
         self._calm_at = self._world.now
@@ -91,7 +126,7 @@ class Devices(Power):
         self.repeats.clear()
 
     def _draw_seconds(self) -> float:
-        return super()._draw_seconds() + _SLOW_SECONDS * self._is_slow
+        return super()._draw_seconds() + _SLOW_SECONDS * (self._flaw == "slow")
 
     def _is_off(self, job: AgentJob) -> bool:
         part, name = job.params["part"], job.params["plug"]

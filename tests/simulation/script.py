@@ -29,7 +29,8 @@ DAEMONS = ("membership", "cib", "stonithd", "lrmd", "attrd", "schedulerd", "crmd
 COMBINED = "combined"  #: the site whose resources, fencing and options are settings
 MOST_HOSTS = 6  #: in a combined run, in which nodes can join
 FENCING_SETUPS = ("one_device", "two_levels", "two_supplies", "fabric", "watchdog")
-FENCE_DELAYS, DEVICE_FLAWS = ("base", "random"), ("slow", "stateless")
+FENCE_DELAYS = ("base", "random", "favourite")
+DEVICE_FLAWS = ("slow", "stateless", "hung_status", "one_session")
 #: What the simulation reports as it happens, so that a fault can be timed to it.
 EVENTS = (
     *("start", "stop", "promote", "demote", "notify", "migrate_to", "handover", "migrated"),

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from typing import NamedTuple
+
 from lxml import etree
 
 from hashell.model.agent_metadata import parse_metadata
 from hashell.model.exit_codes import ExitCode
 from hashell.model.ring_timing import RingTiming
 from hashell.ra.agent_types import FenceResult
-from hashell.stack.effects import FetchMetadata, KillRun, RunAgent
+from hashell.stack.effects import FetchMetadata, KillRun, RunAgent, SendPeer
 from hashell.stack.stonithd import reboot_detection
 from hashell.stack.stonithd.configuration import concerns_fencing
 from hashell.stack.stonithd.device import FENCING_ACTIONS
@@ -29,6 +31,14 @@ _METADATA = parse_metadata(
 )
 
 
+class Order(NamedTuple):
+    """A coordinating fencer's order to run a device."""
+
+    target: str
+    requested_delay: int
+    received: float  #: in the simulation's time
+
+
 class FencerProcess(Process):
     name = "stonithd"
     core: Fencer
@@ -37,18 +47,15 @@ class FencerProcess(Process):
         super().__init__(node)
         respawned = node.supervisor.children[self.name].ended
         self._process = reboot_detection.Process(str(self.number), respawned, node.boot_id)
+        self.orders: dict[str, Order] = {}  #: the unanswered ones, by operation
 
     def start(self) -> None:
         self.core = Fencer(self.node.name, self.node.machine.watchdogs, self._process)
         self._configuring = False
-        self.link = PeerLink(
-            self,
-            lambda sender, element: self.perform(self.core.peer_message(sender, element, self.now())),
-            self._peers,
-            self._ring_changed,
-        )
-        # Monitors are over before anybody would want them killed.
+        self.link = PeerLink(self, self._handle_message, self._peers, self._ring_changed)
+        # Monitors are over before they would be killed, and the core does not wait for a power query that it kills.
         self.actions |= {
+            SendPeer: self._send,
             RunAgent: self._run,
             KillRun: lambda _: None,
             FetchMetadata: self._fetch,
@@ -65,6 +72,17 @@ class FencerProcess(Process):
 
     def opened(self, client: Connection) -> None:
         self.perform(self.core.client_opened(client.id, client.client.number))
+
+    def _handle_message(self, sender: str, element: etree._Element) -> None:
+        if element.tag == "stonith_command" and element.get("st_op") == "st_fence":
+            order = Order(element.get("st_target"), int(element.get("st_delay")), self.world.net.now)
+            self.orders[element.get("st_remote_op")] = order
+        self.perform(self.core.peer_message(sender, element, self.now()))
+
+    def _send(self, asked: SendPeer) -> None:
+        if asked.element.tag == "st-reply" and asked.element.get("st_op") == "st_fence":
+            self.orders.pop(asked.element.get("st_remote_op"), None)
+        self.link.send(asked)
 
     def _ring_changed(self, quorate: bool, _ring: int, members: list[int]) -> None:
         if self.node.ring_is_up:

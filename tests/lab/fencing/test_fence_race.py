@@ -1,18 +1,24 @@
-"""Two nodes lose contact and race to fence each other. Exactly one survives: the one with the delay."""
+"""Two nodes lose contact and race to fence each other. Exactly one survives: the one with the delay.
+
+The delay ends early if that node is off.
+"""
 
 from __future__ import annotations
 
 import os
+import time
 from collections.abc import Iterator
 
 import pytest
 
+from hashell.model.events import EventId
 from tests.lab.harness import peerlab
 from tests.lab.harness.fault_lab import FaultLab
 from tests.lab.harness.fencing import is_on, isolate, mon
 from tests.lab.harness.oracle import uptime
 from tests.lab.harness.peerlab import Host, wait_for
 from tests.lab.harness.redfish import SYSTEMS
+from tests.lab.harness.stalls import EventLog
 
 #: Rounds of the race; a soak run sets more.
 ROUNDS = int(os.environ.get("HASHELL_ROUNDS", "2"))
@@ -79,3 +85,28 @@ def test_exactly_one_node_survives_the_fence_race(pair: tuple[FaultLab, int], nu
     assert all(at > troubled.confirmed(victim) for at in taken_over)
     troubled.verify(since)
     assert troubled.orders() == [f"{victim.number} ForceOff", f"{victim.number} On"], "fenced again after its return"
+
+
+@pytest.mark.parametrize("pair", [DELAY], ids=["delay"], indirect=True)
+@pytest.mark.parametrize("query_hangs", [False, True], ids=["off", "hung_query"])
+@pytest.mark.timeout(900)
+def test_a_power_loss_ends_the_delay_unless_the_query_hangs(pair: tuple[FaultLab, int], query_hangs: bool) -> None:
+    troubled, delay = pair
+    victim, survivor = troubled.hosts
+    troubled.controller.calm()
+    troubled.verify()
+    troubled.controller.seen.clear()
+    since, events, faults = uptime(), EventLog([survivor]), troubled.controller.moods[victim.number]
+    faults.hangs = query_hangs
+    troubled.power_loss(victim)
+    if query_hangs:
+        wait_for("a hanging power query", lambda: troubled.controller.waiting(victim.number), 120)
+        faults.hangs = False
+    troubled.wait_fenced(victim)
+    troubled.verify(since)
+    (requested,) = troubled.said(survivor, f"event={EventId.FENCING_REQUESTED} ", since)
+    waited = troubled.last_order(victim).began - time.time() + uptime() - requested
+    print(f"the device acted {waited:.1f} s after the request")
+    assert delay < waited < delay + 10 if query_hangs else waited < delay / 2
+    assert len(events.find(EventId.FENCING_DELAY_ENDED, victim)) == (not query_hangs)
+    assert all(at > troubled.confirmed(victim) for at in troubled.begun("w1", "start", since, survivor))

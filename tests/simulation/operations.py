@@ -23,12 +23,13 @@ from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import HashellError
 from hashell.model.values.ids import base_name
 from hashell.operations.actions import DECLARATIONS, Action, edit_copy
-from hashell.operations.node_loss import without_nodes
+from hashell.operations.node_loss import find_members, without_nodes
 from hashell.operations.risks import Harm, Risk, find_risks
 from hashell.operations.runner import find_action_risks
 from hashell.stack.supervisor.state_machine import Phase
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.simulation.forecast import forecast_of
+from hashell.status.simulation.outages import predict_stop_outage
 from tests.combinations import TOKENS
 from tests.simulation.choices import Choices, step
 from tests.simulation.cluster import Cluster
@@ -187,12 +188,18 @@ class Operator:
             self._begin(f"restart of {node.name}", self._restart_node, node)
 
     def _restart_node(self, session: Session) -> Waits:
+        if "join" in self.begun and self.running > 1:
+            raise failed("the manual says to let a join finish first", reason="locked")
         self._announce_stops("restart_node", session, [session.node])
         yield from self._stop(session.node)
         session.node.boot()
 
     def _announce_stops(self, name: str, session: Session, nodes: Sequence[Node]) -> None:
-        self._announce(name, without_nodes(session.read(), [node.name for node in nodes], None, killed=False))
+        cib, names = session.read(), [node.name for node in nodes]
+        after = without_nodes(cib, names, None, killed=False)
+        self._announce(name, after)
+        if after.get("have-quorum") == "0" and predict_stop_outage(cib, names, quorum_lost=True).is_fatal:
+            self.announced.update(Disruption("fence", "", other) for other in find_members(cib).difference(names))
 
     def _stop(self, node: Node) -> Waits:
         self._cluster.judge.touch(node.id)

@@ -16,6 +16,7 @@ from hashell.lightclass import dataclass
 from hashell.model.cib.node_kinds import NodeKind, has_remote_node_in_maintenance, remote_nodes
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.values.scalars import is_true
+from hashell.stack.pengine import QuorumPolicy
 from hashell.status.dashboard.problem import abbreviate_names
 from hashell.status.simulation.fault_tolerance import PROMOTED, Loss, Outcome, compare, place, places
 from hashell.status.simulation.plan import plan_of, schedule_cib
@@ -31,6 +32,7 @@ class PredictedOutage:
     nodes: Sequence[str]
     services: Sequence[str]
     quorum_lost: bool = False  # the remaining nodes lose quorum
+    is_fatal: bool = False  # they then fence themselves
 
     def words(self) -> str:
         """Return a warning about the predicted loss of services or quorum, or "" if there is none.
@@ -40,6 +42,7 @@ class PredictedOutage:
         named = abbreviate_names(self.services, _SHOWN, ", ")
         if self.quorum_lost:
             lost = f"without {', '.join(self.nodes)} the other nodes have no quorum"
+            lost += " and fence themselves (no-quorum-policy=fence)" * self.is_fatal
             return f"{lost}: {named} would stop" if named else lost
         return f"no other node is left for {named}" if named else ""
 
@@ -49,7 +52,8 @@ def predict_stop_outage(cib: Element, nodes: Sequence[str], *, quorum_lost: bool
     after = as_if_down(cib, nodes)
     if quorum_lost:
         after.set("have-quorum", "0")
-    return PredictedOutage(nodes, _find_stopped_resources(cib, after), quorum_lost)
+    is_fatal = quorum_lost and schedule_cib(cib).working_set.no_quorum_policy == QuorumPolicy.FENCE
+    return PredictedOutage(nodes, _find_stopped_resources(cib, after), quorum_lost, is_fatal)
 
 
 def find_unmanaged_on(cib: Element, nodes: Collection[str]) -> list[str]:

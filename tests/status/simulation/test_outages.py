@@ -102,3 +102,11 @@ def test_the_end_of_a_maintenance_tells_what_becomes_of_a_service_on_a_stopped_n
     set_option(after, "maintenance-mode", "false")
     freed = predict_maintenance_end(root, after.root)
     assert (freed.fenced, freed.doubled) == ((["n1"], []) if fencing else ([], ["web"]))
+
+
+@pytest.mark.parametrize(("policy", "is_fatal"), [("stop", False), ("fence", True), ("suicide", True)])
+def test_a_stop_announces_that_the_others_fence_themselves(policy: str, is_fatal: bool) -> None:
+    config = options(no_quorum_policy=policy, stonith_enabled="true")
+    text = parse(cib(primitive("db") + DEVICE, nodes=3, states=state(1, ran("db")) + state(2), config=config))
+    assert ("fence" in predict_stop_outage(text, ["n2"], quorum_lost=True).words()) is is_fatal
+    assert not predict_stop_outage(text, ["n2"], quorum_lost=False).words()

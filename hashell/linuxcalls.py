@@ -39,6 +39,11 @@ def exit_with_parent() -> None:
     _call("prctl", _PR_SET_PDEATHSIG, int(signal.SIGKILL), 0, 0, 0)
 
 
+def outlive_parent() -> None:
+    """Cancel an inherited request that the kernel kill this process together with its parent. Raises OSError."""
+    _call("prctl", _PR_SET_PDEATHSIG, 0, 0, 0, 0)
+
+
 def _call(function: str, *arguments: int | bytes | None) -> int:
     import ctypes
 

@@ -67,18 +67,20 @@ def main(arguments: Sequence[str]) -> int:
     except ValueError as error:
         print(f"{tool}: HASHELL_SETTINGS: {error}", file=sys.stderr)
         return ExitCode.CONFIG
+    # DRBD would take some of Pacemaker's error codes as permission to write without its peer.
+    is_handler = tool == "drbd_fence_peer"
     try:
         return _run(settings, tool, words)
     except HashellError as error:
         print(*(f"{tool}: {diagnostic}" for diagnostic in error.diagnostics), sep="\n", file=sys.stderr)
-        return int(error.exit_code)
+        return ExitCode.ERROR if is_handler else int(error.exit_code)
     except BrokenPipeError:  # the reader, such as `grep -q`, has seen enough
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return 128 + signal.SIGPIPE
     except (ToolError, CibError, CrmdError, CorosyncError, Denied, IpcError, OSError) as error:
         message, code = _explain(error)
         print(f"{tool}: {message}", file=sys.stderr)
-        return ExitCode.ERROR if tool.startswith("corosync-") else code
+        return ExitCode.ERROR if is_handler or tool.startswith("corosync-") else code
     except KeyboardInterrupt:
         return 130
 

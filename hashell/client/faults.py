@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 
 from hashell.client.sources import LiveSource, Source
-from hashell.model.faults import ATTRIBUTE, ActiveFault, parse_faults
+from hashell.model.faults import ATTRIBUTE, HANDLER_ATTRIBUTE, ActiveFault, parse_faults
 from hashell.stack.wire.attrd.client import AttrdClient
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import Denied
@@ -23,9 +23,10 @@ async def read_faults(source: Source) -> tuple[ActiveFault, ...]:
     client = AttrdClient(source.settings, "hashell")
     try:
         async with asyncio.timeout(_TIMEOUT):
-            values = await client.query(ATTRIBUTE) or {}
+            answers = [await client.query(name) or {} for name in (HANDLER_ATTRIBUTE, ATTRIBUTE)]
     except (Denied, IpcError, OSError):
         return ()
     finally:
         await client.close()
-    return tuple(fault for node in sorted(values) for fault in parse_faults(node, values[node] or ""))
+    values = [(node, answer[node] or "") for answer in answers for node in sorted(answer)]
+    return tuple(fault for node, value in values for fault in parse_faults(node, value))

@@ -6,17 +6,19 @@ resource r0 {
     disk {
         # Suspend writes when the peer is lost, until the fence-peer handler returns.
         fencing resource-and-stonith;
+        # Give a resynchronization 20 MiB/s even under load, because there is no failover until it has finished.
+        c-min-rate 20M;
+        c-fill-target 1M;
     }
     net {
         protocol C;
-        # In tenths of a second. Every lost connection suspends writes, so tolerate short stalls.
+        # Notice a lost peer within 2 + 5 seconds, but tolerate a stall of 5. The timeout is in tenths of a second.
+        ping-int 2;
         ping-timeout 50;
     }
     handlers {
-        # Both timeouts must exceed the time that the cluster needs to detect and fence a lost node.
-        # `hashell cluster health` checks them. With a token timeout of 30 s, as on EC2 and Azure, use 160.
-        fence-peer "/usr/lib/drbd/crm-fence-peer.sh --fencing-attribute drbd-host --timeout 90 --dc-timeout 90";
-        after-resync-target "/usr/lib/drbd/crm-unfence-peer.sh";
+        fence-peer "/usr/sbin/drbd_fence_peer";
+        unfence-peer "/usr/sbin/drbd_fence_peer --unfence";
     }
 
     # The names are those that `uname -n` prints.

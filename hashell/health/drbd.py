@@ -1,7 +1,4 @@
-"""A health check that DRBD's fence-peer handler will not ban promotion on its own node.
-
-That happens if the node's name in the cluster differs from `uname -n`.
-"""
+"""Health checks that the fence-peer handlers in a node's DRBD configuration can work."""
 
 from __future__ import annotations
 
@@ -9,10 +6,17 @@ from collections.abc import Iterable
 from shlex import quote
 
 _OPTIONS = ("-a ", "--fencing-attribute ", "--fencing-attribute=")
+_KERNEL_PATH = "/sbin:/usr/sbin:/bin:/usr/bin"
+
+
+def build_installation_test(config: str) -> str:
+    """Return a shell test that fails if the DRBD configuration in `config` names hashell's handler at a wrong path."""
+    programs = f'{_dump(config)} | grep -o "[^ \\"\']*drbd_fence_peer"'
+    return f'for p in $({programs}); do PATH={_KERNEL_PATH} command -v "$p" >/dev/null || exit 1; done'
 
 
 def build_handler_test(config: str, node: str, attributes: Iterable[str]) -> str:
-    """Return a shell test that fails if DRBD's fence-peer handler would ban promotion on its own node.
+    """Return a shell test that fails if drbd-utils' fence-peer handler would ban promotion on its own node.
 
     The handler bans every node whose name differs from the local `uname -n`. It therefore bans its own node too if the
     cluster knows that node (`node`) by another name. A handler that identifies the node by one of the node attributes
@@ -20,5 +24,9 @@ def build_handler_test(config: str, node: str, attributes: Iterable[str]) -> str
     """
     accepted = [f" {option}{name} " for name in attributes if not name.startswith("#") for option in _OPTIONS]
     patterns = " ".join(f"-e {quote(text)}" for text in accepted)
-    handlers = f"drbdadm -c {quote(config)} dump 2>/dev/null | grep crm-fence-peer | tr -s \"'\\\" \" ' '"
+    handlers = f"{_dump(config)} | grep crm-fence-peer | tr -s \"'\\\" \" ' '"
     return f"uname -n | grep -qixF -e {quote(node)} || ! {handlers} | grep -qvF -f /dev/null {patterns}"
+
+
+def _dump(config: str) -> str:
+    return f"drbdadm -c {quote(config)} dump 2>/dev/null"

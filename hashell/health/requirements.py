@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from hashell.deploy.host_setup.system import format_label_command
 from hashell.grammar.checks.addresses import may_have_unknown_interfaces
 from hashell.grammar.editable_cib import Cib
-from hashell.health.drbd import build_handler_test
+from hashell.health.drbd import build_handler_test, build_installation_test
 from hashell.health.results import Check, State
 from hashell.model.fencing_lease_policy.agent_traits import ADDRESSES
 from hashell.model.query import CibQuery
@@ -36,6 +36,7 @@ _TOOLS = {
     "ocf:suse:SAPHanaController": ("crm_attribute",),
     "stonith:fence_scsi": ("corosync-cmapctl",),
 }
+_TOOLS_ADVICE = "install the package hashell-tools there, or run `cluster install-tools` there"
 #: The customary names of OCF parameters for paths that must exist before the start.
 _PATHS = (
     "binary", "bindir", "binfile", "binpath", "conffile", "config", "configfile", "docroot", "drbdconf", "httpd",
@@ -100,8 +101,7 @@ class Requirements:
             agent = self._query.agent(primitive)
             yield from self._list_for_agent(primitive, agent)
             for path in (self._tools / tool for tool in _TOOLS.get(agent.spec, ())):
-                advice = "install the package hashell-tools there, or run `cluster install-tools` there"
-                yield self._require("tools", primitive, _test_any([path]), str(path), advice)
+                yield self._require("tools", primitive, _test_any([path]), str(path), _TOOLS_ADVICE)
             if agent.klass == "ocf":
                 yield from self._list_for_parameters(primitive, agent)
 
@@ -158,7 +158,10 @@ class Requirements:
                 is_command = _test_any([Path(values[name].split()[0])], "-f")
                 yield self._require_path(primitive, quote(values[name]), "-e", f"the {name} path", is_command)
         if agent.spec == DRBD_AGENT:
-            test = build_handler_test(values.get("drbdconf") or DRBD_CONFIG, self._node, self._attributes)
+            config = values.get("drbdconf") or DRBD_CONFIG
+            test = build_installation_test(config)
+            yield self._require("tools", primitive, test, "the handler drbd_fence_peer", _TOOLS_ADVICE)
+            test = build_handler_test(config, self._node, self._attributes)
             name = "a node attribute for DRBD's fence-peer handler, which takes the host name for the node name"
             advice = "give each node its own value of an attribute, and add `--fencing-attribute NAME` to the handler"
             yield self._require("tools", primitive, test, name, advice)

@@ -15,6 +15,8 @@ from hashell.model.text.control_characters import strip_controls
 
 #: Private, so a change neither writes to the CIB, nor aborts a transition, nor triggers an alert.
 ATTRIBUTE = "#faults"
+#: The same for DRBD's fence-peer handler, which the kernel starts and which has no supervisor.
+HANDLER_ATTRIBUTE = "#handler-faults"
 _FOREVER = float("inf")
 
 
@@ -142,6 +144,13 @@ class FaultId(StrEnum):
         "the watchdog of {node} is not armed",
         "help Fencing",
         "{} explains how to set it up",
+    )
+    DRBD_PEER = (
+        "drbd-peer",
+        Threshold(),
+        "DRBD resource {subject} on {node} cannot write without its peer",
+        "help node clearstate",
+        "repair the replication link or the fencing; if the peer is certainly off, see {}",
     )
 
     @property

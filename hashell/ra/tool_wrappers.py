@@ -14,7 +14,8 @@ from hashell.ra.bundled_agents import TOOLS
 SBIN = Path("/usr/sbin")
 NAMES = (
     "attrd_updater", "cibadmin", "corosync-cmapctl", "corosync-quorumtool", "crm_attribute", "crm_diff", "crm_master",
-    "crm_mon", "crm_node", "crm_resource", "crm_simulate", "crm_ticket", "crmadmin", "pacemakerd", "stonith_admin",
+    "crm_mon", "crm_node", "crm_resource", "crm_simulate", "crm_ticket", "crmadmin", "drbd_fence_peer", "pacemakerd",
+    "stonith_admin",
 )  # fmt: skip
 #: Identifies launchers that are already installed, so it must never change.
 _HEADER = "#!/bin/sh\n# hashell tool launcher"

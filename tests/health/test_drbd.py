@@ -1,4 +1,4 @@
-"""The check for a fence-peer handler that would ban promotion on every node."""
+"""The checks for a fence-peer handler that is missing, or would ban promotion on every node."""
 
 from __future__ import annotations
 
@@ -28,10 +28,14 @@ HANDLER = "/usr/lib/drbd/crm-fence-peer.sh"
         ("alpha.example.com", f'"{HANDLER} --fencing-attribute=site -t 60"', "site", True),
         ("alpha.example.com", f'"{HANDLER} -a site-name"', "site", False),
         ("alpha.example.com", "/usr/local/bin/other", "#uname", True),
+        ("alpha.example.com", "SBIN/drbd_fence_peer", "#uname", True),
+        ("alpha.example.com", '"SBIN/drbd_fence_peer --unfence"', "#uname", True),
+        ("alpha", '"SBIN/missing/drbd_fence_peer --unfence"', "#uname", False),
     ],
 )
-def test_handler_must_be_able_to_identify_its_node(tmp_path, hostname, handler, attribute, is_met):
+def test_handler_must_exist_and_identify_its_node(tmp_path, hostname, handler, attribute, is_met):
     tool_wrappers.install("python3", tmp_path)
+    handler = handler.replace("SBIN", str(tmp_path))
     for program, output in {"uname": hostname, "drbdadm": f"fence-peer {handler};"}.items():
         (tmp_path / program).write_text(f"#!/bin/sh\necho '{output}'\n")
         (tmp_path / program).chmod(0o755)

@@ -21,7 +21,8 @@ from hashell.shell.timing_warnings import warn_of_unsafe_timing
 
 REPO = Path(__file__).parents[2]
 FENCING = (REPO / "examples/fencing-redfish.crm").read_text()
-RESOURCE_FILE = (REPO / "examples/drbd-r0.res").read_text()
+RECIPE_FILE = (REPO / "examples/drbd-r0.res").read_text()
+RESOURCE_FILE = RECIPE_FILE.replace('drbd_fence_peer"', 'crm-fence-peer.sh --timeout 90 --dc-timeout 90"')
 CLONE = "\nclone copies data meta promotable=true\nlocation pair copies -inf: node3\n"
 DRBD = f"primitive data ocf:linbit:drbd params drbd_resource=r0{CLONE}"
 PGSQL = f"primitive data ocf:heartbeat:pgsql params rep_mode=sync pgdata=PGDATA{CLONE}"
@@ -108,6 +109,21 @@ def test_values_in_the_recipes_pass(cluster, resource, page):
             cluster.set_ring(int(token), layout)
             cluster.set_timeouts(with_device if layout == "device" else usual)
             assert cluster.check() == {State.OK}, (token, layout)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "state"),
+    [
+        ("", "", State.OK),
+        ("resource-and-stonith", "resource-only", State.PROBLEM),
+        ('drbd_fence_peer"', 'drbd_fence_peer || exit 7"', State.NOTE),
+    ],
+)
+def test_own_drbd_handler_is_safe_with_any_token_if_writes_wait_for_it(cluster, old, new, state):
+    cluster.load(DRBD)
+    cluster.set_ring(30000, "device")
+    cluster.install("drbdadm", RECIPE_FILE.replace(old, new))
+    assert cluster.check() == {state}
 
 
 @pytest.mark.parametrize("resource", [DRBD, PGSQL, MARIADB])

@@ -42,7 +42,7 @@ def read_write_timeouts(host: Host, primary: Primary) -> list[WriteTimeout] | No
 
 def describe_unchecked(subject: str, fencing_time: float, cause: str = "") -> UnsafeTiming:
     """Return the warning for write timeouts that could not be read, or without a `cause`, that are hidden."""
-    cause = cause or "it is set in a container, or by another handler than crm-fence-peer"
+    cause = cause or "it is set in a container, or by an unknown fence-peer handler"
     return UnsafeTiming(
         problem=f"the write timeout of {subject} was not checked: {cause}",
         advice=f"make sure that an isolated primary waits at least {ceil(fencing_time)} s before it writes alone",

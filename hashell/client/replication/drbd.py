@@ -48,6 +48,8 @@ def parse_timeouts(dump: str, resource: str) -> list[WriteTimeout] | None:
         advice = f"use DRBD's policy resource-and-stonith, {_ADVICE}"
         return [WriteTimeout(f"DRBD's fencing policy is {policy}", 0, advice, is_lossy=is_lossy)]
     handler = re.sub(r"[\"'\\]", "", read("fence-peer", ""))
+    if re.fullmatch(r"\S*\bdrbd_fence_peer", handler.strip()):  # hashell's handler has no timeout
+        return []
     call = re.search(r"\bcrm-fence-peer(?:\.9)?\.sh\b([^;&|]*)", handler)
     if not call:
         return None

@@ -78,6 +78,11 @@ def has_lost_controller(state: _Element) -> bool:
     return is_member(state) and not _is_flag_set(state, "crmd") and state.get("expected") not in (None, "down")
 
 
+def is_safely_down(state: _Element) -> bool:
+    """Return whether a `<node_state>` describes a node that was fenced or shut down, and has not joined since."""
+    return state.get("expected") == "down" and not _is_flag_set(state, "crmd")
+
+
 def _is_clean(state: _Element) -> bool:
     """Return whether a node is a healthy member or was shut down gracefully."""
     if any(pair.get("name") == "terminate" for pair in state.iterfind("transient_attributes//nvpair")):

@@ -80,7 +80,7 @@ def host(expected: Results) -> Host:
     peerlab.down()
     host = Host(1)
     peerlab.make_ours(host, 1)
-    host.run("rm", *(f"/usr/sbin/{name}" for name in NAMES), check=True)
+    host.run("rm", "-f", *(f"/usr/sbin/{name}" for name in NAMES), check=True)
     host.run("hashell", "cluster", "install-tools", check=True)
     peerlab.start_ours(host)
     return host

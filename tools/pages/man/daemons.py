@@ -63,6 +63,7 @@ REMOTE_FILES = """\
 _TOOLS = """\
 These are hashell's replacements for the Pacemaker and Corosync tools that agents, hooks and scripts call. They support
 the options that such programs use, and have the same exit codes. Run a tool with `--help` to list its options.
+`drbd_fence_peer` is hashell's own fence-peer handler for DRBD.
 
 The package hashell-tools installs them in `/usr/sbin`. With a pip installation, run `hashell cluster install-tools`.
 """

@@ -19,6 +19,9 @@ _FOLLOW_LOGS = "journalctl -f -b -n all -o short-iso-precise >&2 & exec tail -F 
 class Guests:
     """Runs commands on `guests`, given as names with their numbers, and streams their logs to the directory `logs`."""
 
+    #: The log that reports a successful fencing, and the pattern of that line with its time.
+    FENCING_LOG, FENCING_LINE = "hashell", r"^(\S+ \S+) .*\b(?:reboot|off) of {victim} .*\bsucceeded"
+
     def __init__(self, lab: Lab, guests: Mapping[str, int], logs: Path) -> None:
         self.lab = lab
         self.guests = guests
@@ -60,11 +63,11 @@ class Guests:
 
     def find_fencing_time(self, victim: str, since: float) -> float:
         """Return when the first survivor logged the successful fencing of `victim`, on the host's monotonic clock."""
-        pattern = re.compile(rf"^(\S+ \S+) .*\b(?:reboot|off) of {victim} .*\bsucceeded", re.MULTILINE)
+        pattern = re.compile(self.FENCING_LINE.format(victim=victim), re.MULTILINE)
         times = []
         for node in self.guests.keys() - self._victims:
             offset = self.lab.measure_clock_offset(self.guests[node])
-            stamps = pattern.findall((self.logs / f"{node}.hashell.log").read_text(errors="replace"))
+            stamps = pattern.findall((self.logs / f"{node}.{self.FENCING_LOG}.log").read_text(errors="replace"))
             times += [datetime.fromisoformat(stamp).replace(tzinfo=UTC).timestamp() + offset for stamp in stamps]
         recent = [moment for moment in times if moment > since]
         assert recent, f"no survivor reported {victim} fenced"

@@ -31,6 +31,11 @@ if cp /lab/hashell-tools_*.deb /root/hashell-tools.deb; then
 fi
 systemctl unmask systemd-modules-load.service
 """
+_INSTALL_PEER = """
+apt-get update -q
+apt-get install -y --no-install-recommends -o Dpkg::Options::=--force-unsafe-io /lab/hashell_*.deb "$@"
+systemctl disable corosync pacemaker
+"""
 
 
 def export_source(revision: str, target: Path) -> None:
@@ -58,7 +63,10 @@ def hash_files(root: Path, names: Iterable[str]) -> str:
 
 
 def ensure_image(home: Path, source: Path, packages: Sequence[str]) -> Path:
-    """Return an image with hashell built from `source` and further Debian `packages`, building it if necessary."""
+    """Return an image with hashell built from `source` and further Debian `packages`, building it if necessary.
+
+    If the packages include Pacemaker, the image has only hashell's shell.
+    """
     cache = home / "images"
     cache.mkdir(parents=True, exist_ok=True)
     with (home / "images.lock").open("w") as lock:
@@ -82,7 +90,7 @@ def _build_image(base: Path, source: Path, packages: Sequence[str], image: Path)
         build = [sys.executable, "-m", "tools.packages", "--for", "debian13", "--source", source, "--to", debs]
         subprocess.run(build, cwd=REPO, check=True)
         lab = Lab(Path(debs), image)
-        lab.call("edit", "sh", "-ec", _INSTALL, "install", *packages)
+        lab.call("edit", "sh", "-ec", _INSTALL_PEER if "pacemaker" in packages else _INSTALL, "install", *packages)
         lab.call("disk")
     # Otherwise the write-back of the image would stall the first fsync in the guests.
     subprocess.run(["sync", "--file-system", image], check=True)

@@ -67,14 +67,14 @@ class Lab:
                 with suppress(ProcessLookupError):
                     os.killpg(process.pid, signal.SIGKILL)
 
-    def connect(self, address: str, port: int) -> socket.socket:
+    def connect(self, address: str, port: int, timeout: float = _SOCKET_TIMEOUT) -> socket.socket:
         """Open a TCP connection to an address in the lab."""
 
         def connect_in_namespace() -> socket.socket:
             with self._namespace.open() as namespace:
                 if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), 0):
                     raise RuntimeError(f"cannot enter {self._namespace}: {os.strerror(ctypes.get_errno())}")
-            return socket.create_connection((address, port), _SOCKET_TIMEOUT)
+            return socket.create_connection((address, port), timeout)
 
         # setns() moves only the calling thread, and the socket stays in the namespace after that thread has ended.
         with ThreadPoolExecutor(1) as pool:

@@ -37,11 +37,39 @@ mkdir /etc/systemd/system/vmlab.service.d
 printf '[Service]\\nExecStartPost=/bin/sh -e /root/customize\\n' >/etc/systemd/system/vmlab.service.d/customize.conf
 sh -e /root/customize
 """
-# A short token would keep the guests busy, so it is raised before the first start.
 _START = """
-sed -i 's/token: .*/token: 5000/' /etc/corosync/corosync.conf
+sed -i 's/token: .*/token: {token}/' /etc/corosync/corosync.conf
 systemctl enable --no-reload hashelld
 systemctl start hashelld
+"""
+_START_PACEMAKER = f"""
+cat >/etc/corosync/corosync.conf <<END
+totem {{
+    version: 2
+    cluster_name: lab
+}}
+logging {{
+    to_syslog: yes
+}}
+quorum {{
+    provider: corosync_votequorum
+    two_node: 1
+}}
+nodelist {{
+    node {{
+        name: node1
+        nodeid: 1
+        ring0_addr: {CLUSTER_NET}.1
+    }}
+    node {{
+        name: node2
+        nodeid: 2
+        ring0_addr: {CLUSTER_NET}.2
+    }}
+}}
+END
+systemctl enable --no-reload corosync pacemaker
+systemctl start pacemaker
 """
 # A fenced node stays off, so that its return is a step of its own.
 _FENCING = """
@@ -61,24 +89,30 @@ def _run_concurrently(function: Callable[[str], object], nodes: Iterable[str]) -
 
 
 class Pair(Guests):
+    PACKAGES: tuple[str, ...] = ()
+
     def __init__(self, lab: Lab, workload: Workload, logs: Path) -> None:
         super().__init__(lab, NODES | ({CLIENT: 3} if workload.mount else {}), logs)
         self.workload = workload
 
-    def create(self) -> None:
+    def create(self, token_ms: int) -> None:
         """Boot new guests, set up the cluster and start the workload."""
         self.power_on(*self.guests)
         server = Path(fileserver.__file__).read_text()
         _run_concurrently(lambda node: self.run(f"guest={self.guests[node]}{_CUSTOMIZE}", node, server), self.guests)
-        self.run(f"hashell cluster init corosync -y -n lab -i {CLUSTER_NET}.1 -N node2.{DOMAIN}")
-        _run_concurrently(partial(self.run, f"{_START}{self.workload.prepare}\nsync"), NODES)
+        _run_concurrently(partial(self.run, f"{self._set_up_cluster(token_ms)}{self.workload.prepare}\nsync"), NODES)
         self.run(self.workload.format)
         self.wait_until_idle()
         example = (REPO / f"examples/{self.workload.example}.crm").read_text()
-        self.run("hashell configure load update -", stdin=_FENCING + example)
+        self.run("hashell configure load update -", stdin=_FENCING + self.workload.additions + example)
         self.wait_until_redundant()
         if self.workload.mount:
             self.run(self.workload.mount, CLIENT)
+
+    def _set_up_cluster(self, token_ms: int) -> str:
+        """Create the cluster's configuration, and return the script that starts it on a node."""
+        self.run(f"hashell cluster init corosync -y -n lab -i {CLUSTER_NET}.1 -N node2.{DOMAIN}")
+        return _START.format(token=token_ms)
 
     def power_on(self, *nodes: str) -> None:
         """Boot guests, with their links connected."""
@@ -146,3 +180,13 @@ class Pair(Guests):
         """Return the names and contents of the written files, as a node sees them."""
         output = self.lab.run(NODES[node], f"cd {self.workload.directory}; grep -r -a ''")
         return dict(line.split(":", 1) for line in output.splitlines())
+
+
+class PacemakerPair(Pair):
+    """The same pair on Corosync and Pacemaker. Its image needs `PACKAGES`."""
+
+    PACKAGES = ("corosync", "pacemaker", "pacemaker-cli-utils")
+    FENCING_LOG, FENCING_LINE = "journal", r"^(\S+) .*Operation '(?:reboot|off)' targeting {victim} by .*: OK"
+
+    def _set_up_cluster(self, token_ms: int) -> str:
+        return _START_PACEMAKER.replace("version: 2\n", f"version: 2\n    token: {token_ms}\n")

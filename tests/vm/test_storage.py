@@ -15,7 +15,7 @@ ROUNDS = int(os.environ.get("HASHELL_ROUNDS", "1"))
 CLOUD_HANDLER_TIMEOUT, FORMER_HANDLER_TIMEOUT = 160, 60
 COMMON = (Trial.switch_over, Trial.lose_power, Trial.rejoin, Trial.partition, Trial.rejoin, Trial.restart_all)
 CASES = {
-    "drbd": (DRBD, (Trial.cut_replication, *COMMON)),
+    "drbd": (DRBD, (Trial.cut_replication, Trial.move, *COMMON, Trial.lose_secondary_and_fencing, Trial.rejoin)),
     "nfs": (NFS, COMMON),
     "gfs2": (GFS2, (Trial.lose_all_power, *COMMON, Trial.confirm_fencing, Trial.rejoin, Trial.kill_dlm, Trial.rejoin)),
 }
@@ -55,7 +55,17 @@ def test_drbd_fails_over_after_power_loss(clusters):
 
 @pytest.mark.timeout(2400)
 def test_isolated_drbd_primary_loses_no_write_with_cloud_timing(clusters, record_property):
-    pair = clusters.create_pair(DRBD)
+    pair = clusters.create_pair(DRBD, token_ms=30000)
+    pair.slow_down_fencing(20)
+    assert pair.check_timeouts("node1") == {"node1": "ok", "node2": "ok"}
+    with open_trial(pair) as trial:
+        pause = trial.apply(Trial.partition)
+    record_property("failover", f"drbd-cloud-partition: writes paused for {pause:.0f} s")
+
+
+@pytest.mark.timeout(2400)
+def test_handler_of_drbd_utils_loses_no_write_with_the_advised_timeouts(clusters, record_property):
+    pair = clusters.create_pair(DRBD.with_drbd_utils_handler())
     pair.slow_down_fencing(20)
     pair.run("hashell resource param power set pcmk_delay_base 10s")  # as in the fencing recipe
     assert pair.check_timeouts("node1") == {"node1": "ok", "node2": "ok"}
@@ -72,7 +82,7 @@ def test_isolated_drbd_primary_loses_no_write_with_cloud_timing(clusters, record
     with open_trial(pair) as trial:
         pause = trial.apply(Trial.partition)
     writes = sum(attempt.acknowledged for attempt in trial.client.history)
-    record_property("failover", f"drbd-cloud-partition: {writes} writes kept, writes paused for {pause:.0f} s")
+    record_property("failover", f"drbd-utils-cloud-partition: {writes} writes kept, writes paused for {pause:.0f} s")
     assert not alarms, f"`cluster health` failed on a healthy cluster:\n{alarms}"
 
 

@@ -13,7 +13,7 @@ from itertools import pairwise
 from tests.patience import wait_until
 from tests.vm.guests import PORT
 from tests.vm.pair import CLIENT, NODES, POWER_SWITCH, RECOVERY_TIMEOUT, REPLICATION_NET, Pair, find_peer
-from tests.vm.workloads import DRBD, GFS2, NFS, VIRTUAL_IP
+from tests.vm.workloads import GFS2, VIRTUAL_IP
 from tests.writecheck.client import Client
 from tests.writecheck.ext4 import Ext4Store
 from tests.writecheck.history import Failover
@@ -30,7 +30,7 @@ class Trial:
     def __init__(self, pair: Pair, client: Client) -> None:
         self.pair = pair
         self.client = client
-        self._failovers: list[Failover] = []
+        self.failovers: list[Failover] = []
         self._fenced: list[str] = []
         self._victim = ""
 
@@ -53,6 +53,16 @@ class Trial:
         self.pair.run(f"hashell -y node online {node}")
         self.pair.wait_until_redundant()
 
+    def move(self) -> None:
+        """Move the service to the other node, which leaves the replicas connected."""
+        target = find_peer(self._choose_victim())
+        group = self.pair.run("cibadmin -Q --xpath //group --no-children").split('"')[1]
+        self.pair.run(f"hashell -y resource move {group} {target}")
+        self.pair.wait_until_idle()
+        self._wait_for_writes(target)
+        self.pair.run(f"hashell -y resource clear {group}")
+        self.pair.wait_until_idle()
+
     def lose_power(self) -> None:
         """Cut the power of the owner."""
         self._fail_over("kill", self._choose_victim())
@@ -65,8 +75,8 @@ class Trial:
 
     def rejoin(self) -> None:
         """Boot the node that was lost."""
-        if self._failovers:
-            self._failovers[-1] = replace(self._failovers[-1], readmitted=time.monotonic())
+        if self.failovers:
+            self.failovers[-1] = replace(self.failovers[-1], readmitted=time.monotonic())
         self.pair.power_on(self._victim)
         self.pair.wait_until_redundant()
         self._wait_for_writes()
@@ -135,6 +145,28 @@ class Trial:
         self.pair.wait_until_redundant()
         self._wait_for_writes()
 
+    def lose_secondary_and_fencing(self) -> None:
+        """Lose DRBD's secondary together with its fence device. Writes wait until it is confirmed to be off.
+
+        drbdadm has stopped waiting for the handler by then.
+        """
+        pair, primary = self.pair, self._choose_victim()
+        self._victim = find_peer(primary)
+        pair.run("sed -i '/^global {/a cmd-timeout-long 20;' /etc/drbd.d/global_common.conf", primary)
+        self._set_power_switch(primary, reachable=False)
+        pair.inject("kill", self._victim)
+        lost = time.monotonic()
+        pair.wait_for("pgrep -f 'agenttools drbd_fence_pee[r]' && ! pgrep drbdadm", primary)
+        assert "drbd-peer" in pair.run("attrd_updater -Q -n '#handler-faults'")
+        assert "r0" in pair.run("hashell status | grep 'without its peer'")
+        assert not [a for a in self.client.history if a.acknowledged and a.sent > lost]
+        pair.run(f"hashell -y -F node clearstate {self._victim}")
+        self._wait_for_writes(primary)
+        self._set_power_switch(primary, reachable=True)
+        pair.run("sed -i /cmd-timeout-long/d /etc/drbd.d/global_common.conf")
+        pair.run("stonith_admin --history '*' --cleanup; hashell resource cleanup power")
+        pair.wait_until_idle()
+
     def confirm_fencing(self) -> None:
         """Lose a node together with its fence device. DLM waits until the administrator confirms that it is off."""
         node = self._choose_victim()
@@ -176,11 +208,11 @@ class Trial:
         wait_until(lambda: len(self.pair.list_fenced()) >= len(self._fenced), f"{node} to be fenced", interval=0.5)
         self._wait_for_writes(find_peer(node))
         self.pair.wait_until_idle()
-        self._failovers.append(Failover(node, injected, self.pair.find_fencing_time(node, since=injected)))
+        self.failovers.append(Failover(node, injected, self.pair.find_fencing_time(node, since=injected)))
 
     def _wait_for_writes(self, *nodes: str) -> None:
         """Wait for new writes through each of `nodes`, by default those that have the file system mounted."""
-        writers = [CLIENT] if self.pair.workload is NFS else nodes or self.pair.list_owners()
+        writers = [CLIENT] if self.pair.workload.mount else nodes or self.pair.list_owners()
         assert writers, "no node has the file system mounted"
         since = time.monotonic()
 
@@ -193,13 +225,13 @@ class Trial:
     def _check(self) -> None:
         pair, history, owners = self.pair, self.client.history, self.pair.list_owners()
         contents = pair.read_files(owners[0])
-        if pair.workload is DRBD:
-            violations = find_violations(history, self._failovers, contents, "")
+        if pair.workload is not GFS2 and not pair.workload.mount:
+            violations = find_violations(history, self.failovers, contents, "")
         else:  # GFS2 allows concurrent writers, and the NFS client cannot tell the servers apart.
             violations = find_violations([replace(a, node="any") for a in history], [], contents, "")
         assert not violations, "\n".join(map(str, violations))
         assert pair.list_fenced() == self._fenced
-        if pair.workload is NFS:
+        if pair.workload.mount:
             numbers = [int(a.key.rpartition("-")[2]) for a in history if a.acknowledged]
             assert numbers == list(range(len(history))), "the NFS client got an I/O error"
         if pair.workload is not GFS2:
@@ -210,8 +242,8 @@ class Trial:
 
 
 @contextmanager
-def open_trial(pair: Pair) -> Iterator[Trial]:
-    """Yield a trial whose client keeps writing until the end of the block."""
+def open_trial(pair: Pair, interval: float = 1) -> Iterator[Trial]:
+    """Yield a trial whose client writes every `interval` seconds until the end of the block."""
 
     def connect(node: str) -> socket.socket:
         connection = pair.connect(node)
@@ -219,8 +251,8 @@ def open_trial(pair: Pair) -> Iterator[Trial]:
             connection.settimeout(RECOVERY_TIMEOUT)
         return connection
 
-    writers = [CLIENT] if pair.workload is NFS else list(NODES)
-    with closing(Ext4Store(pair.lab.shared_disk, connect)) as store, Client(store, writers, interval=1) as client:
+    writers = [CLIENT] if pair.workload.mount else list(NODES)
+    with closing(Ext4Store(pair.lab.shared_disk, connect)) as store, Client(store, writers, interval) as client:
         try:
             yield Trial(pair, client)
         finally:

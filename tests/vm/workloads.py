@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass, replace
 
 from tests.vm.lab import REPO
@@ -21,12 +22,20 @@ class Workload:
     directory: str = MOUNTPOINT  #: where the nodes have the written files
     mount: str = ""  #: runs on a third guest, which then does all the writing
     packages: tuple[str, ...] = ()
+    additions: str = ""  #: to the example's configuration
+
+    def with_drbd_utils_handler(self) -> Workload:
+        """Return this workload with the handlers that the DRBD recipe gives for nodes that run Pacemaker."""
+        handlers = _read_commands("drbd.md", "With drbd-utils' handler", "none")
+        prepare = re.sub(r" *fence-peer .*\n *unfence-peer .*\n", handlers, self.prepare)
+        additions = "".join(f"node {node} attributes drbd-host={node}\n" for node in ("node1", "node2"))
+        return replace(self, prepare=prepare, additions=additions)
 
 
-def _read_commands(recipe: str, heading: str) -> str:
-    """Return the first shell block after a heading in a recipe."""
+def _read_commands(recipe: str, heading: str, language: str = "sh") -> str:
+    """Return the first code block in a language after a heading in a recipe."""
     section = (REPO / "docs/recipes" / recipe).read_text().split(f"## {heading}\n")[1]
-    return section.split("```sh\n")[1].partition("```")[0]
+    return section.split(f"```{language}\n")[1].partition("```")[0]
 
 
 _FORMAT_DRBD = """
@@ -49,7 +58,7 @@ inconsistency was ignored|left inconsistent|^RG .* count inconsistent|statfs|^(b
 DRBD = Workload(
     "drbd-filesystem",
     prepare=f"""
-        dpkg -i /root/hashell-tools.deb
+        command -v cibadmin || dpkg -i /root/hashell-tools.deb
         cat >/etc/drbd.d/r0.res <<'END'\n{(REPO / "examples/drbd-r0.res").read_text()}END
         drbdadm create-md r0
         drbdadm up r0

@@ -1,0 +1,179 @@
+"""How long the clients of the DRBD and NFS recipes wait, on hashell and on Pacemaker, under the write checker.
+
+Each fault runs once, on virtual machines. To measure some rows only, without updating the figures:
+python -m tests.benchmarks.storage --stack hashell --workload nfs
+"""
+
+from __future__ import annotations
+
+import argparse
+import re
+import socket
+import threading
+import time
+from collections.abc import Callable, Collection, Iterable, Iterator
+from contextlib import ExitStack, closing, contextmanager, suppress
+from dataclasses import dataclass, replace
+from datetime import datetime
+from itertools import pairwise, product
+
+from tests.patience import wait_until
+from tests.vm.clusters import ClusterCache, find_missing, open_clusters
+from tests.vm.guests import PORT
+from tests.vm.pair import NODES, RECOVERY_TIMEOUT, PacemakerPair, Pair
+from tests.vm.trial import Trial, open_trial
+from tests.vm.workloads import DRBD, NFS, VIRTUAL_IP
+from tests.writecheck.client import Client
+from tests.writecheck.ext4 import Ext4Store
+from tests.writecheck.verdict import find_data_violations
+
+_STACKS = {"hashell": Pair, "Pacemaker": PacemakerPair}
+# Both workloads use the same packages, so that they share an image.
+_WORKLOADS = {"drbd": replace(DRBD, packages=NFS.packages), "nfs": NFS}
+_FAULTS = {
+    "drbd": {"standby": Trial.switch_over, "power loss": Trial.lose_power},
+    "nfs": {"move": Trial.move, "power loss": Trial.lose_power},
+}
+_TOKEN_MS = 3000  # Corosync's default
+_INTERVAL = 0.25
+_CLOSED_PORT = 9
+_HANDLER = re.compile(r"^(\S+) .*helper command: \S+ fence-peer \S+( exit code)?", re.MULTILINE)
+_DISCONNECTION = re.compile(r"^(\S+) .*kernel: .*drbd.* pdsk\( UpToDate -> DUnknown \)", re.MULTILINE)
+
+
+@dataclass(frozen=True)
+class _Outcome:
+    """The durations of one fault, in seconds."""
+
+    client: float  #: the longest pause of a client that was already connected
+    after_address: float  #: the part of that pause in which the address answered again
+    service: float | None  #: the longest pause of clients that write through both nodes directly
+    detection: float  #: after a power loss, until the node was fenced and DRBD had noticed the loss
+    handler: float
+
+
+def main(stacks: Collection[str] = _STACKS, workloads: Collection[str] = _WORKLOADS) -> int:
+    """Measure the workloads on the stacks, and print the tables."""
+    if why := find_missing():
+        print(f"skipped the storage benchmark: {why}")
+        return 0
+    results = {}
+    with open_clusters() as clusters:
+        for workload, stack in product(workloads, stacks):
+            for fault, outcome in _measure(clusters, workload, stack):
+                print(f"  {workload}, {fault}, {stack}: {outcome}", flush=True)
+                results[workload, fault, stack] = outcome
+    print(*_format_table(results), sep="\n")
+    return 0
+
+
+def _measure(clusters: ClusterCache, name: str, stack: str) -> Iterator[tuple[str, _Outcome]]:
+    workload = _WORKLOADS[name] if stack == "hashell" else _WORKLOADS[name].with_drbd_utils_handler()
+    pair = clusters.create_pair(workload, _TOKEN_MS, _STACKS[stack])
+    pair.run("hashell resource param power set pcmk_delay_base 10s")  # as in the fencing recipe
+    pair.wait_until_idle()
+    with ExitStack() as stack_of_clients:
+        trial = stack_of_clients.enter_context(open_trial(pair, _INTERVAL))
+        client = trial.client if workload.mount else stack_of_clients.enter_context(_connect_client(pair))
+        answers = stack_of_clients.enter_context(_poll_address(pair))
+        for fault, apply in _FAULTS[name].items():
+            yield fault, _measure_fault(trial, apply, client, answers)
+
+
+def _measure_fault(trial: Trial, fault: Callable[[Trial], None], client: Client, answers: list[float]) -> _Outcome:
+    pair, start = trial.pair, time.monotonic()
+    _wait_for_write(client)
+    service = trial.apply(fault)
+    _wait_for_write(client)
+    history, (owner,) = client.history, pair.list_owners()
+    violations = find_data_violations(history, pair.read_files(owner), "")
+    assert not violations, "\n".join(map(str, violations))
+    paused, resumed = _find_longest_gap((a.answered for a in history if a.acknowledged), start)
+    address = _find_longest_gap(answers, start)[1]
+
+    journal = (pair.logs / f"{owner}.journal.log").read_text(errors="replace")
+    offset = pair.lab.measure_clock_offset(NODES[owner])
+
+    def list_times(pattern: re.Pattern[str]) -> list[float]:
+        times = (datetime.fromisoformat(found[1]).timestamp() + offset for found in pattern.finditer(journal))
+        return [each for each in times if start < each < resumed]
+
+    calls, detection = list_times(_HANDLER), 0.0
+    if fault is Trial.lose_power:
+        failover = trial.failovers[-1]
+        detection = max([failover.fenced, *list_times(_DISCONNECTION)]) - failover.injected
+    handler = sum(end - begin for begin, end in zip(calls[::2], calls[1::2], strict=True))
+    return _Outcome(
+        resumed - paused, resumed - address, None if client is trial.client else service, detection, handler
+    )
+
+
+def _wait_for_write(client: Client) -> None:
+    since = time.monotonic()
+    wait_until(
+        lambda: any(a.acknowledged and a.sent > since for a in client.history),
+        "a write by the connected client",
+        interval=0.5,
+        timeout=RECOVERY_TIMEOUT,
+    )
+
+
+def _find_longest_gap(times: Iterable[float], start: float) -> tuple[float, float]:
+    return max(pairwise(each for each in times if each > start), key=lambda gap: gap[1] - gap[0])
+
+
+@contextmanager
+def _connect_client(pair: Pair) -> Iterator[Client]:
+    """Yield a client of the virtual IP that has TCP's default timeouts, and reconnects after an error."""
+
+    def connect(_name: str) -> socket.socket:
+        return pair.lab.connect(VIRTUAL_IP, PORT, RECOVERY_TIMEOUT)
+
+    with closing(Ext4Store(pair.lab.shared_disk, connect)) as store, Client(store, ["address"], _INTERVAL) as client:
+        yield client
+
+
+@contextmanager
+def _poll_address(pair: Pair) -> Iterator[list[float]]:
+    """Yield a growing list of the times at which a node has answered at the virtual IP."""
+    answers: list[float] = []
+    stopped = threading.Event()
+
+    def poll() -> None:
+        while not stopped.wait(0.05):
+            with suppress(OSError):
+                try:
+                    pair.lab.connect(VIRTUAL_IP, _CLOSED_PORT, 0.1).close()
+                except ConnectionRefusedError:
+                    answers.append(time.monotonic())
+
+    thread = threading.Thread(target=poll)
+    thread.start()
+    try:
+        yield answers
+    finally:
+        stopped.set()
+        thread.join()
+
+
+def _format_table(results: dict[tuple[str, str, str], _Outcome]) -> Iterator[str]:
+    yield "two virtual machines, once each; seconds"
+    yield f"{'':30}{'client':>8}{'ratio':>7}{'after address':>15}{'service':>9}{'detection':>11}{'handler':>9}"
+    for (workload, fault, stack), outcome in sorted(results.items(), key=lambda row: row[0][:2]):
+        peer = results.get((workload, fault, "Pacemaker"))
+        ratio = f"{outcome.client / peer.client:.2f}" if peer else "-"
+        service, detection, handler = (
+            f"{seconds:.1f}" if seconds else "-" for seconds in (outcome.service, outcome.detection, outcome.handler)
+        )
+        name = f"{workload.upper()}, {fault}, {stack}"
+        yield (
+            f"{name:30}{outcome.client:8.1f}{ratio:>7}{outcome.after_address:15.1f}{service:>9}{detection:>11}{handler:>9}"
+        )
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--stack", action="append", choices=_STACKS)
+    parser.add_argument("--workload", action="append", choices=_WORKLOADS)
+    options = parser.parse_args()
+    raise SystemExit(main(options.stack or _STACKS, options.workload or _WORKLOADS))

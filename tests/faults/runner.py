@@ -25,6 +25,7 @@ from tests.faults.configuration import SERVICES
 from tests.faults.injector import Injector
 from tests.faults.operations import MEMBERSHIP_VERBS
 from tests.faults.plan import Round, format_faults
+from tests.faults.replicas import Replicas
 from tests.faults.topology import GUEST, QNETD, REMOTE
 from tests.faults.workload import ENTRY_PREFIX, Workload
 from tests.lab.harness.oracle import uptime
@@ -147,7 +148,8 @@ class Runner:
         began, daemons, nodes = uptime(), checker.list_daemons(), self._find_nodes()
         show_step(format_faults(round_.faults))
         injector = Injector(cluster, nodes, lambda: not self._is_service_due(round_) or not checker.list_unserved())
-        with workload.running(), ThreadPoolExecutor() as pool:
+        replicas = Replicas(cluster, round_.seed)
+        with workload.running(), replicas.competing(), ThreadPoolExecutor() as pool:
             operations = pool.submit(administrator.run, round_.during, is_calm=False)
             labels = injector.inject(round_.faults)
             operations.result()
@@ -155,8 +157,10 @@ class Runner:
         show_step("waiting for convergence")
         failures = self._recover(round_, workload, began)
         failures += checker.find_violations(round_, workload, began, daemons)
+        failures += [] if failures else replicas.find_violations()
         show_step("checking status and health")
         if not failures:
+            replicas.remove()
             self._clean_up()
         if round_.is_drawn:
             failures += [] if failures else self._inspect(round_)

@@ -26,7 +26,7 @@ _LAYOUTS = {
 _FENCING = ("device", "levels", "supplies", "fabric", "watchdog")
 _DEVICE_TRAITS = ("delayed", "slow", "failing", "stateless")
 _ADDRESSES = ("free-ip", "tied-ip")
-_WORKLOAD = (*_ADDRESSES, "promotable", "notifications", "migration", "ticket", "slow")
+_WORKLOAD = (*_ADDRESSES, "promotable", "notifications", "migration", "ticket", "slow", "replicas")
 _HOLD_SECONDS = 6  # the default of `dropout-tolerance`
 
 

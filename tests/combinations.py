@@ -33,6 +33,7 @@ OPTIONS: Mapping[str, tuple[str, ...]] = {
     "start-alone": ("last-survivor", "any-node"),
     "start-alone-delay": ("10s",),
     "meta.fencing-lease": ("yes", "no"),
+    "meta.monitor-on-event": ("false",),
     "meta.requires": ("quorum", "nothing"),
     "op.on-fail": ("ignore", "block", "stop", "standby", "fence", "demote"),
     "totem.hashell_token": ("auto",),

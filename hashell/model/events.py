@@ -59,6 +59,7 @@ class EventId(StrEnum):
         "resource action interval_ms node result rc status duration_ms reason output",
         "A failure was recorded in the CIB. Every node logs it",
     )
+    MONITOR_TRIGGERED = "monitor.triggered", "resource", "resource node reason", "An event brought a monitor forward"
     AGENT_OUTPUT = "agent.output", "resource", "resource action", "The message is a line of an agent's output"
     FENCING_HELD = "fencing.held", "fencing", "node remaining_ms", "The DC waits for a lost node before it fences it"
     FENCING_HOLD_ENDED = "fencing.hold-ended", "fencing", "node reason", "The DC no longer waits for that node"

@@ -17,6 +17,8 @@ _RETRY_SECONDS = 0.25
 _CLOSE_SECONDS = 1.0
 #: dbus-next drops the connection when its socket is full, and the system bus allows 128 pending replies.
 _MAX_PENDING_CALLS = 32
+#: The system bus allows 512 match rules for each connection.
+_MAX_MATCHES = 500
 #: How long a service that has answered before may be away. The caller's own timeout normally ends the wait.
 _OUTAGE_SECONDS = 600.0
 #: Prefixes of the errors with which the bus reports that a service is not (yet) on it again.
@@ -45,7 +47,7 @@ Call = Callable[..., Awaitable[list[Any]]]
 class SystemBus:
     """A D-Bus system bus connection, opened on first use and reopened when lost.
 
-    `on_signal(interface, member, body)` receives the signals selected by the match rules in `matches`. `greet` is an
+    `on_signal(path, member, body)` receives the signals selected by the match rules in `matches`. `greet` is an
     async callback that sets up each new connection, for example by subscribing to signals. It receives a function for
     calling methods on that connection. `address` defaults to DBUS_SYSTEM_BUS_ADDRESS or the standard system bus.
     """
@@ -59,7 +61,7 @@ class SystemBus:
         address: str | None = None,
         patience: float = 10.0,
     ) -> None:
-        self._matches, self._on_signal, self._greet = tuple(matches), on_signal, greet
+        self._matches, self._on_signal, self._greet = list(matches), on_signal, greet
         self._address = address
         self._patience = patience
         self._bus: Any = None
@@ -103,6 +105,15 @@ class SystemBus:
             if loop.time() + _RETRY_SECONDS - began > (_OUTAGE_SECONDS if self._has_answered else self._patience):
                 raise BusLost(self.outage)
             await asyncio.sleep(_RETRY_SECONDS)
+
+    async def add_match(self, rule: str) -> None:
+        """Receive the signals of another match rule, on this connection and later ones. Raises BusError and BusLost."""
+        if rule in self._matches:
+            return
+        if len(self._matches) >= _MAX_MATCHES:
+            raise BusError(_OVERLOADED, "too many match rules")
+        await self.call(_BUS, _BUS_PATH, _BUS, "AddMatch", "s", rule)
+        self._matches.append(rule)
 
     async def close(self) -> None:
         """Disconnect; calls under way fail, and a later one connects again."""
@@ -163,7 +174,7 @@ class SystemBus:
         from dbus_next.constants import MessageType
 
         if message.message_type is MessageType.SIGNAL and self._on_signal is not None:
-            self._on_signal(message.interface or "", message.member or "", list(message.body))
+            self._on_signal(message.path or "", message.member or "", list(message.body))
 
 
 def _consume_exception(ending: asyncio.Future[Any]) -> None:

@@ -22,7 +22,8 @@ class ServiceClass:
         self._lsb = lsb
         self._systemd = systemd
 
-    def _resolve(self, agent: AgentId) -> tuple[LsbClass | SystemdClass, AgentId]:
+    def resolve(self, agent: AgentId) -> tuple[LsbClass | SystemdClass, AgentId]:
+        """Return the class that runs a service, and the service's agent in that class."""
         lsb = replace(agent, klass=self._lsb.name)
         return (self._lsb, lsb) if self._lsb.installed(lsb) else (self._systemd, replace(agent, klass="systemd"))
 
@@ -33,22 +34,22 @@ class ServiceClass:
         return sorted({*self._lsb.types(provider), *self._systemd.types(provider)})
 
     def installed(self, agent: AgentId) -> bool:
-        home, own = self._resolve(agent)
+        home, own = self.resolve(agent)
         return home.installed(own)
 
     def places(self, agent: AgentId) -> tuple[str, ...]:
         return (*self._lsb.places(agent), *self._systemd.places(agent))
 
     def stamp(self, agent: AgentId) -> object:
-        home, own = self._resolve(agent)
+        home, own = self.resolve(agent)
         return home.stamp(own)
 
     async def metadata(self, agent: AgentId) -> str:
-        home, own = self._resolve(agent)
+        home, own = self.resolve(agent)
         return await home.metadata(own)
 
     async def run(self, job: AgentJob) -> OperationResult:
-        home, own = self._resolve(job.agent)
+        home, own = self.resolve(job.agent)
         if not home.installed(own):
             reason = f"There is neither an init script nor a systemd unit {job.agent.type}"
             # A service that is not installed counts as stopped, as it does for the init system.

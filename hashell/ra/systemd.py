@@ -111,11 +111,22 @@ class SystemdClass:
             await self._jobs.close()
 
     async def run(self, job: AgentJob) -> OperationResult:
+        return await self._get_jobs().run(unit_name(job.agent.type), job)
+
+    async def wait_for_failure(self, agent: AgentId) -> str:
+        """Wait until a unit has stopped, and describe its failure, or return "" if it was stopped on purpose."""
+        return await self._get_jobs().wait_for_failure(unit_name(agent.type))
+
+    async def is_up(self, agent: AgentId) -> bool:
+        """Return whether a unit is running or still changing its state. Raises BusError and BusLost."""
+        return await self._get_jobs().is_up(unit_name(agent.type))
+
+    def _get_jobs(self) -> UnitJobs:
         if self._jobs is None:
             from hashell.ra.systemd_jobs import UnitJobs
 
             self._jobs = UnitJobs(self._bus_address, self._override_folder, self._journalctl)
-        return await self._jobs.run(unit_name(job.agent.type), job)
+        return self._jobs
 
 
 def description(text: str, unit: str) -> str:

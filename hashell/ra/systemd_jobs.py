@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import Any
 
 from hashell.atomicfile import write_atomically
-from hashell.lightclass import replace
+from hashell.lightclass import dataclass, replace
 from hashell.model.operation import OperationResult
 from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.model.values.durations import readable_interval
@@ -35,6 +35,7 @@ _MANAGER = "org.freedesktop.systemd1.Manager"
 _UNIT = "org.freedesktop.systemd1.Unit"
 _PROPERTIES = "org.freedesktop.DBus.Properties"
 _JOB_REMOVED = f"type='signal',sender='{_SERVICE}',interface='{_MANAGER}',member='JobRemoved'"
+_UNIT_CHANGED = f"type='signal',sender='{_SERVICE}',interface='{_PROPERTIES}',member='PropertiesChanged',arg0='{_UNIT}'"
 
 _RUNNING = ("active", "reloading", "refreshing")
 _CHANGING = ("activating", "deactivating")
@@ -54,6 +55,16 @@ _DIAGNOSIS_TIMEOUT = 3.0
 _MONITOR_MARGIN = 5.0
 
 
+@dataclass
+class _UnitWatch:
+    """The signals that have arrived for a watched unit."""
+
+    path: str
+    name: str
+    changed: asyncio.Event
+    has_job_ended: bool = False
+
+
 class UnitJobs:
     """Executes resource actions on systemd units over the bus at `bus_address` (None: the system bus)."""
 
@@ -67,6 +78,7 @@ class UnitJobs:
         self._ended: deque[tuple[str, str]] = deque(maxlen=_JOBS_REMEMBERED)
         self._has_adopted = False
         self._survivors: dict[str, str] = {}  #: by unit, the processes for which its stop is waiting
+        self._watches: list[_UnitWatch] = []
 
     async def close(self) -> None:
         """Close the D-Bus connection to systemd."""
@@ -82,6 +94,37 @@ class UnitJobs:
                 async with asyncio.timeout(_DIAGNOSIS_TIMEOUT):
                     return await self._add_evidence(unit, result, since)
         return result
+
+    async def wait_for_failure(self, unit: str) -> str:
+        """Wait until a unit has stopped, and describe its failure. Raises BusError and BusLost.
+
+        Return "" if a job has stopped it. Such a job comes from an administrator, a package upgrade or a shutdown, and
+        a start may follow after any time.
+        """
+        path = await self._load(unit)
+        watch = _UnitWatch(path, await self._property(path, "Id"), asyncio.Event())
+        self._watches.append(watch)
+        try:
+            await self._bus.add_match(f"{_UNIT_CHANGED},path='{path}'")
+            while True:
+                watch.changed.clear()
+                state = await self._property(path, "ActiveState")
+                if state in _RUNNING:
+                    watch.has_job_ended &= watch.changed.is_set()  # a signal may have overtaken the reply
+                elif state not in _CHANGING and not await self._has_job(path):
+                    return "" if watch.has_job_ended else f"unit {unit} is {state}"
+                await watch.changed.wait()
+        finally:
+            self._watches.remove(watch)
+
+    async def is_up(self, unit: str) -> bool:
+        """Return whether a unit is running or still changing its state. Raises BusError and BusLost."""
+        path = await self._load(unit)
+        return await self._has_job(path) or await self._property(path, "ActiveState") in (*_RUNNING, *_CHANGING)
+
+    async def _has_job(self, path: str) -> bool:
+        number, _job_path = await self._property(path, "Job")
+        return bool(number)
 
     async def _add_evidence(self, unit: str, result: OperationResult, since: float) -> OperationResult:
         journal = await read_journal(self._journalctl, unit, since)
@@ -352,8 +395,13 @@ class UnitJobs:
             if error.name != f"{_SERVICE}.AlreadySubscribed":  # subscriptions survive daemon-reexec
                 raise
 
-    def _signal(self, _interface: str, member: str, body: list[Any]) -> None:
-        if member != "JobRemoved" or len(body) < 4:
+    def _signal(self, path: str, member: str, body: list[Any]) -> None:
+        has_job_ended = member == "JobRemoved" and len(body) >= 4
+        for watch in self._watches:
+            if watch.path == path or (has_job_ended and watch.name == body[2]):
+                watch.has_job_ended |= has_job_ended
+                watch.changed.set()
+        if not has_job_ended:
             return
         job, result = str(body[1]), str(body[3])
         self._ended.append((job, result))

@@ -33,6 +33,7 @@ class FakeSystemd:
         self.calls: list[str] = []
         self.subscribed: set[str] = set()
         self.errors: list[str] = []
+        self.queued: set[str] = set()  # the units that have a job
         self.tasks: list[asyncio.Task[None]] = []
 
     def handle(self, message: Any) -> Any:
@@ -66,7 +67,10 @@ class FakeSystemd:
         if name == "Asserts":
             assertions = [["AssertPathExists", False, False, "/srv/ready", -1]]
             return Message.new_method_return(message, "v", [Variant("a(sbbsi)", assertions)])
+        if name == "Job":
+            return Message.new_method_return(message, "v", [Variant("(uo)", [int(unit in self.queued), "/"])])
         values = {
+            "Id": f"{unit}.service",
             "AssertResult": unit != "asserting",
             "ConditionResult": unit != "skipped",
             "ActiveState": self.states.get(unit, "inactive"),
@@ -108,6 +112,16 @@ class FakeSystemd:
     def do_failreload(self, message: Any) -> Any:
         """Answer the next reload with an error. Only the tests have this method."""
         self.errors.append(message.body[0])
+        return Message.new_method_return(message)
+
+    def do_setstate(self, message: Any) -> Any:
+        """Change a unit's state, and whether it has a job. Only the tests have this method."""
+        unit, self.states[unit], has_job = message.body
+        (self.queued.add if has_job else self.queued.discard)(unit)
+        path, body = f"/org/freedesktop/systemd1/unit/{unit}_2eservice", [f"{SERVICE}.Unit", {}, ["ActiveState"]]
+        self.bus.send(
+            Message.new_signal(path, "org.freedesktop.DBus.Properties", "PropertiesChanged", "sa{sv}as", body)
+        )
         return Message.new_method_return(message)
 
     def do_reload(self, message: Any) -> Any:

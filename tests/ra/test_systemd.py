@@ -7,7 +7,7 @@ import json
 import shutil
 import subprocess
 import sys
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from pathlib import Path
 
 import pytest
@@ -16,6 +16,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.result_codes import ExecStatus
 from hashell.ra import systemd_shutdown_order
 from hashell.ra.agent_types import AgentId, AgentJob
+from hashell.ra.dbus_client import SystemBus
 from hashell.ra.ocf import OcfClass
 from hashell.ra.systemd import SystemdClass, unit_name
 from hashell.settings import NodeSettings
@@ -266,3 +267,34 @@ async def test_unusable_paths_are_named_with_their_errors(agents: SystemdClass):
     assert "/dev/null: Permission denied" in (await agents.run(job("skipped", "start"))).output
     result = await agents.run(AgentJob(AgentId("systemd", "", "unconfigured"), "r", "monitor", 60, interval=10))
     assert "/no/required.env: No such file" in result.output and "optional" not in result.output
+
+
+@pytest.fixture
+async def set_state(machine: Machine) -> AsyncIterator[Callable[..., Awaitable[object]]]:
+    bus, service = SystemBus(address=machine.address), "org.freedesktop.systemd1"
+    yield lambda state, has_job=False: bus.call(
+        service, "/org/freedesktop/systemd1", f"{service}.Manager", "SetState", "ssb", "good", state, has_job
+    )
+    await bus.close()
+
+
+@needs_bus
+async def test_watch_reports_a_crash_but_no_restart_or_reload(agents: SystemdClass, set_state):
+    agent = job("good", "start").agent
+    await agents.run(job("good", "start"))
+    watch = asyncio.create_task(agents.wait_for_failure(agent))
+    for change in (("reloading",), ("deactivating", True), ("inactive", True), ("activating",), ("active",)):
+        await set_state(*change)
+        assert await agents.is_up(agent) and not watch.done()
+    await set_state("failed")
+    assert "failed" in await asyncio.wait_for(watch, 30)
+    assert not await agents.is_up(agent)
+
+
+@needs_bus
+async def test_watch_ends_without_a_failure_after_a_stop_job(agents: SystemdClass):
+    await agents.run(job("good", "start"))
+    watch = asyncio.create_task(agents.wait_for_failure(job("good", "stop").agent))
+    await agents.run(job("good", "monitor"))
+    await agents.run(job("good", "stop"))
+    assert await asyncio.wait_for(watch, 30) == ""

@@ -32,7 +32,14 @@ from hashell.stack.supervisor.installation import ACCESS_ADVICE
 
 _LEAST_FREE = 100  #: MiB
 # Cluster properties and resource meta attributes that only hashell supports.
-_HASHELL_ONLY_OPTIONS = ("fencing-lease", "dc-preference", "dropout-tolerance", "start-alone", "start-alone-delay")
+_HASHELL_ONLY_OPTIONS = (
+    "fencing-lease",
+    "dc-preference",
+    "dropout-tolerance",
+    "start-alone",
+    "start-alone-delay",
+    "monitor-on-event",
+)
 _OCF = PurePath("/usr/lib/ocf/resource.d")
 #: Only the Corosync releases that encrypt by default list one of these features.
 _ENCRYPTING_FEATURES = frozenset({"enforce_encryption", "unencrypted"})

@@ -45,6 +45,7 @@ RESOURCE_OPTIONS: tuple[Option, ...] = (
         "whether the resource may fail over before fencing, once its node's lease expires",
         ("yes", "no"),
     ),
+    Option("monitor-on-event", "boolean", "true", "whether a crash or a removed address brings the monitor forward"),
 )
 
 # Additional meta attributes of clones.

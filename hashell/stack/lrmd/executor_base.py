@@ -19,6 +19,7 @@ from hashell.stack.core_inbox import Started
 from hashell.stack.daemon_base import Daemon
 from hashell.stack.effects import FetchMetadata, KillRun, RunAgent
 from hashell.stack.lrmd.effects import RunAlert
+from hashell.stack.lrmd.failure_watch import FailureWatch
 from hashell.stack.lrmd.running_agents import AgentRuns
 from hashell.stack.lrmd.state_machine import Executor
 from hashell.stack.lrmd.tool_activation import serve_tools
@@ -41,7 +42,8 @@ class ExecutorBase(Daemon[Executor]):
         self._record = AgentRecord(settings.run_dir / "agents-lrmd")
         classes = self.choose_classes(standard_classes(settings, record=self._record))
         self._registry = AgentRegistry(classes, secrets_folder(settings.state_dir))
-        runs = self.own(AgentRuns(settings, self._registry, self._finished))
+        watch = self.own(FailureWatch(settings, self._registry, self._suspect_failure))
+        runs = self.own(AgentRuns(settings, self._registry, watch, self._finished))
         self.serve("lrmd", gate=Gate("lrmd"))
         self.actions |= {
             RunAgent: runs.start,
@@ -83,6 +85,9 @@ class ExecutorBase(Daemon[Executor]):
 
     def _finished(self, run: int, result: OperationResult) -> None:
         self.deliver(lambda core: core.agent_ended(run, result, self.now(), time.time()))
+
+    def _suspect_failure(self, resource: str, cause: str) -> None:
+        self.deliver(lambda core: core.failure_suspected(resource, cause, self.now()))
 
     async def _fetch(self, agent: AgentId) -> None:
         text, reason = None, ""

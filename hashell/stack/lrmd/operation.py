@@ -7,7 +7,18 @@ from dataclasses import dataclass, field, replace
 from enum import StrEnum
 
 from hashell.model.operation import Operation, OperationResult
+from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.ra.agent_types import AgentId
+
+MONITORS = ("monitor", "status")
+#: The actions that do not start, stop or otherwise change a resource.
+PASSIVE_ACTIONS = (*MONITORS, "notify", "meta-data", "validate-all")
+_RUNNING_CODES = (OcfCode.OK, OcfCode.PROMOTED, OcfCode.DEGRADED, OcfCode.DEGRADED_PROMOTED)
+
+
+def is_running(result: OperationResult) -> bool:
+    """Return whether a monitor's result shows that the resource is running."""
+    return result.status == ExecStatus.DONE and result.rc in _RUNNING_CODES
 
 
 class Phase(StrEnum):
@@ -36,6 +47,7 @@ class QueuedOperation(Operation):
     delay_done: bool = False
     cancelled: bool = False
     reported: tuple[int, int] | None = None  #: rc and status of the last notification
+    trigger: str = ""  #: the event that has brought the current run of a recurring monitor forward
 
     @property
     def recurring(self) -> bool:
@@ -54,6 +66,9 @@ class QueuedOperation(Operation):
             same = self.cancelled or (result.rc, result.status) == (before.rc, before.status)
             # The scheduler uses the newest change, so this must increase even if the clock was set back.
             changed = before.change_time if same else max(int(wall), before.change_time + 1)
+        if self.trigger and result.status == ExecStatus.DONE and not (result.reason or is_running(result)):
+            result = replace(result, reason=self.trigger)
+        self.trigger = ""
         self.result = replace(
             result,
             run_time=int(wall - (now - self.started_at)),
@@ -77,6 +92,7 @@ class Resource:
     queue: deque[QueuedOperation] = field(default_factory=deque)
     active: QueuedOperation | None = None
     waiting: list[QueuedOperation] = field(default_factory=list)  #: recurring operations between two runs
+    budget_full_at: float = 0.0  #: when the resource has its whole budget of early monitors again
 
     def operations(self) -> list[QueuedOperation]:
         """Return this resource's operations: the running one, the queued ones, and recurring ones between runs."""

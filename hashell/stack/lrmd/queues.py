@@ -8,6 +8,7 @@ Rules (docs/reference/daemons.md 6.1):
 - Asking for a recurring operation that exists gives that one the new call id and runs it at once.
 - A recurring operation waits its whole interval after each run. Its first result is reported; later ones, with the
   option notify-changes-only, only when return code or status differ from the last ones.
+- An event can bring a resource's monitor forward: three times in a row, and then once per interval.
 - Cancelling: queued or waiting ones are reported cancelled at once, with the return code of their last run; a running
   recurring one is killed and reported cancelled; a running one that is not recurring cannot be cancelled.
 
@@ -18,12 +19,17 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from hashell.model.events import EventId
 from hashell.model.operation import PENDING, OperationResult
 from hashell.model.result_codes import ExecStatus
+from hashell.model.values.scalars import integer
 from hashell.ra.agent_types import AgentJob
-from hashell.stack.effects import CancelTimer, Effect, KillRun, RunAgent, SetTimer
-from hashell.stack.lrmd.operation import Phase, QueuedOperation, Resource
+from hashell.stack.effects import CancelTimer, Effect, KillRun, LogLine, RunAgent, SetTimer
+from hashell.stack.lrmd.operation import MONITORS, PASSIVE_ACTIONS, Phase, QueuedOperation, Resource, is_running
 from hashell.stack.wire.lrmd.messages import NOTIFY_CHANGES_ONLY
+
+#: How many monitors of one resource can be brought forward in quick succession.
+_EARLY_BUDGET = 3
 
 
 class Queues:
@@ -162,6 +168,33 @@ class Queues:
                 for op in list(resource.waiting):
                     effects += self._run_now(resource, op, now)
         return effects
+
+    def bring_monitor_forward(self, resource: Resource, cause: str, now: float) -> list[Effect]:
+        """Run a resource's shallowest recurring monitor now, because the event `cause` suggests a failure.
+
+        Nothing happens unless that monitor is between two runs and has last found the resource running. A monitor with
+        an `interval-origin` is never chosen, because its later runs would miss their time of day.
+        """
+        if any(op.action not in PASSIVE_ACTIONS and not op.recurring for op in resource.operations()):
+            return []
+        monitors = [
+            op
+            for op in resource.recurring()
+            if op.action in MONITORS and "CRM_meta_interval_origin" not in op.parameters
+        ]
+        op = min(monitors, key=lambda op: (integer(op.parameters.get("OCF_CHECK_LEVEL")), op.interval_ms), default=None)
+        if op is None or op.phase != Phase.WAITING or not is_running(op.result):
+            return []
+        interval = op.interval_ms / 1000
+        if resource.budget_full_at - now > (_EARLY_BUDGET - 1) * interval:
+            return [LogLine("info", f"{cause}; the monitor of {resource.id} keeps its schedule: too many events")]
+        resource.budget_full_at = max(now, resource.budget_full_at) + interval
+        op.trigger = cause
+        event = EventId.MONITOR_TRIGGERED.create(
+            resource=resource.id, node=op.parameters.get("CRM_meta_on_node"), reason=cause
+        )
+        line = LogLine("notice", f"{cause}; running the monitor of {resource.id} now", event)
+        return [line, *self._run_now(resource, op, now)]
 
     def cancel(self, resource: Resource, op: QueuedOperation) -> list[Effect]:
         """Cancel a resource operation, killing its agent if it is running.

@@ -25,6 +25,7 @@ from hashell.stack.fault_reports import report_fault
 from hashell.stack.internal_errors import report_task_failure
 from hashell.stack.lrmd.agent_log import AgentLog
 from hashell.stack.lrmd.effects import RunAlert
+from hashell.stack.lrmd.failure_watch import FailureWatch
 
 log = logging.getLogger(__name__)
 
@@ -33,10 +34,15 @@ class AgentRuns:
     """Runs resource and alert agents for the executor, and passes each result to a callback exactly once."""
 
     def __init__(
-        self, settings: NodeSettings, registry: AgentRegistry, on_end: Callable[[int, OperationResult], None]
+        self,
+        settings: NodeSettings,
+        registry: AgentRegistry,
+        watch: FailureWatch,
+        on_end: Callable[[int, OperationResult], None],
     ) -> None:
         self._settings = settings
         self._registry = registry
+        self._watch = watch
         self._on_end = on_end
         self._agent_log = AgentLog()
         # For each alert and recipient, the newest run that has ended and whether it failed.
@@ -82,10 +88,12 @@ class AgentRuns:
         job = asked.job
         secrets = self._registry.read_secrets(job)  # now, because they may change while the agent runs
         try:
-            result = await self._registry.run(job)
+            with self._watch.running(job):
+                result = await self._registry.run(job)
         except Exception as error:
             log.exception("internal error in the executor during the %s operation of %s", job.action, job.resource)
             result = OperationResult(1, ExecStatus.ERROR, f"Internal error of the executor: {error}")
+        self._watch.note_result(job, result)
         if job.action != "meta-data":
             result = self._log_output(job, result, secrets)
         if result.status != ExecStatus.DONE or result.rc not in (0, 8) or (result.rc and not job.interval):

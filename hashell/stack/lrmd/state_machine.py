@@ -3,7 +3,7 @@
 Every message gets a call ID from one counter (docs/reference/ipc.md 3.6). An exec request is answered immediately with
 its ID, and its result follows as an event. `queues.py` schedules the operations.
 
-Inputs arrive through `client_request`, `agent_ended` and `timer`.
+Inputs arrive through `client_request`, `agent_ended`, `failure_suspected` and `timer`.
 """
 
 from __future__ import annotations
@@ -335,6 +335,11 @@ class Executor:
     def fencer_lost(self, now: float) -> list[Effect]:
         """Handle the loss of the fencer connection."""
         return self._queues.fencer_lost(now)
+
+    def failure_suspected(self, name: str, cause: str, now: float) -> list[Effect]:
+        """Handle an event that suggests that a resource has failed, by bringing its recurring monitor forward."""
+        resource = self._resources.get(name)
+        return [] if resource is None else self._queues.bring_monitor_forward(resource, cause, now)
 
     # --- alerts and metadata
 

@@ -15,6 +15,7 @@ from hashell.ra.secrets import secrets_folder
 from hashell.settings import NodeSettings
 from hashell.stack.effects import RunAgent
 from hashell.stack.lrmd.agent_log import MAX_LINE_LENGTH, MAX_LINES, PERIOD, AgentLog
+from hashell.stack.lrmd.failure_watch import FailureWatch
 from hashell.stack.lrmd.running_agents import AgentRuns
 from tests.ra.test_secrets import keep
 
@@ -43,7 +44,9 @@ async def test_output_is_logged_without_secrets(tmp_path: Path, caplog: pytest.L
     job = AgentJob(AGENT, "db", "start", 60, params={"passwd": "hunter1", "licence": "lrm://"})
     results: asyncio.Queue[OperationResult] = asyncio.Queue()
     with caplog.at_level(logging.INFO):
-        runs = AgentRuns(settings, AgentRegistry.of(settings), lambda _, result: results.put_nowait(result))
+        registry = AgentRegistry.of(settings)
+        watch = FailureWatch(settings, registry, lambda _resource, _cause: None)
+        runs = AgentRuns(settings, registry, watch, lambda _, result: results.put_nowait(result))
         runs.start(RunAgent(run=1, job=job))
         result = await results.get()
     assert all(text in caplog.text for text in ("db_start_0", "login failed", "tried pg://app:", "is rejected"))

@@ -60,12 +60,13 @@ class Bench:
         rsc: str = "D",
         client: str = "c",
         userdata: str = "u",
+        parameters: str = "",
     ) -> list[Effect]:
         return self.ask(
             f'<lrmd_command t="lrmd" lrmd_op="lrmd_rsc_exec" lrmd_callopt="{options}"><lrmd_calldata>'
             f'<lrmd_rsc lrmd_rsc_id="{rsc}" lrmd_rsc_action="{action}" lrmd_rsc_userdata_str="{userdata}" '
             f'lrmd_rsc_interval="{interval}" lrmd_timeout="20000" lrmd_rsc_start_delay="{delay}">'
-            '<attributes CRM_meta_timeout="20000"><param name="1st" value="v"/></attributes></lrmd_rsc>'
+            f'<attributes CRM_meta_timeout="20000" {parameters}><param name="1st" value="v"/></attributes></lrmd_rsc>'
             "</lrmd_calldata></lrmd_command>",
             client,
         )

@@ -35,6 +35,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.lrmd.event_policy import fetch_policy, is_host_stopping
 from hashell.stack.lrmd.operation import MONITORS, PASSIVE_ACTIONS, is_running
+from hashell.stack.process_setup import start_worker_pool
 from hashell.stack.wire.cib.client import CibError
 
 #: Seconds from an event to its report. In this time, init reaps the daemon, and a restart creates the new one.
@@ -116,12 +117,15 @@ class FailureWatch:
         self._addresses = AddressRemovals()
         self._records = DaemonRecords(settings.run_dir / "daemons-lrmd")
         self._pidfds = 0
-        self._list_daemons = _SharedCall(partial(asyncio.to_thread, daemon_search.list_daemons), _SEARCH_DELAY)
+        # A process on hung storage can block a read of /proc, which must not occupy the executor's shared threads.
+        self._thread = start_worker_pool(1)
+        self._list_daemons = _SharedCall(partial(self._run_in_thread, daemon_search.list_daemons), _SEARCH_DELAY)
         self._fetch_policy = _SharedCall(partial(fetch_policy, settings))
         self._is_host_stopping = _SharedCall(is_host_stopping)
 
     async def close(self) -> None:
         await self._tasks.cancel()
+        self._thread.shutdown(wait=False)
 
     @contextlib.contextmanager
     def running(self, job: AgentJob) -> Iterator[None]:
@@ -206,13 +210,16 @@ class FailureWatch:
             # The monitor has vouched only for the daemons that are older than itself.
             daemons = [daemon for daemon in await self._list_daemons() if daemon.process.started <= monitored]
         if daemons:
-            daemons = await asyncio.to_thread(self._records.find, job, daemons, actions)
+            daemons = await self._run_in_thread(partial(self._records.find, job, daemons, actions))
         if daemons:
             log.debug("watching the processes %s of %s", [daemon.process.pid for daemon in daemons], job.resource)
         daemon = await self._wait_for_exit(daemons)
         since = daemon_search.read_ticks() - _RESTART_TICKS
         text = f"process {daemon.process.pid} ({strip_controls(daemon.process.name)}) exited"
-        return _Symptom(text, partial(asyncio.to_thread, daemon_search.is_restarted, daemon, since))
+        return _Symptom(text, partial(self._run_in_thread, partial(daemon_search.is_restarted, daemon, since)))
+
+    async def _run_in_thread(self, work: Callable[[], T]) -> T:
+        return await asyncio.wrap_future(self._thread.submit(work))
 
     async def _wait_for_exit(self, daemons: Sequence[Daemon]) -> Daemon:
         """Return the first of the daemons that exits. Raises OSError."""

@@ -49,6 +49,7 @@ async def test_output_is_logged_without_secrets(tmp_path: Path, caplog: pytest.L
         runs = AgentRuns(settings, registry, watch, lambda _, result: results.put_nowait(result))
         runs.start(RunAgent(run=1, job=job))
         result = await results.get()
+        await watch.close()
     assert all(text in caplog.text for text in ("db_start_0", "login failed", "tried pg://app:", "is rejected"))
     assert "hunter" not in caplog.text + result.reason
 

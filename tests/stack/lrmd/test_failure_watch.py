@@ -15,6 +15,7 @@ import pytest
 from hashell.model.operation import Operation
 from hashell.model.text.xml_format import parse
 from hashell.ra.agent_types import AgentId
+from hashell.ra.daemon_search import read_process
 from hashell.settings import NodeSettings
 from hashell.stack.lrmd import failure_watch
 from hashell.stack.lrmd.event_policy import EventPolicy
@@ -56,8 +57,8 @@ class Service:
         argv = ["/bin/sh", str(self._directory / "serve"), str(self._directory / "web")]
         return subprocess.Popen(argv, start_new_session=True)
 
-    async def start(self, bench: Bench, action: str = "start") -> None:
-        await bench.client.register("web", AgentId("ocf", "nasty", "daemon"))
+    async def start(self, bench: Bench, action: str = "start", agent: str = "daemon") -> None:
+        await bench.client.register("web", AgentId("ocf", "nasty", agent))
         assert (await bench.do("web", action)).result.rc == 0
         self._caplog.clear()
         await self.monitor(bench)
@@ -117,6 +118,19 @@ async def test_master_exit_runs_the_monitor_but_a_worker_exit_does_not(
         await until(lambda: service.read("worker") != worker, "a new worker")
         await asyncio.sleep(2 * failure_watch.SETTLE_SECONDS)
         assert service.monitors == 1
+        await crash_and_expect_failure(service, bench)
+
+
+async def test_server_started_as_by_pg_ctl_is_watched_in_each_role_and_after_its_recovery(
+    settings: NodeSettings, service: Service
+) -> None:
+    async with serving(settings) as bench:
+        await service.start(bench, agent="database")
+        await service.start(bench, "promote", "database")
+        await crash_and_expect_failure(service, bench)
+        assert read_process(int(service.read("worker"))), "the backend must outlive the server"
+        bench.events.clear()
+        await service.start(bench, "demote", "database")
         await crash_and_expect_failure(service, bench)
 
 

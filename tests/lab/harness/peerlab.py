@@ -288,9 +288,9 @@ def boot_ours_with_systemd(host: Host, count: int, token: int = 1000) -> None:
     host.run("systemctl", "start", "hashelld", timeout=180, check=True)
 
 
-def make_ours_with_systemd(host: Host, count: int, token: int = 1000) -> None:
+def make_ours_with_systemd(host: Host, count: int, token: int = 1000, image: str = "") -> None:
     """Create one host of `count` with systemd and the hashelld unit, without starting the unit."""
-    boot(host.number)
+    boot(host.number, image)
     # A booted host takes one lower layer only: hashell's is copied onto it.
     shutil.copytree(library_layer(), host.root, symlinks=True, dirs_exist_ok=True)
     host.write("/etc/corosync/corosync.conf", peerlab("conf", str(count), "udpu", str(token)))

@@ -22,7 +22,8 @@ from tests.faults.topology import REMOTE, TOPOLOGIES, Topology
 from tests.lab.harness import peerlab
 
 _PROGRAMS = {**peerlab.REQUIRED_PROGRAMS, "fsfreeze": "util-linux", "nft": "nftables", "prlimit": "util-linux"}
-_FIXED_SEEDS = (107, 111)  # Together they have a voter, watchdogs, a fencing, a key rotation and timed faults.
+# Together they have a voter, watchdogs, a fencing, a key rotation, crashed services and timed faults.
+_FIXED_SEEDS = (482, 605)
 
 
 def _select_rounds(words: list[str]) -> tuple[list[plan.Round], bool]:

@@ -62,7 +62,8 @@ class Administrator:
     def repair(self, *, cleans_up: bool, grants: bool) -> None:
         """Clear the failures if there are any, or grant the ticket if the nodes have forgotten it."""
         status = self._cluster.ask(1, "cibadmin", "--query", "-o", "status")
-        if cleans_up and "fail-count" in status:
+        # A probe that finds a crashed service fails without a fail count.
+        if cleans_up and ("fail-count" in status or 'rc-code="1"' in status):
             self._shell("resource", "cleanup")
         if grants and 'granted="true"' not in status:
             self._shell("-y", "site", "ticket", "grant", TICKET)

@@ -16,6 +16,7 @@ from pathlib import Path
 
 from hashell.model.events import EventId
 from tests.faults.cluster import DISK, Cluster
+from tests.faults.configuration import SERVICES
 from tests.faults.plan import KINDS, Fault
 from tests.lab.harness import stalls
 from tests.lab.harness.oracle import uptime
@@ -31,6 +32,7 @@ _HELD_SECONDS = 0.1  # for which an event is prolonged, so that it outlasts the 
 # The default of `stonith-max-attempts`, and more time than one failing attempt takes.
 _MAX_ATTEMPTS, _ATTEMPT_SECONDS = 10, 20
 _LOOP_MAJOR = 7
+_NOTICE_SECONDS = 10  # more than the interval of a monitor
 _BURST_ATTRIBUTES, _BURST_UPDATES = 100, 100
 
 
@@ -379,6 +381,32 @@ class Injector:
             yield disk, boot
         finally:
             os.close(disk)
+
+    # Services
+
+    def kill_service(self, node: int, times: float) -> None:
+        """Kill the daemons of the node's resources, and again a second after each restart, `times` times in all."""
+        cluster = self._cluster
+
+        def read_pid() -> str:
+            with contextlib.suppress(OSError):
+                return cluster.locate(node, "run/daemon.web").read_text()
+            return ""
+
+        for _ in range(int(times)):
+            pid = read_pid()
+            cluster.run(node, "sh", "-c", "kill -KILL $(cat /run/daemon.*)", timeout=5)
+            try:
+                wait_for("a restart", lambda pid=pid: read_pid() not in ("", pid), _NOTICE_SECONDS)
+            except LabError:  # Another fault or `on-fail` may prevent it.
+                return
+            time.sleep(1)
+
+    def remove_address(self) -> None:
+        """Remove the virtual IPs from the nodes that have them. The checker waits for their return."""
+        for node in self._cluster.members:
+            for name in self._cluster.topology.addresses:
+                self._cluster.run(node, "ip", "address", "del", f"{SERVICES[name][0]}/24", "dev", "eth0", timeout=5)
 
     # Agents and clients
 

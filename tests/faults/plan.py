@@ -32,7 +32,7 @@ class Kind:
     """How often a kind of fault is drawn, what it affects, and the fields of `Fault` that it uses."""
 
     weight: int
-    target: Literal["daemon", "network", "host", "disk", "agent", "fencing", "load"]
+    target: Literal["daemon", "network", "host", "disk", "agent", "service", "fencing", "load"]
     options: tuple[str, ...]
 
 
@@ -60,6 +60,8 @@ KINDS = {
     "slow_disk": Kind(2, "disk", ("node", "seconds", "gap")),
     "full_disk": Kind(2, "disk", ("node", "seconds")),
     "hung_agent": Kind(2, "agent", ("node", "action", "seconds")),
+    "kill_service": Kind(2, "service", ("node", "times")),
+    "remove_address": Kind(2, "service", ()),
     "hung_fencing": Kind(1, "fencing", ("seconds",)),
     "failing_fencing": Kind(1, "fencing", ("seconds",)),
     "hung_clients": Kind(1, "load", ("node", "seconds")),
@@ -72,7 +74,7 @@ KINDS = {
 }
 _STALLS = ("freeze", "cut")
 _REMOTE_KINDS = ("kill", "kill_twice", "stop", "no_descriptors", "one_way", "partial", "deaf", "reboot", "restart",
-                 "hung_agent", *_STALLS)  # fmt: skip
+                 "hung_agent", "kill_service", *_STALLS)  # fmt: skip
 _ARBITER_KINDS = ("one_way", "partial", "deaf", "reboot", *_STALLS)
 
 
@@ -174,6 +176,8 @@ def _is_harmless(fault: Fault, topology: Topology) -> bool:
     if fault.target == "agent":
         is_fatal = fault.action in ("stop", "demote") or topology.options.get("op.on-fail") == "fence"
         return not is_fatal or fault.seconds < AGENT_TIMEOUT / 2
+    if fault.kind == "kill_service":
+        return topology.options.get("op.on-fail") != "fence"
     if fault.kind in _STALLS:
         return fault.seconds <= SHORT_STALL and topology.tolerates_stall
     if fault.kind == "restart":  # A guest node whose daemon stops is recovered.

@@ -59,6 +59,8 @@ _OTHERS = (
     _script("attrd-after-freeze", "lease", "freeze:node=dc,seconds=2;kill:node=dc,daemon=attrd,at=1.9"),
     # The restarted node brings a higher ring id, which the node with the full disk must store.
     _script("full-disk-new-ring", "lease", "full_disk:node=other,seconds=8;kill:node=third,daemon=membership,at=1"),
+    _script("service-crash-loop", "lease", "kill_service:node=primary,times=5;remove_address:at=1"),
+    _script("remote-service-crash", "remote", "kill_service:node=remote,times=2"),
     _script("remote-power-loss", "remote", "reboot:node=remote", "once"),
     _script("remote-restart", "remote", "restart:node=remote"),
     *(

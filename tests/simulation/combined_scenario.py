@@ -28,7 +28,10 @@ from tests.simulation.watchdogs import Watchdog
 
 FIRST_COMBINED_SEED = 1_000_000
 #: What only the rounds on real daemons draw, because the simulation has no model of it.
-EXCLUDED_OPTIONS = {"totem.hashell_token": "it measures the scheduling latency of a real host"}
+EXCLUDED_OPTIONS = {
+    "meta.monitor-on-event": "the simulated resources have no processes, units or interfaces to watch",
+    "totem.hashell_token": "it measures the scheduling latency of a real host",
+}
 #: Nodes, voters and whether there is a remote node, with the weight of each. Small clusters cost less.
 _LAYOUTS = {
     "pair": (2, 0, False, 5),

@@ -1,0 +1,179 @@
+"""The outage after nginx is killed or its address is removed, with monitors every 10 s, beside Pacemaker.
+
+Both stacks run the same two groups on two nodes with systemd. The faults are spread evenly over the monitor interval.
+The client keeps its connection, sets no timeout, and reconnects after an error.
+"""
+
+from __future__ import annotations
+
+import http.client
+import statistics
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from itertools import pairwise
+
+from lxml import etree
+
+from tests.lab.harness import peerlab, web_service
+from tests.lab.harness.fencing import add_controller_addresses
+from tests.lab.harness.peerlab import NET, Host, wait_for
+
+_INTERVAL = 10
+_GOAL_SECONDS, _GOAL_RATIO = 1.5, 0.25
+_TOKEN_MS = 3000
+_CLIENT, _UNIT_ADDRESS, _AGENT_ADDRESS = f"{NET}.254", f"{NET}.100", f"{NET}.101"
+_PAUSE = 0.01  # between two requests
+_CALM_SECONDS = 0.5  # the least time from a recovery to the next fault
+# Debian's nginx otherwise logs to stderr, and the OCF agent's start waits for that to be closed.
+_NGINX = """error_log /var/log/{name}.log;
+pid /run/{name}.pid;
+events {{}}
+http {{
+    access_log off;
+    server {{
+        listen {port};
+        return 200;
+    }}
+}}
+"""
+_CONFIGURATION = f"""property stonith-enabled=false load-threshold=1000%
+rsc_defaults resource-stickiness=100
+primitive unit-ip ocf:heartbeat:IPaddr2 params ip={_UNIT_ADDRESS} cidr_netmask=24 op monitor interval={_INTERVAL}s
+primitive unit systemd:nginx op monitor interval={_INTERVAL}s
+group by-systemd unit-ip unit
+primitive agent-ip ocf:heartbeat:IPaddr2 params ip={_AGENT_ADDRESS} cidr_netmask=24 op monitor interval={_INTERVAL}s
+primitive agent ocf:heartbeat:nginx params configfile=/etc/nginx/agent.conf op monitor interval={_INTERVAL}s
+group by-agent agent-ip agent
+location unit-home by-systemd inf: node1
+location agent-home by-agent inf: node1
+"""
+# The workers are killed too, because they would otherwise keep serving.
+_KILL = "master=$(cat /run/{}.pid); kill -KILL $master $(pgrep -P $master)"
+
+
+@dataclass(frozen=True)
+class _Case:
+    title: str
+    resource: str  #: whose monitor finds the fault
+    address: str
+    port: int
+    command: str
+
+
+_CASES = (
+    _Case("nginx killed, systemd", "unit", _UNIT_ADDRESS, 80, _KILL.format("nginx")),
+    _Case("nginx killed, OCF", "agent", _AGENT_ADDRESS, 8080, _KILL.format("agent")),
+    _Case("address removed, systemd", "unit-ip", _UNIT_ADDRESS, 80, f"ip address del {_UNIT_ADDRESS}/24 dev eth0"),
+)
+
+
+def main(runs: int = 4) -> int:
+    """Measure `runs` faults of each case on both stacks, and print the table. Each run takes about a minute."""
+    if why := peerlab.missing():
+        print(f"skipped the service crash benchmark: {why}")
+        return 0
+    hashell, pacemaker = _measure_stack(runs, real=False), _measure_stack(runs, real=True)
+    print(f"\noutage of a connected client, in seconds; mean and worst of {runs} faults; monitors every {_INTERVAL} s")
+    print(f"{'':<26}{'hashell':>8}{'worst':>7}{'Pacemaker':>11}{'worst':>7}{'ratio':>7}  goal")
+    for case in _CASES:
+        ours, theirs = hashell[case], pacemaker[case]
+        ratio = statistics.mean(ours) / statistics.mean(theirs)
+        verdict = "met" if max(ours) <= _GOAL_SECONDS and ratio <= _GOAL_RATIO else "MISSED"
+        cells = f"{statistics.mean(ours):8.2f}{max(ours):7.2f}{statistics.mean(theirs):11.2f}{max(theirs):7.2f}"
+        print(f"{case.title:<26}{cells}{ratio:7.2f}  {verdict}")
+    print(f"goal: at worst {_GOAL_SECONDS} s, and a ratio of {_GOAL_RATIO}; load average {web_service.load():.1f}")
+    return 0
+
+
+def _measure_stack(runs: int, *, real: bool) -> dict[_Case, list[float]]:
+    outages: dict[_Case, list[float]] = {case: [] for case in _CASES}
+    with _start_cluster(real=real) as host:
+        for case in _CASES:
+            for run in range(runs):
+                phase = (run + 0.5) / runs * _INTERVAL
+                outages[case].append(_measure_fault(host, case, phase))
+                stack = "Pacemaker" if real else "hashell"
+                print(f"  {stack}, {case.title}, {phase:.1f} s after a monitor: {outages[case][-1]:.2f} s", flush=True)
+    return outages
+
+
+def _measure_fault(host: Host, case: _Case, phase: float) -> float:
+    """Inject a fault `phase` seconds after a monitor, and return the longest time between two answers."""
+    call, first_run = wait_for(f"the monitor of {case.resource}", lambda: _read_monitor(host, case.resource))
+    with _connect(case) as answers:
+        time.sleep(_CALM_SECONDS)
+        time.sleep((first_run + phase - time.time()) % _INTERVAL)
+        del answers[:-1]
+        host.run("sh", "-c", case.command, check=True)
+        injected = time.monotonic()
+        wait_for("an answer", lambda: answers[-1] > injected + 5 * _PAUSE, 60, 0.05)
+        wait_for("a restart", lambda: (_read_monitor(host, case.resource) or (call,))[0] != call, 60, 0.5)
+        restarted = time.monotonic()
+        wait_for("an answer after the restart", lambda: answers[-1] > restarted, 60, 0.05)
+        return max(later - earlier for earlier, later in pairwise(answers[:]))
+
+
+def _read_monitor(host: Host, resource: str) -> tuple[str, float] | None:
+    """Return the call id of a resource's successful monitor and the time of its first run, to within half a second."""
+    path = f"//node_state[@uname='{host.name}']//lrm_rsc_op[@id='{resource}_monitor_{_INTERVAL}000'][@rc-code='0']"
+    if not (text := host.run("cibadmin", "--query", "--xpath", path).stdout):
+        return None
+    entry = etree.fromstring(text)
+    return entry.get("call-id"), int(entry.get("last-rc-change")) + 0.5
+
+
+@contextmanager
+def _connect(case: _Case) -> Iterator[list[float]]:
+    """Run the client, and yield the growing list of the times of its answers once it has one."""
+    answers: list[float] = []
+    ended = threading.Event()
+
+    def ask() -> None:
+        connection = http.client.HTTPConnection(case.address, case.port, source_address=(_CLIENT, 0))
+        while not ended.wait(_PAUSE):
+            try:
+                connection.request("GET", "/")
+                connection.getresponse().read()
+                answers.append(time.monotonic())
+            except (OSError, http.client.HTTPException):
+                connection.close()
+        connection.close()
+
+    threading.Thread(target=ask, daemon=True).start()
+    try:
+        wait_for("the first answer", lambda: answers, 60, 0.05)
+        yield answers
+    finally:
+        ended.set()
+
+
+@contextmanager
+def _start_cluster(*, real: bool) -> Iterator[Host]:
+    """Yield the node that runs both groups."""
+    hosts = [Host(1), Host(2)]
+    peerlab.down()
+    try:
+        add_controller_addresses(_CLIENT)
+        conf = peerlab.peerlab("conf", str(len(hosts)), "udpu", str(_TOKEN_MS))
+        for host in hosts:
+            if real:
+                peerlab.boot(host.number)
+                host.write("/etc/corosync/corosync.conf", conf)
+            else:
+                peerlab.make_ours_with_systemd(host, len(hosts), _TOKEN_MS)
+            host.run("hostname", host.name, check=True)
+            host.write("/etc/nginx/nginx.conf", _NGINX.format(name="nginx", port=80))
+            host.write("/etc/nginx/agent.conf", _NGINX.format(name="agent", port=8080))
+            host.start_unit("pacemaker" if real else "hashelld")
+        first = hosts[0]
+        wait_for("both nodes online", lambda: "Online: [ node1 node2 ]" in first.run("crm_mon", "-1").stdout)
+        first.write("/root/web.crm", _CONFIGURATION)
+        first.run("crm" if real else "hashell", "-F", "configure", "load", "update", "/root/web.crm", check=True)
+        for name in ("unit", "agent"):
+            wait_for(f"the start of {name}", lambda name=name: _read_monitor(first, name), 60, 0.5)
+        yield first
+    finally:
+        peerlab.down()

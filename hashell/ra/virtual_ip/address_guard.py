@@ -23,7 +23,7 @@ class AddressGuard(Protocol):
     All methods except `knows` and `is_silenced` may do blocking I/O.
     """
 
-    def cover(self, address: str, interface: str, ordered_at: int, resource: str) -> None:
+    def cover(self, address: str, interface: str, ordered_at: int, resource: str, releases_clients: bool) -> None:
         """Register a virtual IP with the fencing lease, so that its traffic is blocked if this node is isolated.
 
         Call this before every start, even if the address is already assigned. `interface` is the network interface, or
@@ -31,10 +31,12 @@ class AddressGuard(Protocol):
 
         `ordered_at` is when the start was requested, in nanoseconds of CLOCK_BOOTTIME, or 0 if unknown. The address
         stays blocked if the node has been excluded from the cluster since then.
+
+        `releases_clients` is recorded for the tickle daemon, which resets such an address's connections after a move.
         """
         ...
 
-    def found(self, address: str, interface: str, resource: str) -> None:
+    def found(self, address: str, interface: str, resource: str, releases_clients: bool) -> None:
         """Register an already active virtual IP with the fencing lease.
 
         Called when a probe finds the address, or a recurring monitor finds one that is not tracked.

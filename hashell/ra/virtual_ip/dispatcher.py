@@ -12,6 +12,7 @@ from hashell.model.fencing_lease_policy.agent_traits import ADDRESSES, NAMESPACE
 from hashell.model.operation import OperationResult
 from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.model.values.durations import readable_interval
+from hashell.model.values.scalars import boolean
 from hashell.ra.agent_types import AgentJob
 from hashell.ra.virtual_ip.actions import AddressActions
 from hashell.ra.virtual_ip.address_guard import ORDERED_AT, SILENCED, AddressGuard, NotCovered
@@ -55,7 +56,9 @@ class AddressDispatcher:
                     since = int(ordered_at) if ordered_at.isdecimal() else 0
                     address = str(about.address)
                     await self._calls.do(
-                        lambda: self._guard.cover(address, _interface_name(about), since, job.resource)
+                        lambda: self._guard.cover(
+                            address, _interface_name(about), since, job.resource, _releases_clients(job)
+                        )
                     )
                 if defaults is not None and job.agent.type == _STANDS_IN_FOR:
                     result = await self._actions.run(job, defaults)
@@ -89,7 +92,18 @@ class AddressDispatcher:
                 if job.action == "stop":
                     await self._calls.finish(lambda: self._guard.uncover(address))
                 elif job.action == "monitor" and not (job.interval and self._guard.knows(address)):
-                    await self._calls.finish(lambda: self._guard.found(address, _interface_name(about), job.resource))
+                    await self._calls.finish(
+                        lambda: self._guard.found(address, _interface_name(about), job.resource, _releases_clients(job))
+                    )
+
+
+def _releases_clients(job: AgentJob) -> bool:
+    """Return whether a virtual IP's connections are to be reset when it moves.
+
+    A cloned address, or that of an LVS director, can have working connections on several nodes.
+    """
+    is_shared = "CRM_meta_clone" in job.params or boolean(job.params.get("lvs_support"))
+    return not is_shared and boolean(job.params.get("CRM_meta_release_clients")) is not False
 
 
 def _timeout_result(job: AgentJob) -> OperationResult:

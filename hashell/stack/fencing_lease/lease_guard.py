@@ -1,7 +1,8 @@
 """Registers virtual IPs with the fencing lease's packet filter before the executor starts them.
 
 The filter is created only when the cluster uses leases, possibly long after an address has started. The executor
-therefore also saves each address's interface and resource in a file, which a new filter reads.
+therefore also saves each address's interface and resource in a file, which a new filter reads. The tickle daemon
+reads these files too.
 
 The executor writes the file and then looks for the filter. The membership daemon creates the filter and then reads the
 files. This order ensures that no address is missed if both act at once.
@@ -16,15 +17,26 @@ import time
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
+from typing import NamedTuple
 
+from hashell.atomicfile import write_atomically
 from hashell.ra.virtual_ip.address_guard import NotCovered
 from hashell.stack.fencing_lease.network_interfaces import list_addresses, list_interfaces
 from hashell.stack.fencing_lease.packet_filter import OPEN, Filter, address_key, is_filter_pinned, pin_directory
 
 # Seconds to wait for the membership daemon to restore removed pins, and the polling interval.
 _REPIN_TIMEOUT, _PAUSE = 2.0, 0.05
+_RELEASES_CLIENTS = "release-clients"
 
 log = logging.getLogger(__name__)
+
+
+class Note(NamedTuple):
+    """What the executor records about a started virtual IP. A name is '' if it is unknown."""
+
+    interface: str
+    resource: str
+    releases_clients: bool
 
 
 class LeaseGuard:
@@ -37,7 +49,9 @@ class LeaseGuard:
         self._notes = notes
         self._covered = False  #: this node had a filter when the last address was started
 
-    def cover(self, address: str, interface: str, ordered_at: int, resource: str = "") -> None:
+    def cover(
+        self, address: str, interface: str, ordered_at: int, resource: str = "", releases_clients: bool = False
+    ) -> None:
         """Register a virtual IP with the packet filter that blocks it when this node's fencing lease expires.
 
         `interface` is the address's network interface. `ordered_at` is the time at which the resource's start was
@@ -47,7 +61,7 @@ class LeaseGuard:
         The call then succeeds, but the address stays blocked. Raises NotCovered if a lease is enforced and the filter
         cannot be updated.
         """
-        self._note(address, interface, resource)
+        self._note(address, Note(interface, resource, releases_clients))
         end = time.monotonic() + _REPIN_TIMEOUT
         while self._covered and not is_filter_pinned(pin_directory()) and time.monotonic() < end:
             time.sleep(_PAUSE)
@@ -62,13 +76,13 @@ class LeaseGuard:
                 if found.deadline != OPEN:
                     raise NotCovered(f"{address} cannot be put under this node's lease: {error}") from None
 
-    def found(self, address: str, interface: str, resource: str = "") -> None:
+    def found(self, address: str, interface: str, resource: str = "", releases_clients: bool = False) -> None:
         """Put a virtual IP that is already active on the network interface `interface` under the fencing lease.
 
         If the lease's packet filter already lists the address as started, the entry is left unchanged. Renewing it
         could unblock an address that another node has taken over.
         """
-        self._note(address, interface, resource)
+        self._note(address, Note(interface, resource, releases_clients))
         with _filter() as found, suppress(OSError, ValueError):
             if found is not None and (found.is_blocked(address) or not found.knows(address)):
                 found.put_address(address)
@@ -101,10 +115,11 @@ class LeaseGuard:
             else:
                 found.block_address(address)
 
-    def _note(self, address: str, interface: str, resource: str) -> None:
+    def _note(self, address: str, note: Note) -> None:
+        lines = [note.interface, note.resource, *([_RELEASES_CLIENTS] if note.releases_clients else [])]
         try:
             self._notes.mkdir(parents=True, exist_ok=True)
-            (self._notes / address).write_text(f"{interface}\n{resource}")
+            write_atomically(self._notes / address, "\n".join(lines), mode=0o644, durable=False)
         except OSError as error:
             log.warning(
                 "cannot record virtual IP %s: %s; if the fencing lease is enabled later, "
@@ -114,20 +129,17 @@ class LeaseGuard:
             )
 
 
-def read_note(note: Path) -> tuple[str, str]:
-    """Return the interface name and resource id from the file that the executor keeps for a started virtual IP.
-
-    Each is '' if unknown. Raises OSError.
-    """
-    interface, _, resource = note.read_text().partition("\n")
-    return interface, resource
+def read_note(note: Path) -> Note:
+    """Read the file that the executor keeps for a started virtual IP. Raises OSError."""
+    interface, resource, *flags = f"{note.read_text()}\n".split("\n")
+    return Note(interface, resource, _RELEASES_CLIENTS in flags)
 
 
 def adopt(found: Filter, notes: Path) -> None:
     """Add to a new lease filter the virtual IPs that were started before it existed. Raises OSError."""
     for note in sorted(notes.iterdir()) if notes.is_dir() else ():
         with suppress(FileNotFoundError, ValueError):  # stopped meanwhile, or not an address
-            interface, _ = read_note(note)
+            interface = read_note(note).interface
             if not found.knows(note.name):
                 found.put_address(note.name)
                 with suppress(OSError):  # a removed interface has no addresses
@@ -143,7 +155,7 @@ def unblock(found: Filter, notes: Path, resources: Collection[str], cleared_at: 
     unblocked = {}
     for note in sorted(notes.iterdir()) if cleared_at >= found.epoch else ():
         with suppress(FileNotFoundError, ValueError):  # stopped meanwhile, or not an address
-            interface, resource = read_note(note)
+            interface, resource, _ = read_note(note)
             if resource in resources and found.is_stale(note.name):
                 found.put_address(note.name, cleared_at)
                 unblocked[note.name] = interface

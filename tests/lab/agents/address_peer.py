@@ -38,10 +38,10 @@ ip route; ip -6 route | grep -v fe80; ip addrlabel"""
 class NoGuard:
     """Every address may be started."""
 
-    def cover(self, address: str, card: str, ordered_at: int, resource: str) -> None:
+    def cover(self, address: str, card: str, ordered_at: int, resource: str, releases_clients: bool) -> None:
         pass
 
-    def found(self, address: str, card: str, resource: str) -> None:
+    def found(self, address: str, card: str, resource: str, releases_clients: bool) -> None:
         pass
 
     def knows(self, address: str) -> bool:

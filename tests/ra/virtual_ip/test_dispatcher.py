@@ -21,13 +21,16 @@ class Guard:
     def __init__(self, refusal: str = "") -> None:
         self.refusal = refusal
         self.heard: list[str] = []
+        self.releases_clients: bool | None = None
 
-    def cover(self, address: str, interface: str, ordered_at: int, resource: str) -> None:
+    def cover(self, address: str, interface: str, ordered_at: int, resource: str, releases_clients: bool) -> None:
+        self.releases_clients = releases_clients
         self.heard.append(f"cover {address} {interface}" + (f" {ordered_at}" if ordered_at else ""))
         if self.refusal:
             raise NotCovered(self.refusal)
 
-    def found(self, address: str, interface: str, resource: str) -> None:
+    def found(self, address: str, interface: str, resource: str, releases_clients: bool) -> None:
+        self.releases_clients = releases_clients
         self.heard.append(f"found {address} {interface}")
 
     def knows(self, address: str) -> bool:
@@ -144,9 +147,9 @@ async def test_start_blocked_in_the_kernel_times_out_and_the_stop_still_uncovers
     held = threading.Event()
 
     class Slow(Guard):
-        def cover(self, address: str, interface: str, ordered_at: int, resource: str) -> None:
+        def cover(self, address: str, interface: str, ordered_at: int, resource: str, releases_clients: bool) -> None:
             held.wait(60)
-            super().cover(address, interface, ordered_at, resource)
+            super().cover(address, interface, ordered_at, resource, releases_clients)
 
     bench = Bench(Slow())
     result = await bench.run("IPaddr2", "start", timeout=0.01, ip="10.9.9.70", nic="eth0")
@@ -156,3 +159,22 @@ async def test_start_blocked_in_the_kernel_times_out_and_the_stop_still_uncovers
     held.set()
     assert (await stop).rc == 0
     assert bench.guard.heard[-1] == "uncover 10.9.9.70"
+
+
+@pytest.mark.parametrize("action", ["start", "monitor"])
+@pytest.mark.parametrize(
+    ("params", "releases_clients"),
+    [
+        ({}, True),
+        ({"CRM_meta_release_clients": "true", "lvs_support": "false"}, True),
+        ({"CRM_meta_release_clients": "no"}, False),
+        ({"CRM_meta_clone": "0"}, False),
+        ({"lvs_support": "true"}, False),
+    ],
+)
+async def test_clients_are_released_unless_the_address_is_shared_or_opts_out(
+    action: str, params: dict[str, str], releases_clients: bool
+) -> None:
+    bench = Bench(Guard())
+    await bench.run("IPaddr2", action, ip="10.9.9.70", nic="eth0", **params)
+    assert bench.guard.releases_clients is releases_clients

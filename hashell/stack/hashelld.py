@@ -29,7 +29,7 @@ from hashell.stack.supervisor.installation import check_installation, find_unrea
 from hashell.stack.supervisor.node_lock import SUPERVISOR, NodeLock
 from hashell.stack.supervisor.preloading import import_daemons
 from hashell.stack.supervisor.settings_file import read_settings
-from hashell.stack.supervisor.state_machine import DAEMONS, MEMBERSHIP, QDEVICE, DaemonSpec
+from hashell.stack.supervisor.state_machine import DAEMONS, MEMBERSHIP, QDEVICE, TICKLE, DaemonSpec
 from hashell.stack.wire.ipc.connection_files import remove_stale_dirs
 
 if TYPE_CHECKING:
@@ -406,6 +406,8 @@ def main(argv: list[str] | None = None) -> int:
         only_ring = arguments.only_ring or (not with_corosync and is_configured_as_voter(settings))
         parts = {"with_corosync": with_corosync, "only_ring": only_ring}
         specs = choose_daemons(**parts)
+        if not only_ring and not settings.embedded:  # embedded nodes only simulate IPs
+            specs = (*specs[:-1], TICKLE, specs[-1])  # it stops after the controller, which moves the addresses away
         load_daemons(specs)
         check_node(settings, **parts)
         if not parts["with_corosync"] and has_device(settings):

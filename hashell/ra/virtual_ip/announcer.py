@@ -29,12 +29,13 @@ def frames(address: Address, hardware: bytes) -> list[tuple[int, bytes]]:
     # Neighbour advertisement with the override flag and the "target link-layer address" option (RFC 4861).
     advert = struct.pack("!BBHI", 136, 0, 0, 0x20000000) + ip + b"\x02\x01" + hardware
     pseudo_header = ip + all_nodes + struct.pack("!II", len(advert), socket.IPPROTO_ICMPV6)
-    advert = advert[:2] + struct.pack("!H", _checksum(pseudo_header + advert)) + advert[4:]
+    advert = advert[:2] + struct.pack("!H", compute_checksum(pseudo_header + advert)) + advert[4:]
     header = struct.pack("!IHBB", 6 << 28, len(advert), socket.IPPROTO_ICMPV6, 255) + ip + all_nodes
     return [(_IPV6, bytes.fromhex("333300000001") + hardware + struct.pack("!H", _IPV6) + header + advert)]
 
 
-def _checksum(data: bytes) -> int:
+def compute_checksum(data: bytes) -> int:
+    """Return the Internet checksum (RFC 1071) of an even number of bytes."""
     total = sum(struct.unpack(f"!{len(data) // 2}H", data))
     while total >> 16:
         total = (total & 0xFFFF) + (total >> 16)

@@ -33,7 +33,7 @@ _NEW_ROUTE, _GET_ROUTE, _NEW_LABEL, _DELETE_LABEL = 24, 26, 72, 73
 _NEW_NEIGHBOUR, _DELETE_NEIGHBOUR, _GET_NEIGHBOUR = 28, 29, 30
 _NEIGHBOUR = struct.Struct("=BxxxiHBB")  # family, interface, state, flags, type
 _INCOMPLETE = 0x01  # state of a neighbour whose link-layer address is being resolved
-_REQUEST, _ACKNOWLEDGE, _DUMP, _DUMP_BROKEN, EXCLUSIVE, CREATE = 0x1, 0x4, 0x300, 0x10, 0x200, 0x400
+_REQUEST, _ACKNOWLEDGE, DUMP, _DUMP_BROKEN, EXCLUSIVE, CREATE = 0x1, 0x4, 0x300, 0x10, 0x200, 0x400
 _ERROR, _DONE = 2, 3
 _SOL_NETLINK, _STRICT = 270, 12
 _MAIN_TABLE = 254
@@ -86,10 +86,16 @@ class Route:
 
 
 class Netlink:
-    """An rtnetlink socket, used as a context manager. Its methods raise OSError."""
+    """A netlink socket, used as a context manager. Its methods raise OSError.
+
+    With another `protocol` than rtnetlink, only `ask`, `change` and `dump` apply.
+    """
+
+    def __init__(self, protocol: int = socket.NETLINK_ROUTE) -> None:
+        self._protocol = protocol
 
     def __enter__(self) -> Self:
-        self._socket = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW | socket.SOCK_CLOEXEC, 0)
+        self._socket = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW | socket.SOCK_CLOEXEC, self._protocol)
         self._socket.settimeout(_LOST)
         try:
             # Let the kernel filter dumps. Older kernels return everything.
@@ -190,7 +196,7 @@ class Netlink:
 
     def _dump_once(self, kind: int, body: bytes, most: int) -> list[tuple[int, bytes]]:
         found = []
-        for answer in self.ask(kind, _DUMP, body):
+        for answer in self.ask(kind, DUMP, body):
             found.append(answer)
             if most and len(found) > most:
                 raise OSError(errno.E2BIG, "the netlink dump has too many entries")
@@ -214,7 +220,7 @@ class Netlink:
                         raise OSError(errno.EAGAIN, "the network configuration changed while it was being read")
                     return
                 yield answer, content
-                if not flags & (_DUMP | _ACKNOWLEDGE):
+                if not flags & (DUMP | _ACKNOWLEDGE):
                     return
 
 

@@ -5,6 +5,7 @@
   resources away is restarted, unless it needs membership and that is gone.
 - A daemon that dies is restarted immediately. Repeated early deaths increase the delay, and after RESPAWN_LIMIT in a
   row the node stops.
+- An optional daemon never stops the node. It is restarted however it exits, and however often.
 - A hung daemon is killed and restarted.
 - A failed fork is retried indefinitely.
 - If membership exits with code 0, it was asked to, and the node stops.
@@ -50,6 +51,7 @@ class DaemonSpec:
     stop_seconds: float = 60.0  # time to exit after SIGTERM
     services: tuple[str, ...] = ()  #: the IPC services that it offers
     first_use: tuple[str, ...] = ()  # lazily imported modules to preload
+    is_optional: bool = False  # the node keeps running if it fails for good
 
 
 MEMBERSHIP = "membership"
@@ -116,6 +118,8 @@ DAEMONS: tuple[DaemonSpec, ...] = (
 
 # added if corosync.conf has a quorum device
 QDEVICE = DaemonSpec("qdevice", "hashell.stack.qdevice.daemon", privileged=True, on_ring=True, stop_seconds=10.0)
+# added on a node that runs resources and is not embedded
+TICKLE = DaemonSpec("tickle", "hashell.stack.tickle.daemon", privileged=True, stop_seconds=2.0, is_optional=True)
 
 
 class Phase(StrEnum):
@@ -273,10 +277,12 @@ class Supervisor:
             # The device was removed from the configuration. A new one takes effect at the next start.
             return effects
         hopeless = bool(words) and code > 0 and not (name == MEMBERSHIP and self.served)
-        if code == ExitCode.FATAL or hopeless:
+        if (code == ExitCode.FATAL or hopeless) and not child.spec.is_optional:
             return effects + self.stop(exit_code=code)
         quick = now - child.started < QUICK_DEATH_SECONDS
         child.quick_deaths = child.quick_deaths + 1 if quick else 0
+        if child.spec.is_optional:
+            child.quick_deaths = min(child.quick_deaths, RESPAWN_LIMIT)
         if child.quick_deaths > RESPAWN_LIMIT:
             effects.append(LogLine("critical", f"{name} keeps exiting; stopping cluster services on this node"))
             return effects + self.stop(exit_code=ExitCode.FATAL)

@@ -16,6 +16,7 @@ from hashell.stack.supervisor.state_machine import (
     QDEVICE,
     RESPAWN_LIMIT,
     STOPPED_EARLY,
+    TICKLE,
     DaemonSpec,
     Kill,
     Panic,
@@ -343,6 +344,14 @@ def test_quorum_device_that_exits_cleanly_is_not_restarted() -> None:
     assert node.exit(QDEVICE.name, 0) == [] and node.core.phase is Phase.RUNNING
     node.run_timers(60)
     assert not node.core.children[QDEVICE.name].pid
+
+
+@pytest.mark.parametrize(("code", "words"), [(1, ""), (1, "no such module"), (100, ""), (-9, "")])
+def test_optional_daemon_that_keeps_exiting_never_stops_the_node(code: int, words: str) -> None:
+    node = Node(*DAEMONS[:-1], TICKLE, DAEMONS[-1])
+    for _ in range(2 * RESPAWN_LIMIT):
+        assert node.exit(TICKLE.name, code, words) + node.run_timers(10) == [f"+{TICKLE.name}"]
+    assert node.core.phase is Phase.RUNNING
 
 
 def test_failed_fork_is_retried_indefinitely():

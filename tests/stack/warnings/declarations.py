@@ -251,6 +251,14 @@ DECLARATIONS: dict[str, dict[str, Status | Health | FaultId | LogOnly]] = {
         "is not responding": UNRESPONSIVE,
         "stopping without a controller": STOPPING,
     },
+    "tickle/daemon.py": {
+        "cannot abort the connections": LogOnly("concerns one move; the sockets stay until their server closes them"),
+        "ignored a connection list": BAD_MESSAGE,
+    },
+    "tickle/sender.py": {
+        "cannot send TCP tickles": LogOnly("concerns one move, whose clients wait for their timeouts")
+    },
+    "tickle/state_machine.py": {"further clients are not released": LogOnly("a documented limit; the service works")},
     "watchdog/device.py": {"it will reset this host": STOPPING, "nowayout": REPAIRED},
     "wire/cib/client.py": {"cannot reload the CIB:": RECONNECTS},
     "wire/cib/permissions.py": {"denying the request": ANSWERED},

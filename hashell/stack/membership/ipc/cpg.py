@@ -15,8 +15,8 @@ from hashell.stack.wire.corosync.binary_codec import CsError, Request
 from hashell.stack.wire.ipc.server import Connection
 
 HOLD = 2
-# Pacemaker's daemons trust every message in these groups to come from a peer daemon.
-DAEMONS_GROUPS = ("cib", "crmd", "attrd", "stonith-ng")
+# The daemons trust every message in these groups to come from a peer daemon.
+DAEMONS_GROUPS = ("cib", "crmd", "attrd", "stonith-ng", "hashell-tickle")
 
 
 class CpgService(Service):

@@ -11,7 +11,7 @@ import os
 import platform
 import select
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, NoReturn
@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, ClassVar, NoReturn
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.release import VERSION
+from hashell.model.values.scalars import boolean
 from hashell.settings import NodeSettings
 from hashell.stack.launcher import python_command, sanitize_daemon_environment, with_hashell_pythonpath
 from hashell.stack.log_file import open_log
@@ -169,6 +170,16 @@ def choose_daemons(*, with_corosync: bool, only_ring: bool = False) -> tuple[Dae
     """
     left_out = with_corosync, only_ring
     return tuple(spec for spec in DAEMONS if not left_out[spec.name != MEMBERSHIP])
+
+
+def add_tickle_daemon(specs: tuple[DaemonSpec, ...], environ: Mapping[str, str]) -> tuple[DaemonSpec, ...]:
+    """Return a node's daemons with the one that releases clients, unless HASHELL_RELEASE_CLIENTS turns that off.
+
+    It comes before the controller, so that it still runs while a shutdown moves the virtual IPs away.
+    """
+    if boolean(environ.get("HASHELL_RELEASE_CLIENTS")) is False:
+        return specs
+    return (*specs[:-1], TICKLE, specs[-1])
 
 
 def become_remote(settings: Path | None) -> NoReturn:
@@ -407,7 +418,7 @@ def main(argv: list[str] | None = None) -> int:
         parts = {"with_corosync": with_corosync, "only_ring": only_ring}
         specs = choose_daemons(**parts)
         if not only_ring and not settings.embedded:  # embedded nodes only simulate IPs
-            specs = (*specs[:-1], TICKLE, specs[-1])  # it stops after the controller, which moves the addresses away
+            specs = add_tickle_daemon(specs, os.environ)
         load_daemons(specs)
         check_node(settings, **parts)
         if not parts["with_corosync"] and has_device(settings):

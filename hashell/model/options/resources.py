@@ -45,7 +45,6 @@ RESOURCE_OPTIONS: tuple[Option, ...] = (
         "whether the resource may fail over before fencing, once its node's lease expires",
         ("yes", "no"),
     ),
-    Option("release-clients", "boolean", "true", "whether a virtual IP's TCP connections are reset when it moves"),
 )
 
 # Additional meta attributes of clones.

@@ -12,7 +12,7 @@ from hashell.model.fencing_lease_policy.agent_traits import ADDRESSES, NAMESPACE
 from hashell.model.operation import OperationResult
 from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.model.values.durations import readable_interval
-from hashell.model.values.scalars import boolean
+from hashell.model.values.scalars import is_true
 from hashell.ra.agent_types import AgentJob
 from hashell.ra.virtual_ip.actions import AddressActions
 from hashell.ra.virtual_ip.address_guard import ORDERED_AT, SILENCED, AddressGuard, NotCovered
@@ -102,8 +102,7 @@ def _releases_clients(job: AgentJob) -> bool:
 
     A cloned address, or that of an LVS director, can have working connections on several nodes.
     """
-    is_shared = "CRM_meta_clone" in job.params or boolean(job.params.get("lvs_support"))
-    return not is_shared and boolean(job.params.get("CRM_meta_release_clients")) is not False
+    return "CRM_meta_clone" not in job.params and not is_true(job.params.get("lvs_support"))
 
 
 def _timeout_result(job: AgentJob) -> OperationResult:

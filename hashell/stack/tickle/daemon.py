@@ -127,7 +127,7 @@ class TickleDaemon(Daemon[TickleCore]):
         except OSError as error:
             log.warning(
                 "cannot list TCP connections: %s; clients may hang when a virtual IP moves. "
-                "Load the kernel module tcp_diag, or set the meta attribute release-clients=false",
+                "Load the kernel module tcp_diag, or set HASHELL_RELEASE_CLIENTS=no in /etc/default/hashell",
                 error.strerror,
                 extra=RECURRING.extra,
             )

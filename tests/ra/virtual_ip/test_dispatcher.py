@@ -164,15 +164,9 @@ async def test_start_blocked_in_the_kernel_times_out_and_the_stop_still_uncovers
 @pytest.mark.parametrize("action", ["start", "monitor"])
 @pytest.mark.parametrize(
     ("params", "releases_clients"),
-    [
-        ({}, True),
-        ({"CRM_meta_release_clients": "true", "lvs_support": "false"}, True),
-        ({"CRM_meta_release_clients": "no"}, False),
-        ({"CRM_meta_clone": "0"}, False),
-        ({"lvs_support": "true"}, False),
-    ],
+    [({}, True), ({"lvs_support": "false"}, True), ({"CRM_meta_clone": "0"}, False), ({"lvs_support": "true"}, False)],
 )
-async def test_clients_are_released_unless_the_address_is_shared_or_opts_out(
+async def test_clients_are_released_unless_the_address_is_shared(
     action: str, params: dict[str, str], releases_clients: bool
 ) -> None:
     bench = Bench(Guard())

@@ -70,6 +70,12 @@ def test_forked_check_raises_its_error_in_the_parent():
         run_forked(lambda: [1 / 0])  # type: ignore[list-item]
 
 
+@pytest.mark.parametrize(("value", "runs"), [(None, True), ("yes", True), ("no", False), ("False", False)])
+def test_tickle_daemon_outlasts_the_controller_unless_it_is_turned_off(value: str | None, runs: bool):
+    specs = hashelld.add_tickle_daemon(hashelld.DAEMONS, {"HASHELL_RELEASE_CLIENTS": value} if value else {})
+    assert [spec.name for spec in specs[-2:]] == ["tickle" if runs else "schedulerd", "crmd"]
+
+
 def test_ring_options_select_the_daemons():
     assert [spec.name for spec in hashelld.choose_daemons(with_corosync=False, only_ring=True)] == ["membership"]
     assert "membership" not in [spec.name for spec in hashelld.choose_daemons(with_corosync=True)]

@@ -32,6 +32,7 @@ NODE_ENVIRONMENT = """\
 The systemd unit reads these from `/etc/default/pacemaker`, `/etc/sysconfig/pacemaker` and `/etc/default/hashell`:
 
     HASHELL_WATCHDOG  the watchdog device that hashelld feeds if sbd is not installed (/dev/watchdog), or `no`
+    HASHELL_RELEASE_CLIENTS  with `no`, this node does not reset the connections of a virtual IP that has moved
     PCMK_panic_action  how the node fences itself: reboot, crash or off
 """
 NODE_FILES = """\

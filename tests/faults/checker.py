@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import itertools
 import json
 import os
 import re
@@ -22,7 +23,8 @@ from tests.faults.plan import DAEMONS, Round
 from tests.faults.topology import GUEST, OLD_RELEASE, PEER, REMOTE
 from tests.faults.workload import Workload
 from tests.lab.harness.oracle import uptime
-from tests.lab.harness.web_service import find_longest_gap
+from tests.lab.harness.waiting_clients import SHARED_SECONDS, Wait
+from tests.lab.harness.web_service import Response, find_longest_gap
 from tests.lab.lease import speakers
 
 CONVERGENCE_SECONDS = 90
@@ -30,6 +32,8 @@ CONVERGENCE_SECONDS = 90
 _ATTRIBUTE_SECONDS = 15
 #: A longer time without an answer counts as an interruption of a virtual IP.
 _GAP_SECONDS = 3
+#: A waiting client must be released once another node has served its address for this long. Faults can drop tickles.
+_RELEASE_SECONDS = 5
 _LOGS = ("var/log/hashell/hashell.log", "var/log/hashelld.out")
 _EXCLUSIVE_ROLES = {"db": "promoted", "g1": "started", "g2": "started", "vm": "started", "box": "started"}
 _LEAK_MEGABYTES, _LEAK_FILES = 40, 30
@@ -70,6 +74,34 @@ def find_unannounced(changes: Iterable[RoleChange], since: float, announced: Col
     return found
 
 
+def is_hanging(wait: Wait, answers: Iterable[Response], since: float, releasing: Collection[str]) -> bool:
+    """Return whether a waiting client was not released in time after its address moved, from `since` on.
+
+    `answers` are those of the polling client. Only the `releasing` hosts have kept their connection lists.
+    """
+    if wait.opened > since - SHARED_SECONDS:
+        return False
+    later = sorted((answer for answer in answers if answer.asked > wait.opened), key=lambda answer: answer.answered)
+    for host, group in itertools.groupby(later, key=lambda answer: answer.host):
+        times = [answer.answered for answer in group]
+        served_since = times[0]
+        for previous, current in itertools.pairwise(times) if host != wait.host else ():
+            served_since = current if current - previous > 1 else served_since
+            if current - served_since >= _RELEASE_SECONDS:
+                return times[0] >= since and host in releasing and (wait.ended is None or wait.ended > current)
+    return False
+
+
+def is_wrongly_reset(wait: Wait, owners: Iterable[tuple[float, str]], since: float) -> bool:
+    """Return whether a waiting client lost its connection from `since` on, although its address had not moved.
+
+    `owners` has the times at which a host was seen to use the address.
+    """
+    if wait.ended is None or wait.ended < since:
+        return False
+    return all(host == wait.host for when, host in owners if wait.opened < when < wait.ended + 1)
+
+
 class Checker:
     """Checks one cluster over all of its rounds."""
 
@@ -77,6 +109,7 @@ class Checker:
         self._cluster = cluster
         self._log_offsets: dict[tuple[int, str], int] = collections.defaultdict(int)
         self._first_usage: dict[str, tuple[int, int]] = {}
+        self.waits: dict[str, list[Wait]] = {name: [] for name in cluster.topology.addresses}  #: see `client.waiting`
 
     def wait_for_convergence(self, workload: Workload | None = None) -> str:
         """Return "" once everything runs and is served, or the reason why that is not so by the deadline."""
@@ -111,6 +144,7 @@ class Checker:
         """Return the process id of each daemon of the cluster. A guest node's daemon ends with its resource."""
         topology = self._cluster.topology
         daemons = {node: DAEMONS for node in topology.members if not topology.runs_pacemaker(node)}
+        daemons |= {node: (*DAEMONS, "tickle") for node in daemons if (node, topology.peer) != (PEER, OLD_RELEASE)}
         daemons |= dict.fromkeys(topology.voters, ("membership",))
         daemons |= {REMOTE: ("remoted",)} if REMOTE in topology.remotes else {}
         find = self._cluster.find_daemon
@@ -131,6 +165,7 @@ class Checker:
             yield f"fencing is expected to be {round_.fencing}, but the fenced nodes are {fenced}"
         if not fenced:
             yield from self._find_side_effects(round_, workload, daemons)
+        yield from self.find_wrong_waits(began, daemons)
         yield from self._find_lost_entries(round_, workload)
         yield from self._find_internal_errors()
         yield from self._find_leaks()
@@ -139,12 +174,40 @@ class Checker:
         """Describe exclusive roles that two nodes held, and virtual IPs from which two nodes transmitted."""
         cluster = self._cluster
         yield from find_double_roles(self._read_role_changes(), since, exempt)
-        # Fencing in the storage fabric leaves the node on the network.
-        if not any(when >= since and not is_connected for when, _, is_connected in cluster.fabric):
+        if not self._has_fabric_fencing(since):
             for name in cluster.topology.addresses:
                 for clash in speakers.clashes(speakers.speeches(speakers.frames(SERVICES[name][0]))):
                     when = time.strftime("%H:%M:%S", time.gmtime(clash.at))
                     yield f"nodes {clash.hosts} both transmitted from {name} for {clash.seconds:.3f} s at {when}"
+
+    def _has_fabric_fencing(self, since: float) -> bool:
+        """Return whether a node was fenced in the storage fabric, which leaves it on the network with its addresses."""
+        return any(when >= since and not is_connected for when, _, is_connected in self._cluster.fabric)
+
+    def find_wrong_waits(self, since: float, daemons: Mapping[str, int | None]) -> Iterator[str]:
+        """Describe the waiting clients that hung after a move, or were reset without one, from `since` on.
+
+        `daemons` is the result of `list_daemons` at that time.
+        """
+        offset, epoch = time.monotonic() - uptime(), time.monotonic() - time.time()
+        sharing = {name.removeprefix("tickle on "): pid for name, pid in daemons.items() if name.startswith("tickle")}
+        current = self.list_daemons()
+        releasing = [host for host, pid in sharing.items() if current.get(f"tickle on {host}") == pid]
+        if self._has_fabric_fencing(since):
+            releasing = []
+        for name, waits in self.waits.items():
+            answers = client.read_answers(name, 0)
+            owners = [(answer.answered, answer.host) for answer in answers]
+            owners += [(when + epoch, f"node{node}") for when, node in speakers.frames(SERVICES[name][0])]
+            for wait in list(waits):
+                losses = [when for when, node in self._cluster.power_losses if f"node{node}" == wait.host]
+                losses = [when for when in losses if when + offset > wait.opened]
+                client_name = f"a client of {name} that {wait.host} accepted at uptime {wait.opened - offset:.1f}"
+                is_shared = wait.host in sharing and all(when >= since for when in losses)
+                if is_shared and is_hanging(wait, answers, since + offset, releasing):
+                    yield f"{client_name} was not released after the address had moved"
+                if not losses and is_wrongly_reset(wait, owners, since + offset):
+                    yield f"{client_name} lost its connection, although the address had not moved"
 
     def find_surprises(self, steps: Sequence[Mapping[str, Any]], since: float, *, is_exact: bool) -> Iterator[str]:
         """Describe the stops, moves and fencings from `since` on that no step of a plan has announced.

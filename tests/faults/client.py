@@ -1,21 +1,27 @@
-"""Clients outside the cluster, which poll the service behind each virtual IP."""
+"""Clients outside the cluster, which poll the service behind each virtual IP, and wait on open connections to it."""
 
 from __future__ import annotations
 
 import contextlib
+import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from tests.faults.configuration import SERVICES
 from tests.lab.harness import web_service
 from tests.lab.harness.peerlab import HOME
+from tests.lab.harness.waiting_clients import Wait, WaitingClients
 from tests.lab.harness.web_service import Response
 
 _INTERVAL, _TIMEOUT = 0.2, 1.0
 #: A client counts as served if it got an answer within this time.
 _RECENT_SECONDS = 1.0
 _LATEST_BYTES = 256
+#: How often a further waiting client connects, and how many of them an address has at most.
+_WAIT_INTERVAL, _MOST_WAITS = 5.0, 100
+_WEB_PORT = 80  # every host answers there, whatever its role
 
 
 @contextlib.contextmanager
@@ -27,6 +33,31 @@ def polling(names: Sequence[str]) -> Iterator[None]:
             server = ":".join(map(str, SERVICES[name]))
             stack.enter_context(web_service.run_client(server, _locate_log(name), _INTERVAL, _TIMEOUT))
         yield
+
+
+@contextlib.contextmanager
+def waiting(waits: Mapping[str, list[Wait]]) -> Iterator[None]:
+    """Keep adding silent connections to the list of each virtual IP. `polling` must be in effect."""
+    closed = threading.Event()
+
+    def connect(clients: WaitingClients, address: str, opened: list[Wait]) -> None:
+        while not closed.wait(_INTERVAL):
+            pending = [wait for wait in opened if wait.ended is None]
+            if not pending or pending[-1].opened < time.monotonic() - _WAIT_INTERVAL:
+                with contextlib.suppress(OSError):
+                    opened.append(clients.connect(address, _WEB_PORT, _TIMEOUT))
+            if len(pending) > _MOST_WAITS:
+                opened.remove(pending[0])
+                clients.close(pending[0])
+
+    with WaitingClients() as clients, ThreadPoolExecutor() as pool:
+        threads = [pool.submit(connect, clients, SERVICES[name][0], opened) for name, opened in waits.items()]
+        try:
+            yield
+        finally:
+            closed.set()
+        for thread in threads:
+            thread.result()
 
 
 def find_server(name: str) -> int | None:

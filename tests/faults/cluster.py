@@ -30,7 +30,7 @@ _FENCED_SECONDS = 3  # for which a fenced host stays off
 _FABRIC_SECONDS = 10  # after which the operator reboots a host that the fabric still cuts off
 _PROCESS_NAMES = {"supervisor": "hashelld", "remoted": "python3", "fence agent": "fence_driver"}
 # The second server stands for the database, so it answers only on the primary.
-_NGINX = """user root; pid /run/nginx.pid; error_log /dev/null; events {} http { access_log off;
+_NGINX = """user root; pid /run/nginx.pid; error_log /dev/null; events {} http { access_log off; keepalive_timeout 1d;
 server { listen 80; return 200 "NAME\\n"; }
 server { listen 8080; if (!-f /run/primary) { return 503; } return 200 "NAME\\n"; } }
 """

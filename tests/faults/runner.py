@@ -30,6 +30,7 @@ from tests.faults.workload import ENTRY_PREFIX, Workload
 from tests.lab.harness.oracle import uptime
 from tests.lab.harness.peerlab import HOME, Host, LabError
 from tests.lab.harness.stalls import forget_stalls
+from tests.lab.harness.waiting_clients import SHARED_SECONDS
 from tests.lab.lease import speakers
 from tools.progress import Progress
 
@@ -107,6 +108,7 @@ class Runner:
                 show_step("starting the cluster")
                 lifetime.enter_context(cluster.running())
                 lifetime.enter_context(client.polling(cluster.topology.addresses))
+                lifetime.enter_context(client.waiting(self._checker.waits))
                 cluster.configure()
                 self._is_started = True
             with speakers.listening(list(map(Host, cluster.ring_hosts)), [ip for ip, _ in SERVICES.values()]):
@@ -117,7 +119,9 @@ class Runner:
             failures = traceback.format_exc().splitlines()
         fencings = sum(when >= began for when, _ in cluster.fencings)
         summary = f"{len(round_.before + round_.during)} operations, {len(round_.faults)} faults, {fencings} fencings"
-        summary += f", {len(workload.entries)} changes"
+        ends = [wait.ended for waits in self._checker.waits.values() for wait in waits if wait.ended]
+        released = sum(ended >= time.monotonic() - (uptime() - began) for ended in ends)
+        summary += f", {len(workload.entries)} changes, {released} clients released"
         return f"{summary}, {uptime() - began:.0f} s, load {os.getloadavg()[0]:.0f}", failures + cluster.errors
 
     def save_logs(self, round_: Round) -> Path:
@@ -141,6 +145,8 @@ class Runner:
         show_step("waiting for an idle cluster")
         if reason := checker.wait_for_convergence():
             return [f"not converged before the faults: {reason}"]
+        if round_.is_drawn:  # Only the waiting clients that all nodes know of must be released.
+            time.sleep(SHARED_SECONDS)
         show_step("; ".join(map(str, round_.before)))
         if round_.before and (failures := self._operate(round_)):
             return failures
@@ -167,6 +173,7 @@ class Runner:
     def _operate(self, round_: Round) -> list[str]:
         """Run the operations that precede the faults, and describe what they did beyond their plans."""
         checker, administrator, began = self._checker, self._administrator, uptime()
+        daemons = checker.list_daemons()
         administrator.run(round_.before, is_calm=True)
         if any(operation.verb in ("join", "remove", "token") for operation in round_.before):
             time.sleep(_LEASE_SECONDS)
@@ -177,7 +184,7 @@ class Runner:
         served = set(self.cluster.topology.addresses) - (stopped if administrator.pending else set())
         failures = [f"not at rest after the operations: {reason}"] if (reason := checker.wait_for_rest(served)) else []
         failures += checker.find_surprises(administrator.steps, began, is_exact=is_exact)
-        return [*failures, *checker.find_duplicates(began)]
+        return [*failures, *checker.find_duplicates(began), *checker.find_wrong_waits(began, daemons)]
 
     def _is_service_due(self, round_: Round) -> bool:
         """Return whether the clients must be served while a disk is stuck. A daemon cannot start without its disk."""

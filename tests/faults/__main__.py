@@ -23,7 +23,7 @@ from tests.lab.harness import peerlab
 
 _PROGRAMS = {**peerlab.REQUIRED_PROGRAMS, "fsfreeze": "util-linux", "nft": "nftables", "prlimit": "util-linux"}
 # Together they have a voter, watchdogs, a fencing, a key rotation, crashed services and timed faults.
-_FIXED_SEEDS = (482, 605)
+_FIXED_SEEDS = (482, 761)
 
 
 def _select_rounds(words: list[str]) -> tuple[list[plan.Round], bool]:

@@ -43,9 +43,13 @@ def write_atomically(path: Path, content: str | bytes, *, mode: int | None = Non
         with contextlib.suppress(OSError):
             os.unlink(temporary)
         raise
-    if not durable:
-        return
-    folder = os.open(target.parent, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
+    if durable:
+        sync_directory(target.parent)
+
+
+def sync_directory(path: Path) -> None:
+    """Wait until the entries of a directory are on the disk. Raises OSError."""
+    folder = os.open(path, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:
         os.fsync(folder)
     finally:

@@ -68,7 +68,7 @@ class Command:
     confirmed: bool = False  #: its handler calls `Session.confirm`; -y or -F among its words answers it
     example: str = ""  #: lines as typed at its level; the manual shows them and a test runs them
     # What the example needs beyond a CIB file: a running `cluster`, an `embedded` one that may be stopped, a
-    # `terminal`, a dedicated `machine`, or a shared `disk`.
+    # `terminal`, a dedicated `machine`, a shared `disk`, or PostgreSQL with `paf`.
     needs: str = ""
     # Comparison with crmsh 5.0: `same`, `better: WHAT`, `other: REASON`, `new` or `new: CRMSH EQUIVALENT`.
     crmsh: str = ""

@@ -12,6 +12,7 @@ NEEDS = {
     "terminal": "Needs a terminal.",
     "machine": "Modifies this host: needs root and a dedicated host.",
     "disk": "Modifies the cluster nodes that share a disk.",
+    "paf": "Needs root on a node with PostgreSQL and PAF.",
 }
 _HEAD = f"""\
 # Commands

@@ -108,6 +108,25 @@ def _actions() -> tuple[Command, ...]:
     )  # fmt: skip
 
 
+def _paf() -> tuple[Command, ...]:
+    return (
+        Command("rebuild", "resource.rebuild:rebuild", "rebuild a PostgreSQL instance as a standby", (_RSC, _NODE),
+                "rebuild RESOURCE [NODE]\n\nFor resources of PAF (ocf:heartbeat:pgsqlms). NODE defaults to this "
+                "node; another is reached over ssh.\nThe instance must be stopped there, and promoted on another "
+                "node.\n\nRenames the data directory, a separate WAL directory and the tablespaces to PATH.old-TIME, "
+                "and takes\na base backup through primary_conninfo. Then clears the instance's failures, and waits "
+                "until it is\nstreaming. The node keeps its configuration files. If the command is interrupted, "
+                "repeat it.",
+                changes=True, changes_hosts=True, example="rebuild db node1", needs="paf", crmsh="new"),
+        Command("guard", "resource.rebuild:guard", "check this node's PostgreSQL before the cluster starts", (),
+                "guard\n\nFor resources of PAF (ocf:heartbeat:pgsqlms), as ExecStartPre of the cluster's service. "
+                "Does nothing\nunless an instance has crashed. Then it waits up to 60 s for a primary on another "
+                "node, and fails if\nnone answers. A crashed standby is recovered. A crashed primary is disabled "
+                "until `rebuild`, so that\nthe node can join without being fenced.",
+                changes_hosts=True, example="guard", needs="paf", crmsh="new"),
+    )  # fmt: skip
+
+
 def _tracing() -> tuple[Command, ...]:
     words = (_RSC, Argument("OPERATION", optional=True), Argument("INTERVAL", optional=True))
     return (
@@ -187,4 +206,5 @@ def resource_level() -> Level:
             crmsh="same",
         ),
     )
-    return Level("resource", "start, stop, move and inspect resources", _actions() + looks + attributes + _tracing())
+    commands = _actions() + looks + attributes + _tracing() + _paf()
+    return Level("resource", "start, stop, move and inspect resources", commands)

@@ -53,6 +53,11 @@ def failures_of(ws: WorkingSet) -> Iterator[FailureView]:
         )
 
 
+def needs_rebuild(reason: str) -> bool:
+    """Return whether an exit reason is PAF's for data without a control file, as `resource guard` leaves it."""
+    return "Could not read all datas from controldata file" in reason
+
+
 def infer_exit_reason(entry: etree._Element) -> str:
     """Return a hint about a likely agent bug if a history entry is a probe that exited with 1, otherwise "".
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
 from hashell.model.values.ids import base_name
+from hashell.status.dashboard.failures import needs_rebuild
 from hashell.status.dashboard.fencing_problems import STARTING
 from hashell.status.dashboard.problem import Problem
 from hashell.status.membership.absent_nodes import Membership
@@ -60,5 +61,8 @@ def find_excluded_nodes(ws: WorkingSet, board: Board) -> Iterator[Problem]:
             effect = f"{top.id} lacks an instance" if node in missing.get(top, ()) else "it cannot fail over there"
             reason = f": {failure.reason}" if failure.reason else ""
             what = f"{name} cannot run on {node}, so {effect} ({failure.result}){reason}"
-            advice = "; fix the cause, then run {}"
-            yield Problem(what, f"resource refresh {name} {node}", advice, "resource", top.id, node, severe=False)
+            verb, advice = "refresh", "; fix the cause, then run {}"
+            if needs_rebuild(failure.reason):
+                what = f"{name} needs a rebuild on {node}, so {effect}: its data is disabled or damaged after a crash"
+                verb, advice = "rebuild", "; {} copies the primary and keeps the old data"
+            yield Problem(what, f"resource {verb} {name} {node}", advice, "resource", top.id, node, severe=False)

@@ -81,6 +81,7 @@ _REMEDIES = {
     "node status-attr": Remedy(lambda cib, node, _, name: set_transient(cib.root, node, name, None)),
     "resource cleanup": Remedy(_forget, Harm.CLEANUP),
     "resource refresh": Remedy(_forget, Harm.CLEANUP),
+    "resource rebuild": Remedy(_forget, Harm.CLEANUP),
     "resource restart": Remedy(lambda cib, name: _erase_history(cib.root, name), Harm.CLEANUP),
     "resource clear": Remedy(relocation.clear, Harm.CLEANUP),
     "resource move": Remedy(_move, Harm.PLACEMENT),

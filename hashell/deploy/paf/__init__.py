@@ -1,0 +1,1 @@
+"""Protects and rebuilds the PostgreSQL instances that PAF, the agent pgsqlms, manages."""

@@ -1,0 +1,166 @@
+"""A PostgreSQL instance on this host, as the parameters of its PAF resource describe it."""
+
+from __future__ import annotations
+
+import os
+import pwd
+import re
+import shlex
+import subprocess
+from collections.abc import Mapping
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from hashell.atomicfile import sync_directory
+from hashell.client.diagnostics import failed
+from hashell.lightclass import dataclass
+from hashell.model.query import CibQuery
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+AGENT = "ocf:heartbeat:pgsqlms"
+_QUERY_SECONDS = 15.0
+_PASSWORD = re.compile(r"(?:^|\s)password\s*=\s*(?:'((?:[^'\\]|\\.)*)'|((?:[^\s\\]|\\.)+))")
+
+
+@dataclass(frozen=True)
+class Instance:
+    """The paths and the user of an instance. Its methods raise HashellError or OSError, and need root."""
+
+    id: str
+    user: str
+    bindir: Path
+    pgdata: Path  #: the directory of postgresql.conf
+    datadir: Path
+    host: str
+    port: str
+    start_options: str
+
+    @classmethod
+    def from_parameters(cls, id: str, params: Mapping[str, str]) -> Instance:
+        """Build an instance from a resource's parameters and PAF's defaults."""
+        pgdata = Path(params.get("pgdata") or "/var/lib/pgsql/data")
+        return cls(
+            id=id,
+            user=params.get("system_user") or "postgres",
+            bindir=Path(params.get("bindir") or "/usr/bin"),
+            pgdata=pgdata,
+            datadir=Path(params.get("datadir") or pgdata),
+            host=params.get("pghost") or "/var/run/postgresql",
+            port=params.get("pgport") or "5432",
+            start_options=params.get("start_opts", ""),
+        )
+
+    @property
+    def control_file(self) -> Path:
+        return self.datadir / "global/pg_control"
+
+    @property
+    def account(self) -> pwd.struct_passwd:
+        try:
+            return pwd.getpwnam(self.user)
+        except KeyError:
+            hint = f"install PostgreSQL, or correct system_user: `configure edit {self.id}`"
+            raise failed(f"the user {self.user} does not exist on this host", hint, reason="not-installed") from None
+
+    def is_running(self) -> bool:
+        return self.run("pg_ctl", "status", "-D", str(self.pgdata)).returncode == 0
+
+    def read_state(self) -> str:
+        """Return the cluster state that pg_controldata prints, or "" if there is no readable control file."""
+        output = self.run("pg_controldata", str(self.datadir)).stdout
+        state = re.search(r"^Database cluster state: +(.+)$", output, re.MULTILINE)
+        return state[1] if state else ""
+
+    def read_conninfo(self) -> str:
+        """Return the primary_conninfo of the configuration files."""
+        options = shlex.split(self.start_options)
+        result = self.run("postgres", "-C", "primary_conninfo", "-D", str(self.pgdata), *options)
+        if result.returncode or not result.stdout.strip():
+            raise failed(
+                f"cannot read primary_conninfo of {self.id}: {describe_error(result) or 'it is not set'}",
+                f"correct the configuration in {self.pgdata}; PostgreSQL 12 or later is required",
+                reason="cannot-read",
+            )
+        return result.stdout.strip()
+
+    def check_primary(self, conninfo: str) -> str:
+        """Return "" if a primary accepts a replication connection at `conninfo`, or else the reason why none does."""
+        words = ("-XAtc", "SHOW transaction_read_only")
+        try:
+            result = self.run_client("psql", conninfo, *words, seconds=_QUERY_SECONDS)
+        except subprocess.TimeoutExpired:
+            return f"no answer within {_QUERY_SECONDS:.0f} s"
+        if result.returncode:
+            return describe_error(result) or "psql failed"
+        return "" if result.stdout.strip() == "off" else "the server is a standby"
+
+    def is_streaming(self) -> bool:
+        """Return whether the instance is a standby that receives WAL."""
+        query = "SELECT status FROM pg_stat_wal_receiver"
+        result = self.run("psql", "-wXAt", "-h", self.host, "-p", self.port, "-d", "postgres", "-c", query)
+        return result.stdout.strip() == "streaming"
+
+    def disable(self) -> None:
+        """Rename the control file to pg_control.old, as pg_upgrade does for a cluster that must not start again.
+
+        PAF's probe then returns "invalid parameter", which bans the instance from the node without a stop.
+        """
+        if self.control_file.exists():
+            self.control_file.rename(self.control_file.with_suffix(".old"))
+            sync_directory(self.control_file.parent)
+
+    def run_client(
+        self, program: str, conninfo: str, *words: str, seconds: float | None
+    ) -> subprocess.CompletedProcess[str]:
+        """Run a client with a replication connection to `conninfo`.
+
+        It gets its own application name, because the primary would otherwise count it as this node's synchronous
+        standby. A password is kept out of the process list.
+        """
+        environ = {}
+        if password := _PASSWORD.search(conninfo):
+            environ["PGPASSWORD"] = re.sub(r"\\(.)", r"\1", password[1] or password[2] or "")
+        separator = "&" if conninfo.startswith(("postgres://", "postgresql://")) else " "
+        target = separator.join((_PASSWORD.sub("", conninfo), "replication=true", f"application_name={program}"))
+        return self.run(program, "-w", "-d", target, *words, seconds=seconds, environ=environ)
+
+    def run(
+        self, program: str, *words: str, seconds: float | None = 60.0, environ: Mapping[str, str] | None = None
+    ) -> subprocess.CompletedProcess[str]:
+        """Run one of PostgreSQL's programs as the instance's user. Raises subprocess.TimeoutExpired."""
+        account = self.account
+        return subprocess.run(
+            [self.bindir / program, *words],
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            errors="replace",
+            timeout=seconds,
+            cwd="/",
+            close_fds=False,  # a rebuild's lock must last as long as its programs
+            env={"HOME": account.pw_dir, "PATH": os.defpath, "LC_ALL": "C", **(environ or {})},
+            user=account.pw_uid,
+            group=account.pw_gid,
+            extra_groups=os.getgrouplist(self.user, account.pw_gid),
+        )
+
+
+def find_instances(cib: _Element, node: str) -> list[Instance]:
+    """Return the instances of all PAF resources, with the parameters that they have on a node."""
+    query, attributes = CibQuery(cib), {"#uname": node}
+    for entry in cib.iterfind("configuration/nodes/node"):
+        if entry.get("uname") == node:
+            attributes |= query.attributes(entry, "instance_attributes")
+    return [
+        Instance.from_parameters(primitive.get("id", ""), query.parameters(primitive, attributes))
+        for primitive in query.primitives()
+        if query.agent(primitive).spec == AGENT
+    ]
+
+
+def describe_error(result: subprocess.CompletedProcess[str]) -> str:
+    """Return the line of a program's error output that gives the cause, or "" if it printed nothing."""
+    lines = result.stderr.strip().splitlines() or [""]
+    return next((line.partition("error: ")[2] for line in lines if "error: " in line), lines[0])

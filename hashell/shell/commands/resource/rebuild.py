@@ -1,0 +1,153 @@
+"""Handlers of `resource guard` and `resource rebuild`, for PostgreSQL under PAF."""
+
+from __future__ import annotations
+
+import os
+import shlex
+import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from hashell.client.diagnostics import failed
+from hashell.client.host import chosen_hosts, last_line, read_local_node_name
+from hashell.client.on_disk_cib_reader import read_member_cib
+from hashell.client.sources import LiveSource
+from hashell.deploy.host_setup.system import run_hashell_on
+from hashell.deploy.paf.guard import guard_instance
+from hashell.deploy.paf.instance import AGENT, Instance, find_instances
+from hashell.deploy.paf.rebuild import Rebuild
+from hashell.deploy.polling import attempts
+from hashell.model.values.ids import base_name
+from hashell.operations.actions import Action
+from hashell.settings import NodeSettings
+from hashell.shell.commands.actions import run_actions
+from hashell.shell.session import Session
+from hashell.status.dashboard.board import FailureView, failure_text
+
+_PROBE_SECONDS, _STREAMING_SECONDS, _POLL_SECONDS = 120.0, 300.0, 0.5
+#: The limit for a rebuild over SSH, which itself detects a lost host.
+_REMOTE_SECONDS = 7 * 24 * 3600.0
+
+
+def guard(session: Session, _words: list[str]) -> None:
+    """Prepare the crashed instances of the PAF resources in this node's saved CIB for the start of the cluster."""
+    settings = NodeSettings()
+    path = settings.cib_dir / "cib.xml"
+    with _managing_files("check PostgreSQL"):
+        cib = read_member_cib(LiveSource(settings))
+        if cib is None and path.exists() and settings.corosync_conf.exists():
+            message = f"cannot check PostgreSQL: {path} is not a CIB"
+            raise failed(message, "copy that file and cib.xml.sig from another node", reason="invalid-file")
+        for instance in find_instances(cib, read_local_node_name(settings)) if cib is not None else []:
+            guard_instance(session.tell, instance)
+
+
+def rebuild(session: Session, words: list[str]) -> None:
+    """Rebuild an instance as a standby, on this node or over SSH."""
+    cib = session.cib()
+    ids = [each.get("id") for each in cib.resource(words[0]).iter("primitive")]
+    source = session.cluster().source
+    here = read_local_node_name(source.settings if isinstance(source, LiveSource) else None)
+    node = cib.node(words[1] if words[1:] else here).get("uname", "")
+    instance = next((each for each in find_instances(cib.root, node) if each.id in ids), None)
+    if instance is None:
+        message = f"cannot rebuild {words[0]}: only the agent {AGENT} is supported"
+        raise failed(message, "restore its data by hand, then run `resource cleanup`", reason="unsupported-feature")
+    _require_rebuildable(session, instance.id, node)
+    if not isinstance(source, LiveSource):
+        message = f"cannot rebuild {instance.id} with a CIB file"
+        raise failed(message, "unset CIB_file, or run `cib use live`", reason="live-cluster-required")
+    if node != here:
+        _rebuild_remotely(session, instance.id, node)
+        return
+    with _managing_files(f"rebuild {instance.id}"):
+        with Rebuild.open(session.tell, instance, source.settings.state_dir) as steps:
+            steps.check()
+            _disable(session, instance, node)
+            steps.replace_data()
+            run_actions(session, Action("refresh", instance.id, node))
+            steps.finish()
+        _wait_for_streaming(session, instance, node)
+
+
+@contextmanager
+def _managing_files(action: str) -> Iterator[None]:
+    """Require root, and convert the errors of files and programs to HashellError."""
+    if os.geteuid():
+        raise failed(f"cannot {action}: permission denied", "run as root", reason="permission-denied")
+    try:
+        yield
+    except (OSError, ValueError, subprocess.TimeoutExpired) as error:
+        cause = f"{error.filename}: {error.strerror}" if isinstance(error, OSError) and error.filename else error
+        hint = "check the resource's parameters and the volumes, then repeat the command"
+        raise failed(f"cannot {action}: {cause}", hint, reason="program-failed") from None
+
+
+def _require_rebuildable(session: Session, name: str, node: str) -> None:
+    """Raise HashellError unless the instance is stopped on an online node, and promoted on another."""
+    board = session.board()
+    views = [view for view in board.resources if base_name(view.id) == name]
+    own = next((view for view in views if node in view.nodes), None)
+    state = next((each.state for each in board.nodes if each.name == node), "offline")
+    if state not in ("online", "standby", "maintenance"):
+        cause, reason = "the node is not online", "node-not-online"
+        hint = f"on {node}, run `resource guard` and then `cluster start`"
+    elif own is not None and own.role == "Promoted":
+        cause, reason, hint = "it is the primary", "resource-running", "name the node that `status` reports"
+    elif own is not None:
+        cause, reason, hint = "it is running", "resource-running", f"to rebuild it anyway, run `node standby {node}`"
+    elif not board.have_quorum or not any(view.role == "Promoted" and view.serves for view in views):
+        cause, reason, hint = "no other node runs a primary", "resource-not-running", f"`why {name}` shows the reason"
+    elif state == "maintenance" or board.maintenance or not all(view.managed for view in views):
+        cause, reason, hint = "the cluster does not manage it", "resource-unmanaged", f"`why {name}` shows the reason"
+    else:
+        return
+    raise failed(f"cannot rebuild {name} on {node}: {cause}", hint, reason=reason)
+
+
+def _rebuild_remotely(session: Session, name: str, node: str) -> None:
+    (host,) = chosen_hosts(session.environ(), [node])
+    session.note(f"rebuilding {name} on {node}, which continues if you interrupt this command")
+    result = run_hashell_on(host, shlex.join(("resource", "rebuild", name, node)), _REMOTE_SECONDS)
+    for line in result.stdout.decode(errors="replace").splitlines():
+        session.note(line)
+    if result.returncode:
+        raise failed(f"{node}: {last_line(result.stderr)}", reason="failed-on-nodes")
+    session.connection.count_change()
+
+
+def _list_failures(session: Session, name: str, node: str) -> list[FailureView]:
+    return [each for each in session.board().failures if (base_name(each.resource), each.node) == (name, node)]
+
+
+def _disable(session: Session, instance: Instance, node: str) -> None:
+    """Have a probe ban the instance from the node, because a start on an incomplete backup would end in fencing."""
+    instance.disable()
+    if not any(each.refused for each in _list_failures(session, instance.id, node)):
+        run_actions(session, Action("refresh", instance.id, node))
+    for _ in attempts(_PROBE_SECONDS, _POLL_SECONDS):
+        if any(each.refused for each in _list_failures(session, instance.id, node)):
+            return
+    message = f"the cluster has not probed {instance.id} on {node} within {_PROBE_SECONDS:.0f} s"
+    raise failed(message, "`status` shows what it waits for; then repeat the command", reason="timed-out")
+
+
+def _wait_for_streaming(session: Session, instance: Instance, node: str) -> None:
+    """Wait until the cluster has started the standby and it receives WAL. Raises HashellError."""
+    name = instance.id
+    if any(each.name == node and each.standby for each in session.board().nodes):
+        session.note(f"{name} is rebuilt on {node}; `node online {node}` starts it")
+        return
+    cause = f"it is not streaming after {_STREAMING_SECONDS:.0f} s"
+    for _ in attempts(_STREAMING_SECONDS, _POLL_SECONDS):
+        # The probe that failed on the old data may still be recorded.
+        if failures := [each for each in _list_failures(session, name, node) if not each.refused]:
+            cause = failure_text(failures[0].operation, name, node, failures[0].result, failures[0].reason)
+            break
+        views = session.board().resources
+        is_started = any(base_name(view.id) == name and view.serves and node in view.nodes for view in views)
+        if is_started and instance.is_streaming():
+            session.note(f"{name} is a streaming standby on {node}")
+            return
+    hint = f"see `why {name} {node}` and PostgreSQL's log"
+    raise failed(f"{name} is rebuilt on {node}, but {cause}", hint, reason="state-not-reached")

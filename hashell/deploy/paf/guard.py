@@ -13,9 +13,9 @@ from hashell.deploy.paf.instance import Instance
 from hashell.deploy.polling import attempts
 from hashell.deploy.progress_events import ProgressCallback, mark_changed, note, warn
 
-#: With one more query, this stays below the start timeout of hashelld.service, after which systemd tries again.
 WAIT_SECONDS = 60.0
-_RECOVERY_SECONDS = 3600
+#: The limit for a standby's start, and for its stop. The recipe's TimeoutStartSec must cover both and the wait.
+_RECOVERY_SECONDS = 1500
 _CLEAN = ("shut down", "shut down in recovery")
 
 
@@ -56,7 +56,16 @@ def _has_crashed(instance: Instance) -> bool:
     """Return whether the server has ended without a shutdown. A base backup that never ran has not."""
     if not instance.control_file.exists() or (instance.datadir / "backup_label").exists():
         return False
-    return not instance.is_running() and instance.read_state() not in _CLEAN
+    return not instance.is_running() and not _is_shut_down(instance)
+
+
+def _is_shut_down(instance: Instance) -> bool:
+    """Return whether the server has completed a shutdown.
+
+    An isolated primary records its shutdown in the control file, and is fenced while it waits for the standbys to
+    receive that record. Only the PID file then shows that its WAL has diverged.
+    """
+    return instance.read_state() in _CLEAN and not (instance.datadir / "postmaster.pid").exists()
 
 
 def _recover_standby(instance: Instance) -> bool:
@@ -64,4 +73,4 @@ def _recover_standby(instance: Instance) -> bool:
     common = ("-w", "-t", str(_RECOVERY_SECONDS), "-D", str(instance.pgdata))
     instance.run("pg_ctl", "start", *common, "-l", os.devnull, "-o", instance.start_options, seconds=None)
     instance.run("pg_ctl", "stop", *common, "-m", "fast", seconds=None)
-    return not _has_crashed(instance)
+    return _is_shut_down(instance)

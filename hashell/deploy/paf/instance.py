@@ -65,7 +65,21 @@ class Instance:
             raise failed(f"the user {self.user} does not exist on this host", hint, reason="not-installed") from None
 
     def is_running(self) -> bool:
-        return self.run("pg_ctl", "status", "-D", str(self.pgdata)).returncode == 0
+        """Return whether the process in postmaster.pid works in the data directory.
+
+        `pg_ctl status` would accept any process of the user that has that id since a reboot.
+        """
+        try:
+            pid = int((self.datadir / "postmaster.pid").read_bytes().partition(b"\n")[0])
+            return self.datadir.samefile(f"/proc/{abs(pid)}/cwd")  # negative in single-user mode
+        except (FileNotFoundError, ProcessLookupError, ValueError):
+            return False
+
+    def require_stopped(self) -> None:
+        """Raise HashellError if the server is running."""
+        if self.is_running():
+            message = f"cannot change the data of {self.id}: PostgreSQL is running in {self.datadir}"
+            raise failed(message, "stop it first", reason="resource-running")
 
     def read_state(self) -> str:
         """Return the cluster state that pg_controldata prints, or "" if there is no readable control file."""
@@ -107,6 +121,7 @@ class Instance:
 
         PAF's probe then returns "invalid parameter", which bans the instance from the node without a stop.
         """
+        self.require_stopped()
         if self.control_file.exists():
             self.control_file.rename(self.control_file.with_suffix(".old"))
             sync_directory(self.control_file.parent)

@@ -6,6 +6,7 @@ lets a repeated command continue, and discard an incomplete backup instead of ke
 
 from __future__ import annotations
 
+import errno
 import fcntl
 import json
 import os
@@ -23,11 +24,15 @@ from hashell.client.diagnostics import failed
 from hashell.deploy.paf.instance import Instance, describe_error
 from hashell.deploy.progress_events import ProgressCallback, mark_changed, note
 from hashell.lightclass import dataclass
+from hashell.model.diagnostics import HashellError
 
 #: The share of the old data's size that must be free, which allows for some growth since the failover.
 _SPACE_FACTOR = 1.1
 #: The files in a data directory that belong to the node. A base backup would replace them with the primary's.
 _NODE_FILES = ("*.conf", "*/*.conf", "*.crt", "*.key")
+#: Every start of a server writes this file, and no base backup contains it. Data that has it is never discarded.
+_START_FILE = "postmaster.opts"
+_PARTIAL_SUFFIX = ".old-incomplete-copy"
 
 
 @dataclass(frozen=True)
@@ -39,7 +44,6 @@ class _Plan:
     #: The symbolic links that lead to directories, relative to the data directory, with "" for that one itself.
     directories: dict[str, str]
     mounts: list[str]  #: the directories that are mount points
-    last_start: int  #: identifies the server's last start on the old data
 
     def locate_old(self, link: str) -> Path:
         return Path(self.directories[link] + self.suffix)
@@ -53,7 +57,8 @@ class Rebuild:
         self._plan = self._resume() or self._make_plan()
         self._conninfo = self._plan.conninfo
         if not instance.pgdata.resolve().is_relative_to(instance.datadir.resolve()):
-            self._conninfo = instance.read_conninfo()  # it may have been corrected since the first attempt
+            with suppress(HashellError):  # it may have moved away with postgresql.auto.conf
+                self._conninfo = instance.read_conninfo()  # it may have been corrected since the first attempt
 
     @classmethod
     @contextmanager
@@ -70,7 +75,7 @@ class Rebuild:
 
     def check(self) -> None:
         """Raise HashellError unless the rebuild can succeed. No data is changed."""
-        self._require_stopped()
+        self._instance.require_stopped()
         if obstacle := self._instance.check_primary(self._conninfo):
             raise failed(
                 f"cannot rebuild {self._instance.id}: no primary answers at primary_conninfo: {obstacle}",
@@ -78,17 +83,16 @@ class Rebuild:
                 reason="resource-not-running",
             )
         waiting = [link for link in self._plan.directories if not self._plan.locate_old(link).exists()]
-        paths = [Path(self._plan.directories[link]) for link in waiting]
-        for path in paths:
-            self._require_movable(path)
+        for link in waiting:
+            self._require_movable(link)
             with suppress(FileNotFoundError):
-                shutil.rmtree(f"{path}{self._plan.suffix}.partial")
-        _require_space(paths)
+                shutil.rmtree(self._plan.directories[link] + _PARTIAL_SUFFIX)
+        _require_space([Path(self._plan.directories[link]) for link in waiting])
 
     def replace_data(self) -> None:
         """Move the old data aside and take the base backup."""
         plan, instance = self._plan, self._instance
-        self._require_stopped()
+        instance.require_stopped()
         mark_changed(self._progress)
         write_atomically(self._record, json.dumps(vars(plan)), mode=0o600)
         for link, directory in plan.directories.items():
@@ -117,14 +121,15 @@ class Rebuild:
         self._record.unlink()
 
     def _resume(self) -> _Plan | None:
-        """Return the plan of an interrupted rebuild, unless a server has run since or a mount has changed."""
+        """Return the plan of an interrupted rebuild, unless a server has used the present data or a mount changed."""
         try:
             plan = _Plan(**json.loads(self._record.read_text()))
         except (FileNotFoundError, ValueError, TypeError):
             return None
-        is_same = plan.directories[""] == str(self._instance.datadir.resolve())
-        is_same &= plan.mounts == sorted(_list_mounts() & {*plan.directories.values()})
-        return plan if is_same and self._read_last_start() in (0, plan.last_start) else None
+        datadir = self._instance.datadir.resolve()
+        if plan.directories[""] != str(datadir) or (datadir / _START_FILE).exists():
+            return None
+        return plan if plan.mounts == sorted(_list_mounts() & {*plan.directories.values()}) else None
 
     def _make_plan(self) -> _Plan:
         datadir = self._instance.datadir.resolve()
@@ -139,44 +144,42 @@ class Rebuild:
         while Path(f"{datadir}{_format_suffix(stamp)}").exists():
             stamp += 1
         mounts = sorted(_list_mounts() & {*directories.values()})
-        conninfo = self._instance.read_conninfo()
-        return _Plan(_format_suffix(stamp), conninfo, directories, mounts, self._read_last_start())
+        return _Plan(_format_suffix(stamp), self._instance.read_conninfo(), directories, mounts)
 
-    def _read_last_start(self) -> int:
-        """Return the time of postmaster.opts, which every start writes and no base backup contains, or 0."""
-        try:
-            return (self._instance.datadir / "postmaster.opts").stat().st_mtime_ns
-        except FileNotFoundError:
-            return 0
-
-    def _require_stopped(self) -> None:
-        if self._instance.is_running():
-            message = f"cannot rebuild {self._instance.id}: PostgreSQL is running in {self._instance.datadir}"
-            raise failed(message, "stop it first", reason="resource-running")
-
-    def _require_movable(self, path: Path) -> None:
+    def _require_movable(self, link: str) -> None:
+        """Raise HashellError unless one of the plan's directories holds only this instance's data."""
+        path = Path(self._plan.directories[link])
         inner = sorted(mount for mount in _list_mounts() if path in Path(mount).parents)
+        names = set(os.listdir(path)) - {"lost+found"}
         if inner:
             cause, hint = f"{inner[0]} is a mount point", "mount that volume elsewhere, and link to it"
         elif path.stat().st_uid != self._instance.account.pw_uid:
             cause, hint = f"it does not belong to {self._instance.user}", "check that its volume is mounted"
-        elif sum(entry.is_dir() for entry in path.glob("PG_*")) > 1:
-            cause, hint = "another PostgreSQL version also has a tablespace there", "move that one first"
+        elif re.search(r"\.old-\d{8}-\d{6}$", path.name):
+            cause, hint = "an earlier rebuild has set it aside", "restore its name, and correct the link to it"
+        elif not link and names and "PG_VERSION" not in names:
+            cause, hint = "it has no PG_VERSION", "correct the resource's datadir, or move the contents away"
+        elif link.startswith("pg_tblspc") and len(names) > 1:
+            cause, hint = "it holds more than this tablespace", "move the other contents away"
         else:
             return
         raise failed(f"cannot move {path} aside: {cause}", hint, reason="cannot-write")
 
     def _set_aside(self, path: Path, old: Path) -> None:
-        """Leave `path` empty, with its first contents in `old`. A mount point cannot be renamed, so it is copied."""
+        """Leave `path` empty, with its first contents in `old`."""
         if not old.exists():
-            if str(path) in self._plan.mounts:
-                note(self._progress, f"copying the mount point {path}")
-                _run("cp", "-aT", "--", str(path), f"{old}.partial")
-                _run("sync", "-f", f"{old}.partial")
-                Path(f"{old}.partial").rename(old)
-            else:
+            try:
                 path.rename(old)
+            except OSError as error:
+                if error.errno not in (errno.EBUSY, errno.EXDEV):  # a mount point, or a lower directory of overlayfs
+                    raise
+                note(self._progress, f"copying {path}, which cannot be renamed")
+                partial = f"{path}{_PARTIAL_SUFFIX}"
+                _run("cp", "-aT", "--", str(path), partial)
+                _run("sync", "-f", partial)
+                Path(partial).rename(old)
             sync_directory(old.parent)
+            (path / _START_FILE).unlink(missing_ok=True)  # first, so that an interrupted deletion is resumed
         note(self._progress, f"the old contents of {path} are in {old}")
         path.mkdir(exist_ok=True)
         _run("find", str(path), "-xdev", "-mindepth", "1", "-delete")

@@ -17,11 +17,24 @@ def guard(instance: Instance) -> None:
 def test_crashed_primary_is_disabled_and_cannot_start(site: Site) -> None:
     node = site.crash_as_primary(site.clone(is_debian=True))
     control = node.control_file.read_bytes()
+    # After a reboot, another server may have the recorded process id.
+    (node.datadir / "postmaster.pid").write_bytes((site.primary.datadir / "postmaster.pid").read_bytes())
     guard(node)
     guard(node)
     assert node.control_file.with_suffix(".old").read_bytes() == control
     assert node.read_state() == "" and node.read_conninfo()  # PAF's validation gets as far as the control file
+    (node.datadir / "postmaster.pid").unlink()
     assert node.run("pg_ctl", "start", "-D", str(node.pgdata), "-l", "/dev/null").returncode
+
+
+def test_primary_that_was_killed_after_its_shutdown_checkpoint_is_disabled(site: Site) -> None:
+    node = site.clone()
+    site.start(node)
+    pid_file = (node.datadir / "postmaster.pid").read_bytes()
+    site.stop(node)
+    (node.datadir / "postmaster.pid").write_bytes(pid_file)
+    guard(node)
+    assert not node.control_file.exists()
 
 
 @pytest.mark.parametrize("answer", ["nothing", "a standby"])

@@ -40,10 +40,11 @@ def check_standby(site: Site, node: Instance) -> None:
 
 
 def check_refused(site: Site, node: Instance, reason: str) -> None:
+    had_control_file = node.control_file.exists()
     with pytest.raises(HashellError) as caught:
         rebuild(site, node)
     assert caught.value.diagnostics[0].stable_reason() == reason
-    assert node.control_file.exists() and not list_old(node.datadir)
+    assert node.control_file.exists() == had_control_file and not list_old(node.datadir)
 
 
 @pytest.mark.parametrize("layout", [{}, {"is_debian": True}, {"is_mounted": True}], ids=str)
@@ -109,10 +110,36 @@ def test_data_on_which_a_server_ran_after_an_interrupted_rebuild_is_kept(site: S
     assert read_files(second) == before
 
 
+@pytest.mark.parametrize("is_mounted", [False, True])
+def test_old_data_that_was_moved_back_after_an_interrupted_rebuild_is_kept(site: Site, is_mounted: bool) -> None:
+    node = site.crash_as_primary(site.clone(is_mounted=is_mounted))
+    before = read_files(node.datadir)
+    rebuild(site, node, finish=False)
+    (first,) = list_old(node.datadir)
+    subprocess.run(["find", node.datadir, "-mindepth", "1", "-delete"], check=True)
+    subprocess.run(["mv", *first.iterdir(), node.datadir], check=True)
+    rebuild(site, node)
+    assert read_files(list_old(node.datadir)[-1]) == before
+
+
+def test_directories_with_other_contents_are_refused(site: Site) -> None:
+    node = site.clone(is_debian=True)
+    check_refused(site, replace(node, datadir=node.datadir.parent), "cannot-write")
+    link = node.datadir / "pg_tblspc/16400"
+    link.symlink_to(site.make_directory("space.old-20260101-120000"))
+    check_refused(site, node, "cannot-write")
+    link.unlink()
+    link.symlink_to(node.datadir.parent)
+    site.make_directory(node.datadir.parent / "PG_17_202406281")
+    check_refused(site, node, "cannot-write")
+
+
 def test_running_server_missing_primary_and_second_rebuild_are_refused(site: Site) -> None:
     node = site.clone()
     site.start(node)
     check_refused(site, node, "resource-running")
+    with pytest.raises(HashellError):
+        node.disable()
     site.stop(node)
     with Rebuild.open(lambda _event: None, node, site.root):
         check_refused(site, node, "operation-in-progress")

@@ -89,20 +89,19 @@ def _require_rebuildable(session: Session, name: str, node: str) -> None:
     views = [view for view in board.resources if base_name(view.id) == name]
     own = next((view for view in views if node in view.nodes), None)
     state = next((each.state for each in board.nodes if each.name == node), "offline")
+    prefix, why = f"cannot rebuild {name} on {node}", f"`why {name}` shows the reason"
     if state not in ("online", "standby", "maintenance"):
-        cause, reason = "the node is not online", "node-not-online"
         hint = f"on {node}, run `resource guard` and then `cluster start`"
-    elif own is not None and own.role == "Promoted":
-        cause, reason, hint = "it is the primary", "resource-running", "name the node that `status` reports"
-    elif own is not None:
-        cause, reason, hint = "it is running", "resource-running", f"to rebuild it anyway, run `node standby {node}`"
-    elif not board.have_quorum or not any(view.role == "Promoted" and view.serves for view in views):
-        cause, reason, hint = "no other node runs a primary", "resource-not-running", f"`why {name}` shows the reason"
-    elif state == "maintenance" or board.maintenance or not all(view.managed for view in views):
-        cause, reason, hint = "the cluster does not manage it", "resource-unmanaged", f"`why {name}` shows the reason"
-    else:
-        return
-    raise failed(f"cannot rebuild {name} on {node}: {cause}", hint, reason=reason)
+        raise failed(f"{prefix}: the node is not online", hint, reason="node-not-online")
+    if own is not None and own.role == "Promoted":
+        raise failed(f"{prefix}: it is the primary", "name the node that `status` reports", reason="resource-running")
+    if own is not None:
+        hint = f"to rebuild it anyway, first run `node standby {node}`"
+        raise failed(f"{prefix}: it is running", hint, reason="resource-running")
+    if not board.have_quorum or not any(view.role == "Promoted" and view.serves for view in views):
+        raise failed(f"{prefix}: no other node runs a primary", why, reason="resource-not-running")
+    if state == "maintenance" or board.maintenance or not all(view.managed for view in views):
+        raise failed(f"{prefix}: the cluster does not manage it", why, reason="resource-unmanaged")
 
 
 def _rebuild_remotely(session: Session, name: str, node: str) -> None:

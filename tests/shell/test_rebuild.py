@@ -40,6 +40,17 @@ def test_disabled_data_leads_to_the_rebuild(hashell: Hashell, cib_file: Path, wo
     assert re.search(r"resource rebuild db(-server)? node1", hashell(*words.split()).out)
 
 
+def test_probe_that_is_recorded_twice_gives_one_cause(hashell: Hashell, cib_file: Path) -> None:
+    record(hashell, cib_file)
+    tree = etree.parse(cib_file)
+    probe = tree.find(".//lrm_resource[@id='db-server']/*[@on_node='node1']")
+    probe.addprevious(etree.Element(probe.tag, {**probe.attrib, "id": "db-server_last_failure_0"}))
+    status = tree.find("status")
+    status.append(status[0])  # the same id then occurs first on another node
+    tree.write(cib_file)
+    assert re.findall(r"resource (\w+) db node1", hashell("why", "db").out) == ["rebuild"]
+
+
 def test_other_failed_probe_does_not_lead_to_the_rebuild(hashell: Hashell, cib_file: Path) -> None:
     record(hashell, cib_file, reason='data_directory "/srv/db" does not exist')
     commands = " ".join(commands_in(hashell("status").out))

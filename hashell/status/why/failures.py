@@ -67,9 +67,13 @@ def failure_causes(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: 
 
 
 def _find_operation(case: SchedulerDecisions, id: str, node: Node | None) -> _Element | None:
-    """Return the failed operation with this id on the given node. Operation ids are unique only per node."""
-    failed = (op for op in case.ws.failed if op.get("id") == id and (node is None or op.get("uname") == node.name))
-    return next(failed, case.elements.get(id))
+    """Return the failed operation with this id on the given node. Operation ids are unique only per node.
+
+    A failed probe is recorded as both `last_0` and `last_failure_0`, but only one of them is listed as failed.
+    """
+    failed = [op for op in case.ws.failed if node is None or op.get("uname") == node.name]
+    ids = (id, id.replace("_last_0", "_last_failure_0"), id.replace("_last_failure_0", "_last_0"))
+    return next((op for each in ids for op in failed if op.get("id") == each), case.elements.get(id))
 
 
 def repeated_failures(case: SchedulerDecisions, rsc: Resource, node: Node | None = None) -> list[Answer]:

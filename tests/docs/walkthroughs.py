@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import subprocess
 from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import Enum, StrEnum
@@ -19,9 +20,15 @@ class Excerpt:
     heading: str = ""
     language: str = ""
 
-    def read_steps(self) -> list[Step]:
-        """Return the commands with their line numbers on the page. Raise ValueError if there are none."""
-        text = (REPO / self.page).read_text(encoding="utf-8")
+    def read_steps(self, revision: str = "") -> list[Step]:
+        """Return the commands with their line numbers on the page. Raise ValueError if there are none.
+
+        `revision` selects the page of a git revision.
+        """
+        if revision:
+            text = subprocess.check_output(["git", "show", f"{revision}:{self.page}"], cwd=REPO, encoding="utf-8")
+        else:
+            text = (REPO / self.page).read_text(encoding="utf-8")
         if self.heading:
             before, _, rest = text.partition(f"## {self.heading}\n")
             text = "\n" * (before.count("\n") + 1) + re.split(r"^##+ ", rest, flags=re.MULTILINE)[0]
@@ -35,6 +42,7 @@ _UPGRADING = "docs/operate/upgrading.md"
 _UNINSTALLING = "docs/operate/uninstalling.md"
 _BACK = "docs/migrate/back-to-pacemaker.md"
 _POSTGRESQL = "docs/recipes/postgresql.md"
+_PAF = "docs/recipes/postgresql-paf.md"
 _GALERA = "docs/recipes/galera.md"
 _HAPROXY = "docs/recipes/haproxy.md"
 
@@ -75,7 +83,7 @@ class Walkthrough(Enum):
     UNINSTALL = (Excerpt(_UNINSTALLING, "Removing nodes"), Excerpt(_UNINSTALLING, "Remaining files"))
     POSTGRESQL_SHARED = (Excerpt(_POSTGRESQL, "Shared storage", "console"),)
     PGSQL = _list_database_excerpts("docs/recipes/postgresql-replicated.md")
-    PAF = _list_database_excerpts("docs/recipes/postgresql-paf.md")
+    PAF = (*_list_database_excerpts(_PAF), Excerpt(_PAF, "After a power loss of all nodes", "console"))
     MARIADB = _list_database_excerpts("docs/recipes/mariadb.md")
     REDIS = _list_database_excerpts("docs/recipes/redis.md")
     GALERA = (*_list_database_excerpts(_GALERA), Excerpt(_GALERA, "Starting without a node", "console"))
@@ -89,9 +97,9 @@ class Walkthrough(Enum):
         """Return every command with the page that contains it."""
         return [(excerpt.page, step) for excerpt in self.value for step in excerpt.read_steps()]
 
-    def read_section(self, heading: str) -> list[Step]:
+    def read_section(self, heading: str, revision: str = "") -> list[Step]:
         """Return the commands under one heading."""
-        return next(excerpt for excerpt in self.value if excerpt.heading == heading).read_steps()
+        return next(excerpt for excerpt in self.value if excerpt.heading == heading).read_steps(revision)
 
     def run(self, hosts: dict[str, Host]) -> None:
         """Run every command on its hosts. Raise LabError if one fails or prints unexpected output."""

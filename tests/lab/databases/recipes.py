@@ -23,10 +23,12 @@ class Recipe:
     packages: tuple[str, ...] = ("hashell", "hashelld")
     #: The token timeout in milliseconds, or None for the one that `cluster init` chooses.
     token: int | None = None
+    #: The git revision of the hosts' packages and of the recipe's page, or "" for this source tree.
+    revision: str = ""
 
     def read_steps(self, heading: str) -> list[Step]:
         """Return the commands in one section of the recipe's page."""
-        return self.walkthrough.read_section(heading)
+        return self.walkthrough.read_section(heading, self.revision)
 
 
 RECIPES = {

@@ -39,16 +39,14 @@ class Scenario:
         self._client = client
         self._hosts = {host.name: host for host in cluster.hosts}
         self._failovers: list[Failover] = []
+        self._fenced: list[str] = []  # the replicas that a fault has hit
         self._primary = self._wait_for_writer()
 
     @classmethod
     @contextmanager
-    def start(cls, recipe: Recipe, revision: str = "") -> Iterator[Self]:
-        """Yield the scenario once the database replicates and accepts writes.
-
-        The hosts have the packages of a git revision, or by default those of this source tree.
-        """
-        image = build_image(recipe.server, recipe.packages, revision)
+    def start(cls, recipe: Recipe) -> Iterator[Self]:
+        """Yield the scenario once the database replicates and accepts writes."""
+        image = build_image(recipe.server, recipe.packages, recipe.revision)
         with Cluster.start(recipe.nodes, image, recipe.token) as cluster:
             cluster.run_steps(recipe.read_steps(DatabaseSection.SETUP))
             (primary,) = wait_for("the virtual IP", lambda: cluster.list_holders(VIRTUAL_IP), 600, 1)
@@ -167,6 +165,22 @@ class Scenario:
         assert self._primary == successor
         self._failovers[-1] = replace(failover, readmitted=time.monotonic())
 
+    def crash_replica(self) -> None:
+        """Power off a replica, and check that it is fenced once and returns without a command."""
+        victim, injected = self._cluster.list_others(self._primary)[0], time.monotonic()
+        victim.kill()
+        self._cluster.wait_for_fencing(victim, injected)
+        self._fenced.append(victim.name)
+        self._check_health()
+
+    def restart_after_power_loss(self, heading: str) -> None:
+        """Power all nodes off and on, follow the recipe's section, and check that the primary keeps its role."""
+        primary = self._primary
+        self._cluster.cut_all_power()
+        self._run_section(heading, primary)
+        self._check_health()
+        assert self._primary == primary
+
     def restart(self) -> None:
         """Stop and start the whole cluster."""
         self._run_section(DatabaseSection.RESTART, self._primary)
@@ -236,7 +250,8 @@ class Scenario:
         wait_for("the primary's virtual IP", lambda: self._cluster.list_holders(VIRTUAL_IP) == [self._primary], step=1)
         violations = self._find_violations(self._client.history)  # Before the contents: the client keeps writing.
         assert not violations, "\n".join(map(str, violations))
-        assert self._cluster.list_fenced() == [failover.victim for failover in self._failovers]
+        victims = [*self._fenced, *(failover.victim for failover in self._failovers)]
+        assert sorted(self._cluster.list_fenced()) == sorted(victims)
 
     def _find_violations(self, history: list[Attempt]) -> list[Violation]:
         return find_violations(history, self._failovers, self._store.read_all(), self._store.find_damage())

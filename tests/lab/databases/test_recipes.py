@@ -38,6 +38,13 @@ def test_healthy_database_raises_no_alarm(name: str) -> None:
         scenario.check_no_alarm()
 
 
+@pytest.mark.timeout(900)
+def test_paf_returns_after_the_loss_of_a_standby_and_of_all_nodes() -> None:
+    with Scenario.start(RECIPES["paf"]) as scenario:
+        scenario.crash_replica()
+        scenario.restart_after_power_loss("After a power loss of all nodes")
+
+
 @pytest.mark.smoke
 def test_replicated_writes_survive_power_loss() -> None:
     """Use Redis, which is the quickest to install and to promote."""

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from tests.compat.test_release import RELEASES
@@ -18,7 +20,7 @@ def list_upgraded(scenario):
 
 @pytest.mark.timeout(1800)
 def test_an_upgrade_interrupts_no_write_and_mixed_releases_survive_a_power_loss():
-    with Scenario.start(RECIPES["paf"], RELEASES["1.3.0"]) as scenario:
+    with Scenario.start(replace(RECIPES["paf"], revision=RELEASES["1.3.0"])) as scenario:
         for host in scenario.hosts:
             offer(host, NEXT)
         first = scenario.primary

@@ -17,6 +17,7 @@ from tests.lab.harness.redfish import PASSWORD, SYSTEMS, USER, Controller, Power
 from tests.lab.harness.website import run
 
 _DOMAIN = "example.com"
+_COROSYNC_TOKEN_MS = 3000  # its default, to which it adds 650 ms for a third node
 
 
 class Cluster:
@@ -113,18 +114,11 @@ class Cluster:
         return wait_for(f"fencing of {victim.name}", find_reboots)[0]
 
     def _set_up(self, token: int | None) -> None:
-        first, *others = self.hosts
+        first = self.hosts[0]
         for host in self.hosts:
             self._boot(host)
-        owners = first.run("dpkg", "-S", "*bin/corosync", "*bin/pacemakerd", "*bin/crm_attribute").stdout
-        assert all(line.startswith("hashell") for line in owners.splitlines()), owners
         admin.exchange_keys(self.hosts)
-        joining = [word for host in others for word in ("-N", host.name)]
-        run(first, "cluster", "init", "-y", "-n", "db", "-i", admin.addresses(first.number)[0], *joining)
-        if token:
-            run(first, "corosync", "set", "totem.token", str(token))
-            run(first, "corosync", "push")
-            run(first, "corosync", "reload")
+        self._form(token)
         devices = "".join(
             f"primitive power-{host.name} stonith:fence_redfish params pcmk_host_list={host.name} "
             f"ip={self.controller.address} ipport={self.controller.port} systems_uri={SYSTEMS}/{host.number} "
@@ -134,6 +128,17 @@ class Cluster:
         # Every host sees the load average of the whole machine.
         first.write("/root/fencing.crm", f"{devices}property stonith-enabled=true load-threshold=1000%\n")
         run(first, "configure", "load", "update", "/root/fencing.crm")
+
+    def _form(self, token: int | None) -> None:
+        first, *others = self.hosts
+        owners = first.run("dpkg", "-S", "*bin/corosync", "*bin/pacemakerd", "*bin/crm_attribute").stdout
+        assert all(line.startswith("hashell") for line in owners.splitlines()), owners
+        joining = [word for host in others for word in ("-N", host.name)]
+        run(first, "cluster", "init", "-y", "-n", "db", "-i", admin.addresses(first.number)[0], *joining)
+        if token:
+            run(first, "corosync", "set", "totem.token", str(token))
+            run(first, "corosync", "push")
+            run(first, "corosync", "reload")
 
     def _boot(self, host: Host) -> None:
         admin.switch_on(host, self._image)
@@ -150,3 +155,15 @@ class Cluster:
     def _power_on(self, host: Host) -> None:
         self._boot(host)
         admin.start_enabled(host)
+
+
+class PacemakerCluster(Cluster):
+    """The same hosts with Corosync and Pacemaker, which a node does not start at boot. `image` must have both."""
+
+    def _form(self, token: int | None) -> None:
+        conf = peerlab.peerlab("conf", str(len(self.hosts)), "knet", str(token or _COROSYNC_TOKEN_MS))
+        for host in self.hosts:
+            host.write("/etc/corosync/corosync.conf", conf)
+            host.run("systemctl", "start", "--no-block", "pacemaker", check=True)
+        online = f"Online: [ {' '.join(host.name for host in self.hosts)} ]"
+        wait_for("all nodes online", lambda: online in self.hosts[0].run("crm_mon", "-1").stdout, step=1)

@@ -150,6 +150,22 @@ def server_image(server: str) -> str:
     return f"{_layer(f'bare-{server}', packages, _CLUSTER_PACKAGES)}:{peerlab._image()}"
 
 
+def paf_image() -> str:
+    """Return the lower directories of a host with Pacemaker, PostgreSQL, PAF and the Redfish fence agent."""
+    packages = ("postgresql", "resource-agents-paf", "fence-agents-redfish", *_needed_by_packages())
+    return f"{_layer('paf', packages)}:{peerlab._image()}"
+
+
+def patroni_image() -> str:
+    """Return the lower directories of a host with PostgreSQL, Patroni and etcd."""
+    return f"{_layer('patroni', ('postgresql', 'patroni', 'etcd-server', 'python3-etcd'))}:{peerlab._image()}"
+
+
+def postgresql_client_image() -> str:
+    """Return the lower directories of a host with psycopg2 and HAProxy."""
+    return f"{_layer('postgresql-client', ('haproxy', 'python3-psycopg2'))}:{peerlab._image()}"
+
+
 def rebuild_layer(name: str, packages: tuple[str, ...], lower: str) -> Path:
     """Install packages over the directories `lower`, discarding the layer of an earlier run, and return the layer."""
     shutil.rmtree(HOME / name, ignore_errors=True)

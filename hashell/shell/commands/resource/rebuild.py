@@ -106,10 +106,10 @@ def _require_rebuildable(session: Session, name: str, node: str) -> None:
 
 def _rebuild_remotely(session: Session, name: str, node: str) -> None:
     (host,) = chosen_hosts(session.environ(), [node])
-    session.note(f"rebuilding {name} on {node}, which continues if you interrupt this command")
+    session.note(f"rebuilding {name} on {node}")
     result = run_hashell_on(host, shlex.join(("resource", "rebuild", name, node)), _REMOTE_SECONDS)
     for line in result.stdout.decode(errors="replace").splitlines():
-        session.note(line)
+        session.note(line.removeprefix("note: "))
     if result.returncode:
         raise failed(f"{node}: {last_line(result.stderr)}", reason="failed-on-nodes")
     session.connection.count_change()

@@ -12,7 +12,7 @@ from hashell.model.result_codes import describe_agent_result
 from hashell.model.values.scalars import integer
 from hashell.stack.pengine import INF, failcount
 from hashell.stack.pengine.decision_log import Entry, Kind
-from hashell.status.dashboard.failures import infer_exit_reason
+from hashell.status.dashboard.failures import infer_exit_reason, needs_rebuild
 from hashell.status.why.explanation import Answer, Cause
 
 if TYPE_CHECKING:
@@ -36,6 +36,9 @@ def failure_causes(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: 
     operation = _find_operation(case, entry.id, where) if entry.id else _failed_operation(case, rsc, where)
     what = _describe(operation, where)
     id = (operation.get("id") or "") if operation is not None else entry.id
+    if entry.kind == Kind.FAILURE_BAN and operation is not None and needs_rebuild(operation.get("exit-reason", "")):
+        text = f"it needs a rebuild on{at}: its data is disabled or damaged after a crash"
+        return [Cause(kind=entry.kind, id=id, node=said, text=text, remedy=f"resource rebuild {name}{at}")]
     if entry.kind == Kind.FAILED_STOP:
         text = f"{what}, so it may still be running there"
     elif entry.kind == Kind.FATAL_FAILURE:
@@ -64,9 +67,13 @@ def failure_causes(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: 
 
 
 def _find_operation(case: SchedulerDecisions, id: str, node: Node | None) -> _Element | None:
-    """Return the failed operation with this id on the given node. Operation ids are unique only per node."""
-    failed = (op for op in case.ws.failed if op.get("id") == id and (node is None or op.get("uname") == node.name))
-    return next(failed, case.elements.get(id))
+    """Return the failed operation with this id on the given node. Operation ids are unique only per node.
+
+    A failed probe is recorded as both `last_0` and `last_failure_0`, but only one of them is listed as failed.
+    """
+    failed = [op for op in case.ws.failed if node is None or op.get("uname") == node.name]
+    ids = (id, id.replace("_last_0", "_last_failure_0"), id.replace("_last_failure_0", "_last_0"))
+    return next((op for each in ids for op in failed if op.get("id") == each), case.elements.get(id))
 
 
 def repeated_failures(case: SchedulerDecisions, rsc: Resource, node: Node | None = None) -> list[Answer]:

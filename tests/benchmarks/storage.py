@@ -39,6 +39,7 @@ _INTERVAL = 0.25
 _CLOSED_PORT = 9
 _HANDLER = re.compile(r"^(\S+) .*helper command: \S+ fence-peer \S+( exit code)?", re.MULTILINE)
 _DISCONNECTION = re.compile(r"^(\S+) .*kernel: .*drbd.* pdsk\( UpToDate -> DUnknown \)", re.MULTILINE)
+_RESYNC_SIZE, _RESYNC_TIME = re.compile(r"will sync (\d+) KB"), re.compile(r"Resync done \(total (\d+) sec")
 
 
 @dataclass(frozen=True)
@@ -78,6 +79,17 @@ def _measure(clusters: ClusterCache, name: str, stack: str) -> Iterator[tuple[st
         answers = stack_of_clients.enter_context(_poll_address(pair))
         for fault, apply in _FAULTS[name].items():
             yield fault, _measure_fault(trial, apply, client, answers)
+        if (name, stack) == ("drbd", "hashell"):  # The stack has no part in this.
+            print(_measure_resynchronization(trial), flush=True)
+
+
+def _measure_resynchronization(trial: Trial) -> str:
+    """Boot the lost primary while the clients write, and describe its resynchronization from the kernel's log."""
+    (owner,) = trial.pair.list_owners()
+    trial.apply(Trial.rejoin)
+    journal = (trial.pair.logs / f"{owner}.journal.log").read_text(errors="replace")
+    size, seconds = int(_RESYNC_SIZE.findall(journal)[-1]) / 1024, _RESYNC_TIME.findall(journal)[-1]
+    return f"resynchronization of the lost primary under writes: {size:.0f} MiB in {seconds} s\n"
 
 
 def _measure_fault(trial: Trial, fault: Callable[[Trial], None], client: Client, answers: list[float]) -> _Outcome:

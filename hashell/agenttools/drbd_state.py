@@ -29,7 +29,10 @@ class Replica:
 
 def read_replica(resource: str, environment: Mapping[str, str]) -> Replica:
     """Return the state of a resource, given the environment of its handler. Raises ToolError or OSError."""
-    text = _PROC.read_text()
+    try:
+        text = _PROC.read_text()
+    except FileNotFoundError:
+        raise ToolError("DRBD is not loaded on this node; only DRBD itself should run this handler") from None
     # In DRBD 8.4, drbdsetup can wait for the promotion that has called the handler. DRBD 9 has no devices in /proc.
     if text.startswith("version: 8."):
         return parse_proc(text, environment.get("DRBD_MINOR", "").split())

@@ -44,6 +44,7 @@ FILE_EDITS = [
     "crm_master -r web -N node1 -l reboot -v 7",
     "crm_simulate --live-check --in-place --ticket-grant other",
 ]
+HANDLER = "drbd_fence_peer --unfence"
 DAEMON_REQUESTS = [
     *(f"attrd_updater -n rack {change}" for change in ("-U 7", "-B 7 -d 1", "-Y -d 1", "-D", "-R")),
     *(f"crm_resource -r web --{change}" for change in ("cleanup", "refresh", "fail", "restart")),
@@ -96,7 +97,14 @@ def copy() -> Path:
 
 
 def test_every_tool_is_covered() -> None:
-    assert READ_ONLY | {call.split()[0] for call in FILE_EDITS + DAEMON_REQUESTS} == set(os.listdir(TOOLS))
+    assert READ_ONLY | {call.split()[0] for call in FILE_EDITS + DAEMON_REQUESTS + [HANDLER]} == set(os.listdir(TOOLS))
+
+
+def test_handler_of_drbd_refuses_a_copy_and_a_restricted_user(copy: Path) -> None:
+    # Without a refusal, this call succeeds, because there is no constraint to remove.
+    assert run(HANDLER, DRBD_RESOURCE="r0")[0] == 0
+    assert run(HANDLER, DRBD_RESOURCE="r0", CIB_file=str(copy))[0] == 1
+    assert run(HANDLER, DRBD_RESOURCE="r0", CIB_user="guest")[0] == 1
 
 
 def test_tool_without_a_declaration_is_refused(copy: Path) -> None:

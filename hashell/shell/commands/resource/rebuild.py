@@ -106,7 +106,7 @@ def _require_rebuildable(session: Session, name: str, node: str) -> None:
 
 def _rebuild_remotely(session: Session, name: str, node: str) -> None:
     (host,) = chosen_hosts(session.environ(), [node])
-    session.note(f"rebuilding {name} on {node}")
+    session.note(f"rebuilding {name} on {node}, where it may continue if you interrupt this command")
     result = run_hashell_on(host, shlex.join(("resource", "rebuild", name, node)), _REMOTE_SECONDS)
     for line in result.stdout.decode(errors="replace").splitlines():
         session.note(line.removeprefix("note: "))

@@ -187,7 +187,7 @@ class Queues:
             return []
         interval = op.interval_ms / 1000
         if resource.budget_full_at - now > (_EARLY_BUDGET - 1) * interval:
-            return [LogLine("notice", f"{cause}; the monitor of {resource.id} keeps its schedule: too many events")]
+            return [LogLine("warning", f"{cause}; the monitor of {resource.id} keeps its schedule: too many events")]
         resource.budget_full_at = max(now, resource.budget_full_at) + interval
         op.trigger = cause
         event = EventId.MONITOR_TRIGGERED.create(

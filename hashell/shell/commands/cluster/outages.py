@@ -54,7 +54,7 @@ def warn_of_stop_outage(session: Session, cib: _Element, votes: Quorum, names: S
     if all(node.name in names for node in votes.nodes if node.state == "member"):
         return
     outage = predict_stop_outage(cib, names, quorum_lost=stop_loses_quorum(votes, names))
-    if outage.services:
+    if outage.services or outage.is_fatal:
         session.tell(Warned(message=outage.words()))
 
 

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 
     from hashell.client.cluster import Cluster
     from hashell.client.undo.change import Change
+    from hashell.status.membership.ring_status import RingView
 
 Edit = Callable[[Cib], object]
 
@@ -59,8 +60,15 @@ class Action:
         if self.declaration.edit is not None:
             self.declaration.edit(cib, self)
 
-    def predict(self, cib: _Element) -> _Element:
-        """Return a copy of the CIB as it would be after this action. Raises HashellError."""
+    def predict(self, cib: _Element, ring: RingView | None = None) -> _Element:
+        """Return a copy of the CIB as it would be after this action. Raises HashellError.
+
+        `ring` has the votes that decide whether a fencing costs quorum.
+        """
+        if self.verb == "fence":
+            from hashell.operations.node_loss import without_nodes
+
+            return without_nodes(cib, [self.subject], ring, killed=True)
         predict = self.declaration.predict
         return edit_copy(cib, self.edit) if predict is None else predict(cib, self)
 
@@ -188,12 +196,6 @@ def _predict_cleanup(cib: _Element, action: Action) -> _Element:
     return without_failures(cib, action.subject, action.argument)
 
 
-def _predict_fencing(cib: _Element, action: Action) -> _Element:
-    from hashell.operations.node_loss import without_nodes
-
-    return without_nodes(cib, [action.subject], None, killed=True)
-
-
 def _predict_down(cib: _Element, action: Action) -> _Element:
     from hashell.status.simulation.recorder import as_if_down
 
@@ -304,7 +306,7 @@ DECLARATIONS: Mapping[str, Declaration] = {
         warns_of_outage=True,
         is_public=False,
     ),
-    "fence": Declaration("node fence", request=_fence, predict=_predict_fencing, on_node=True, is_fencing=True),
+    "fence": Declaration("node fence", request=_fence, on_node=True, is_fencing=True),
     "confirm": Declaration(
         "node clearstate", request=_confirm_down, predict=_predict_down, on_node=True, is_fencing=True
     ),

@@ -18,22 +18,20 @@ from hashell.grammar.edit.nodes import find_transient_pairs
 from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import substitute
 from hashell.model.cib import acl
-from hashell.model.cib.node_kinds import NodeKind
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.model.query.fencing import has_fencing_method
 from hashell.model.values.scalars import is_true
 from hashell.operations.actions import DECLARATIONS, Action, edit_copy, require_known
 from hashell.operations.caller import Caller, deny
 from hashell.operations.goals import State
-from hashell.operations.node_loss import find_members
-from hashell.operations.plans import ReviewRequired, authorize, build_plan, convert_risks, list_changes
+from hashell.operations.node_loss import check_fence_target, find_members
+from hashell.operations.plans import authorize, build_plan, convert_risks, list_changes
 from hashell.operations.results import ACTIONS, DISRUPTIONS, Change, Plan, Step
 from hashell.operations.risks import Harm
 from hashell.operations.runner import Runner
 from hashell.operations.steps import join_transitions, predict_steps
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.simulation.impact import format_name_list
-from hashell.status.simulation.outages import describe_partition_risk
+from hashell.status.simulation.outages import predict_outage
 from hashell.status.simulation.resulting_cib import cib_after_transition
 
 #: The node attribute that each action sets or deletes.
@@ -156,12 +154,7 @@ def check_fencing(caller: Caller, verb: str, node: str) -> None:
     # The fencer sees the privileged process that acts for the user, so it cannot refuse this itself.
     if user and acl.applies_to(cib.root, user):
         raise deny(f"{user} may not run the {verb} action: ACLs cannot grant it")
-    if (remote := cib.remote_node(node)) is not None and remote.kind is not NodeKind.REMOTE:
-        message = f"{node} is a {remote.words}, which is recovered through its resource"
-        raise failed(message, f"restart the resource {remote.resource}", reason="wrong-node-type")
-    if verb == "fence" and not has_fencing_method(cib.query):
-        message = f"there is no fencing device, so nothing can fence {node}"
-        raise failed(message, "configure a fence device", reason="no-fence-device")
+    check_fence_target(cib, node, needs_device=verb == "fence")
 
 
 def plan_fencing(caller: Caller, runner: Runner) -> Plan:
@@ -174,8 +167,10 @@ def plan_fencing(caller: Caller, runner: Runner) -> Plan:
     notes: list[Diagnostic] = []
     if verb == "fence":
         steps.insert(0, Step("fence", "", node, "", "fence", False, f"fence {node}"))
-        if unknown := describe_partition_risk(before, [node]):
-            notes.append(Warned(message=unknown))
+        if predict_outage(before, after, [node]).is_fatal:
+            others = find_members(before).intersection(runner.before.member_names()) - {node}
+            for other in sorted(others):
+                steps.append(Step("fence", "", other, "", "fence", False, f"fence {other}: it has no quorum"))
         if isinstance(source, LiveSource) and read_local_node_name(source.settings) == node:
             notes.append(Warned(message=f"this connection runs through {node}, so the result may not arrive"))
     else:
@@ -185,7 +180,5 @@ def plan_fencing(caller: Caller, runner: Runner) -> Plan:
         names = format_name_list(board.on(node)) if board.on(node) else "its resources"
         message = f"if {node} is still running, {names} may run twice, which can corrupt data"
         notes.append(Warned(message=message, hint=f"check that {node} is powered off"))
-        if unknown := describe_partition_risk(before, [node], "its services may run twice"):
-            notes.append(ReviewRequired(message=unknown))
     change = Change(node, "state", "update", f"{node} is {state}", f"{node} is fenced")
     return build_plan([change], steps, [*notes, *convert_risks(runner.find_risks())])

@@ -15,6 +15,7 @@ from hashell.model.values.scalars import integer_of
 from hashell.operations.actions import Action
 from hashell.status.allowed_nodes import find_eligible_nodes
 from hashell.status.dashboard.board_builder import build_board, read_full_status
+from hashell.status.membership.ring_status import RingView
 from hashell.status.simulation.fault_tolerance import PROMOTED, Loss, Outcome, Places, compare
 from hashell.status.simulation.resulting_cib import cib_after_transition
 
@@ -69,7 +70,7 @@ def read_placement(cib: _Element) -> Places:
     return found
 
 
-def predict_turns(cib: _Element, nodes: Sequence[str], *, fences: bool) -> Iterator[Turn]:
+def predict_turns(cib: _Element, nodes: Sequence[str], ring: RingView | None = None, *, fences: bool) -> Iterator[Turn]:
     """Yield the prediction for each node, starting from the placement that the previous turn leaves."""
     query, history = CibQuery(cib), cib
     proofs = read_proofs(query)
@@ -79,7 +80,7 @@ def predict_turns(cib: _Element, nodes: Sequence[str], *, fences: bool) -> Itera
         # A device that has never been proved may leave the node running, which two writers of one disk do not survive.
         held = [name_resource(unit) for unit, places in before.items() if node in places]
         stateful = [name for name in held if name not in stateless] if fences and not proofs.get(node) else []
-        cib = cib_after_transition(Action("fence" if fences and not stateful else "standby", node).predict(cib))
+        cib = cib_after_transition(Action("fence" if fences and not stateful else "standby", node).predict(cib, ring))
         after = read_placement(cib)
         moving = {name_resource(unit) for unit, places in after.items() if not {*places} <= {*before.get(unit, ())}}
         seconds = sum_durations(history, moving, ("start", "promote"))

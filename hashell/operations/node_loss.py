@@ -1,4 +1,4 @@
-"""Predicts the CIB after nodes have been stopped or fenced."""
+"""Predicts quorum and services after nodes have been stopped, removed or fenced, for every front end."""
 
 from __future__ import annotations
 
@@ -6,20 +6,85 @@ from collections.abc import Collection, Sequence
 from copy import deepcopy
 from typing import TYPE_CHECKING
 
+from hashell.client.diagnostics import failed
+from hashell.client.sources import LiveSource
 from hashell.grammar.edit.nodes import clear_node_attribute, enable_node_attribute, set_transient
 from hashell.grammar.edit.nvpairs import set_parameter
 from hashell.grammar.editable_cib import Cib
+from hashell.lightclass import replace
+from hashell.model.cib.node_kinds import NodeKind
 from hashell.model.fencing_lease_policy.early_failover import running_histories
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.query import CibQuery
+from hashell.model.query.fencing import has_fencing_method
 from hashell.model.values.ids import base_name
+from hashell.operations.context import Context
 from hashell.status.membership.ring_status import RingView
 from hashell.status.simulation.fault_tolerance import FaultSimulator
+from hashell.status.simulation.outages import PredictedOutage, predict_stop_outage
+from hashell.status.simulation.plan import schedule_cib
 from hashell.status.simulation.recorder import as_if_down
 from hashell.status.time_formats import host_now
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
+
+    from hashell.status.membership.queries import Quorum
+
+
+def check_fence_target(cib: Cib, node: str, *, needs_device: bool) -> None:
+    """Raise HashellError if a node cannot be fenced or, without `needs_device`, be confirmed as down."""
+    remote = cib.remote_node(node)
+    if remote is not None and remote.kind is not NodeKind.REMOTE:
+        message = f"{node} is a {remote.words}, which is recovered through its resource, not by a fence device"
+        raise failed(message, f"to restart the node: resource restart {remote.resource}", reason="wrong-node-type")
+    if needs_device and not has_fencing_method(cib.query):
+        message = f"there is no fencing device, so nothing can fence {node}"
+        raise failed(message, "configure a fence device; see `help Fencing`", reason="no-fence-device")
+
+
+def read_votes(context: Context) -> RingView | None:
+    """Return the members and their votes, or None for a CIB file or if the membership daemon does not answer."""
+    from hashell.status.membership.status_collector import read_ring
+
+    source = context.cluster().source
+    return context.run(read_ring(source.settings)) if isinstance(source, LiveSource) else None
+
+
+def keeps_quorum(cib: _Element, names: Collection[str], ring: RingView | None) -> bool:
+    """Return whether the cluster has quorum without the named nodes. Without `ring`, each node has one vote."""
+    if ring is not None:
+        # A node without a name in corosync.conf is known to the membership daemon only by its id.
+        unames = {node.get("id"): node.get("uname") for node in cib.iterfind("configuration/nodes/node")}
+        ring = replace(ring, names={id: unames.get(str(id)) or name for id, name in ring.names.items()})
+        voting = [name for name in names if Cib(cib).remote_node(name) is None]
+        if (counted := ring.is_quorate_without(voting)) is not None:
+            return counted
+    return FaultSimulator(cib, 0, host_now(), ring).has_quorum_without(names)
+
+
+def removal_loses_quorum(found: Quorum, names: Sequence[str]) -> bool:
+    """Return whether a quorate partition would lose quorum when the nodes are removed in turn, stopped ones first."""
+    total, expected, needed = found.total, found.expected, found.needed
+    leaving = [node for node in found.nodes if node.name in names]
+    for node in sorted(leaving, key=lambda node: node.state == "member"):
+        if node.state == "member":
+            total -= node.votes
+        if total < needed:
+            return found.quorate
+        expected -= node.votes or 1  # the votes of a node that was never seen are unknown
+        needed = 1 if expected == 2 else expected // 2 + 1  # two nodes get `two_node`
+    return False
+
+
+def predict_stop(cib: _Element, names: Sequence[str], ring: RingView | None) -> PredictedOutage:
+    """Predict the loss of services and quorum if the named nodes were stopped."""
+    return predict_stop_outage(cib, names, quorum_lost=not keeps_quorum(cib, names, ring))
+
+
+def predict_removal(cib: _Element, names: Sequence[str], votes: Quorum) -> PredictedOutage:
+    """Predict the loss of services and quorum if the named nodes were removed, which lowers the expected votes."""
+    return predict_stop_outage(cib, names, quorum_lost=removal_loses_quorum(votes, names))
 
 
 def without_nodes(cib: _Element, names: Sequence[str], ring: RingView | None, *, killed: bool) -> _Element:
@@ -43,8 +108,10 @@ def without_nodes(cib: _Element, names: Sequence[str], ring: RingView | None, *,
         _disable_migration(wanted, working)
     elif CibQuery(cib).is_enabled("shutdown-lock"):
         request_shutdown(wanted.root, working)
-    if (working or voters) and not FaultSimulator(cib, 0, host_now(), ring).has_quorum_without(names):
+    if (working or voters) and not keeps_quorum(cib, names, ring):
         wanted.root.set("have-quorum", "0")
+        if killed and CibQuery(cib).option("no-quorum-policy").lower() == "freeze":
+            _prevent_recovery(wanted, working)
     return wanted.root
 
 
@@ -66,3 +133,16 @@ def _disable_migration(cib: Cib, names: Collection[str]) -> None:
         for name in {base_name(each.get("id", "")): None for state in states for each in running_histories(state)}:
             if cib.find(name) is not None:
                 set_parameter(cib, name, "allow-migrate", "false", tag="meta_attributes")
+
+
+def _prevent_recovery(cib: Cib, names: Collection[str]) -> None:
+    """Stop the primitives that run only on these nodes.
+
+    A frozen partition moves a resource off a standby node, but does not recover one from a lost node.
+    """
+    leaves = [leaf for top in schedule_cib(cib.root).working_set.resources for leaf in top.leaves()]
+    active = [(base_name(leaf.id), node.name) for leaf in leaves for node in leaf.active_nodes]
+    surviving = {resource for resource, node in active if node not in names}
+    for resource, _ in active:
+        if resource not in surviving and cib.find(resource) is not None:
+            set_parameter(cib, resource, "target-role", "Stopped", tag="meta_attributes")

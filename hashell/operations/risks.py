@@ -31,6 +31,7 @@ from hashell.status.simulation.cleanup import members, plan_after_cleanup
 from hashell.status.simulation.impact import format_name_list
 from hashell.status.simulation.outages import (
     describe_disconnect_risk,
+    describe_partition_risk,
     find_unmanaged_on,
     predict_maintenance_end,
     predict_outage,
@@ -94,6 +95,19 @@ def find_risks(
     except HashellError as error:  # the change may be the one that repairs the configuration
         risks.append(Risk(Harm.STOP, f"cannot predict which resources will stop: {error.diagnostics[0].text()}"))
     return risks
+
+
+def find_fencing_risks(verb: str, node: str, before: _Element, after: _Element) -> Iterator[Risk]:
+    """Yield the risks of the action `fence` or `confirm`: the loss of quorum or services, or a second start."""
+    if verb == "confirm":
+        if unknown := describe_partition_risk(before, [node], "its services may run twice"):
+            yield Risk(Harm.DUPLICATE, unknown)
+    elif Cib(before).member_names() == [node]:
+        yield Risk(Harm.OUTAGE, "no node is left for any service")
+    else:
+        with suppress(HashellError):  # `find_risks` reports a CIB that the scheduler rejects
+            if words := describe_partition_risk(before, [node]) or predict_outage(before, after, [node]).words():
+                yield Risk(Harm.OUTAGE, words)
 
 
 def _find_stops(before: _Element, after: _Element, named: Collection[str]) -> Iterator[Risk]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from functools import reduce
+from functools import cached_property, reduce
 from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import failed
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from hashell.client.sources import Source
     from hashell.operations.restart import Restart
     from hashell.operations.risks import Risk
+    from hashell.status.membership.ring_status import RingView
 
 #: The goals that cannot appear to be met while the cluster is still working on them.
 _FINAL_STATES = (State.STOPPED, State.PROMOTED, State.UNPROMOTED, State.OFF_NODE, State.STANDBY)
@@ -68,15 +69,29 @@ class Runner:
         for action in self.actions:
             action.edit(cib)
 
+    @cached_property
+    def _ring(self) -> RingView | None:
+        """The current votes, if the action can cost quorum."""
+        if self.actions[0].verb != "fence":
+            return None
+        from hashell.operations.node_loss import read_votes
+
+        return read_votes(self._context)
+
     def predict(self) -> _Element:
         """Return the CIB as it would be afterwards."""
-        return reduce(lambda cib, action: action.predict(cib), self.actions, self.before.root)
+        return reduce(lambda cib, action: action.predict(cib, self._ring), self.actions, self.before.root)
 
     def find_risks(self) -> list[Risk]:
         """Return the risks that the user must see first. Changing a CIB file has none."""
         if self._context.is_file or not self.actions:
             return []
-        return find_action_risks(self.actions, self.before.root, self.predict(), self._context.cluster().source)
+        from hashell.operations.risks import Harm, Risk
+
+        risks = find_action_risks(self.actions, self.before.root, self.predict(), self._context.cluster().source)
+        if self.actions[0].verb == "fence" and (self._ring is None or self._ring.votes is None):
+            risks.append(Risk(Harm.OUTAGE, "the votes cannot be read, so the other nodes may lose quorum"))
+        return risks
 
     def run(self, seconds: float | None, *, is_edit_needed: bool = True, until_idle: bool = True) -> bool:
         """Make the change and wait for its goals. Return whether an edit of the configuration remains.
@@ -136,7 +151,7 @@ def find_action_risks(
     actions: Sequence[Action], before: _Element, after: _Element, source: Source | None
 ) -> list[Risk]:
     """Return the risks of one action on several subjects, given the CIB before it and its predicted result."""
-    from hashell.operations.risks import Harm, find_missed_goals, find_risks
+    from hashell.operations.risks import Harm, find_fencing_risks, find_missed_goals, find_risks
     from hashell.status.dashboard.board_builder import build_board
 
     first, subjects = actions[0], {action.subject for action in actions}
@@ -145,6 +160,8 @@ def find_action_risks(
     outage = first.declaration.warns_of_outage and not first.force and not is_total
     named = subjects if first.verb in ("stop", "restart") else ()
     risks = find_risks(before, after, source, named=named, outage=outage)
+    if first.declaration.is_fencing:
+        risks = [*find_fencing_risks(first.verb, first.subject, before, after), *risks]
     if first.verb == "move" and not any(risk.harm is Harm.OUTAGE for risk in risks):
         risks += find_missed_goals(f"move of {first.subject}", after, prepare_move(Cib(before), first).goals)
     # A restart does not wait for instances on lost nodes, so they would make this prediction too pessimistic.

@@ -1,7 +1,6 @@
 """The warning of a stop that asks no question."""
 
-from types import SimpleNamespace
-from unittest.mock import Mock, patch
+from unittest.mock import Mock
 
 import pytest
 
@@ -15,8 +14,6 @@ DEVICE = '<primitive id="fence" class="stonith" type="fence_dummy"/>'
 @pytest.mark.parametrize("policy", ["stop", "fence"])
 def test_self_fencing_is_announced_even_if_no_service_runs(policy):
     root = parse(cib(DEVICE, nodes=3, config=options(no_quorum_policy=policy, stonith_enabled="true")))
-    votes = SimpleNamespace(nodes=[SimpleNamespace(name=f"n{n}", state="member") for n in (1, 2, 3)])
     session = Mock()
-    with patch(f"{warn_of_stop_outage.__module__}.stop_loses_quorum", return_value=True):
-        warn_of_stop_outage(session, root, votes, ["n2", "n3"])
+    warn_of_stop_outage(session, root, None, ["n2", "n3"])
     assert session.tell.called is (policy == "fence")

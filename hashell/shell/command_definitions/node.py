@@ -44,7 +44,7 @@ def node_level() -> Level:
         Command("maintenance", "node:maintenance", "put nodes in maintenance mode", (_NODES,),
                 "maintenance [NODE…]\n\nThe cluster stops managing the node's resources until `ready`. If the node "
                 "is lost meanwhile, it is\nstill fenced, and its resources start elsewhere.",
-                edits=True, example="maintenance node1", crmsh="same", options=(_ALL,)),
+                changes=True, edits=True, example="maintenance node1", crmsh="same", options=(_ALL,)),
         Command("ready", "node:ready", "take nodes out of maintenance mode", (_NODES,),
                 "ready [NODE…]",
                 changes=True,

@@ -18,14 +18,12 @@ from hashell.grammar.edit.node_references import (
 from hashell.grammar.editable_cib import Cib, unknown_node_error
 from hashell.model.cib.node_kinds import NodeKind, RemoteNode
 from hashell.model.diagnostics import HashellError
-from hashell.model.query.fencing import has_fencing_method
 from hashell.model.text.node_names import unknown_node_hint
 from hashell.model.values.scalars import boolean, is_true
 from hashell.operations.actions import Action
 from hashell.operations.runner import Runner, commit_edit
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands.actions import apply_edit, confirm_edit, confirm_risks, run_actions
-from hashell.shell.commands.cluster.outages import describe_outage
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
 
@@ -116,47 +114,44 @@ def ready(session: Session, words: Arguments) -> None:
     _warn_if_unavailable(session, _run(session, "node-ready", words, "{} is no longer in maintenance"))
 
 
-def _refuse_guest_node(session: Session, name: str, what: str) -> None:
-    """Raise HashellError for a guest or bundle node, which is recovered by restarting its container resource."""
-    remote = session.cib().remote_node(name)
-    if remote is not None and remote.kind is not NodeKind.REMOTE:
-        raise failed(
-            f"{name} is a {remote.words}, which {what}",
-            f"to restart the node: resource restart {remote.resource}",
-            reason="wrong-node-type",
-        )
+def _list_fencing_risks(session: Session, runner: Runner) -> list[str]:
+    """Return the risks of a fencing or its confirmation for the prompt, and warn a user who will not be asked."""
+    from hashell.operations.risks import Harm
+
+    try:
+        risks = [risk.message for risk in runner.find_risks() if risk.harm is not Harm.STOP]
+    except HashellError as error:  # a failed prediction must not prevent a fencing
+        risks = [f"the effects cannot be predicted: {error.diagnostics[0].text()}"]
+    if session.has_agreed:
+        session.tell(*(Warned(message=risk) for risk in risks))
+    return risks
 
 
 def fence(session: Session, words: list[str]) -> None:
-    session.cib().node(words[0])
-    _refuse_guest_node(session, words[0], "is stopped through its resource, not by a fence device")
-    answered = session.options.yes or session.options.force
-    if not answered and not session.is_file and not has_fencing_method(session.cib().query):
-        raise failed(
-            f"there is no fencing device, so nothing can fence {words[0]}",
-            "see `help Fencing`",
-            reason="no-fence-device",
-        )
-    asked = None if answered else time.time()  # without a prompt, no earlier fencing can satisfy the request
+    from hashell.operations.node_loss import check_fence_target
+
+    cib = session.cib()
+    name = cib.node(words[0]).get("uname", words[0])
+    check_fence_target(cib, name, needs_device=not session.has_agreed and not session.is_file)
+    asked = None if session.has_agreed else time.time()  # without a prompt, no earlier fencing can satisfy the request
+    runner = Runner(session, Action("fence", name, asked=asked))
     if not session.is_file:
-        session.confirm(
-            f"Fencing {words[0]} reboots, powers off or isolates the node"
-            f"{describe_outage(session, words[:1])}. Continue"
-        )
-    Runner(session, Action("fence", words[0], asked=asked)).run(0)
-    session.note(f"{words[0]} was fenced")
+        effects = [f"Fencing {name} reboots, powers off or isolates the node", *_list_fencing_risks(session, runner)]
+        session.confirm(f"{', and '.join(effects)}. Continue")
+    runner.run(0)
+    session.note(f"{name} was fenced")
 
 
 def clearstate(session: Session, words: Arguments) -> None:
-    from hashell.status.simulation.outages import describe_partition_risk
+    from hashell.operations.node_loss import check_fence_target
 
     name = _target_nodes(session, words)[0]
-    _refuse_guest_node(session, name, "is recovered through its resource, so there is no fencing to confirm")
+    check_fence_target(session.cib(), name, needs_device=False)
+    runner = Runner(session, Action("confirm", name))
     if not session.is_file:
-        unknown = describe_partition_risk(session.cib().root, [name], "its services may run twice")
-        asked = f"Confirm only if {name} is really down: its resources are started elsewhere. Is it down"
-        session.confirm(f"{unknown}. {asked}" if unknown else asked)
-    Runner(session, Action("confirm", name)).run(0)
+        question = f"Confirm only if {name} is really down: its resources are started elsewhere. Is it down"
+        session.confirm(". ".join([*_list_fencing_risks(session, runner), question]))
+    runner.run(0)
     session.note(f"{name} is confirmed as down")
     with suppress(HashellError):
         if any(event.state == "pending" for event in session.run(session.cluster().fencing_history(name))):

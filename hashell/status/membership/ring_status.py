@@ -78,6 +78,7 @@ class Votes:
     total: int
     quorum: int
     of: Mapping[int, int]
+    tie_breaker: str = ""  #: the value of auto_tie_breaker_node, if auto_tie_breaker is in effect
 
 
 @dataclass(frozen=True)
@@ -135,12 +136,21 @@ class RingView:
     def is_quorate_without(self, names: Collection[str]) -> bool | None:
         """Return whether the cluster would keep quorum if the named nodes left, or None if that is unknown.
 
-        The votes of quorum-only nodes and of the quorum device are counted.
+        The votes of quorum-only nodes and of the quorum device are counted, and auto_tie_breaker is applied.
         """
         if self.votes is None or not {*names} <= {*self.names.values()}:
             return None
         going = sum(self.votes.of.get(node, 0) for node in self.members if self.name(node) in names)
-        return self.votes.total - going >= self.votes.quorum
+        left = self.votes.total - going
+        if left >= self.votes.quorum:
+            return True
+        rule = self.votes.tie_breaker
+        if not rule or left != self.votes.expected // 2:
+            return False
+        ids = [str(node) for node in self.members]
+        ranking = {"lowest": ids, "highest": ids[::-1]}.get(rule, rule.split())
+        deciding = [self.name(int(node)) for node in ranking if node in ids]
+        return bool(deciding) and deciding[0] not in names
 
     def change_key(self) -> tuple[object, ...]:
         """Return a value that changes when members, votes or link states change, but not when statistics do."""

@@ -10,6 +10,7 @@ from hashell.model.survivor_record import STATE_KEY
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync import cmap
 from hashell.stack.wire.corosync.ipc_clients import CfgClient, CorosyncError, VotequorumClient
+from hashell.stack.wire.corosync.votequorum import INFO_AUTO_TIE_BREAKER
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.status.membership.node_lists import node_lists
 from hashell.status.membership.queries import RING_QUERY_TIMEOUT, connected, read_map
@@ -23,7 +24,8 @@ from hashell.status.membership.ring_status import (
     view,
 )
 
-_SETTINGS = (*SHOWN_SETTINGS, WAIT_FOR_ALL, "totem.token", "totem.token_coefficient")
+_TIE_BREAKER = "quorum.auto_tie_breaker_node"
+_SETTINGS = (*SHOWN_SETTINGS, WAIT_FOR_ALL, _TIE_BREAKER, "totem.token", "totem.token_coefficient")
 _OF_A_LINK = (
     "connected",
     "latency_ave",
@@ -57,7 +59,8 @@ async def collect(settings: NodeSettings) -> RingView:
     ]
     stats = await read_map(settings, measured, "stats.hashell.", cmap.MAP_STATS)
     stats |= await read_map(settings, prefix="stats.srp.", which=cmap.MAP_STATS)
-    found = view(here, config, stats, links, await _votes(settings, numbers))
+    votes = await _votes(settings, numbers, str(config.get(_TIE_BREAKER) or "lowest"))
+    found = view(here, config, stats, links, votes)
     return found if settings.embedded else replace(found, lists=node_lists(settings, found.names.values()))
 
 
@@ -70,7 +73,7 @@ async def read_ring(settings: NodeSettings) -> RingView | None:
         return None
 
 
-async def _votes(settings: NodeSettings, nodes: list[int]) -> Votes | None:
+async def _votes(settings: NodeSettings, nodes: list[int], tie_breaker: str) -> Votes | None:
     """Return the vote counts, or None if votequorum is unavailable."""
     of: dict[int, int] = {}
     try:
@@ -81,7 +84,8 @@ async def _votes(settings: NodeSettings, nodes: list[int]) -> Votes | None:
                     of[node] = (await client.info(node)).votes
     except (IpcError, CorosyncError):
         return None
-    return Votes(own.expected_votes, own.total_votes, own.quorum, of)
+    breaks_ties = own.flags & INFO_AUTO_TIE_BREAKER
+    return Votes(own.expected_votes, own.total_votes, own.quorum, of, tie_breaker if breaks_ties else "")
 
 
 async def _links(client: CfgClient, node: int) -> tuple[LinkView, ...]:

@@ -21,6 +21,7 @@ from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.operation import Operation, OperationResult
 from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.stack.pengine import (
+    QuorumPolicy,
     Role,
     Variant,
     configured_ops,
@@ -46,6 +47,7 @@ if TYPE_CHECKING:
 
 # Suffix to a clone's name that denotes its promoted role.
 PROMOTED = " (promoted)"
+SELF_FENCING = "the remaining nodes fence themselves (no-quorum-policy=fence)"
 Places = dict[str, tuple[str, ...]]  #: unit -> nodes where it runs; `ID (promoted)` is a unit of its own
 
 
@@ -76,11 +78,12 @@ class Outcome:
     fewer: list[tuple[str, int, int]] = field(default_factory=list)  #: clone, instances left, instances before
     restarted: list[str] = field(default_factory=list)
     worst: bool = False
+    is_fatal: bool = False  #: the remaining nodes lose quorum and fence themselves
 
     def harmful(self) -> bool:
         """Return whether the simulated fault causes more than an in-place restart of the failed resource."""
         beyond = [name for name in self.restarted if name != self.loss.resource]
-        return bool(self.down or self.unfenced or self.moved or self.fewer or beyond)
+        return bool(self.is_fatal or self.down or self.unfenced or self.moved or self.fewer or beyond)
 
     def has_no_place_for(self, top: Resource) -> bool:
         """Return whether a simulated failure leaves a resource with no node to run on.
@@ -206,6 +209,8 @@ class FaultSimulator:
         if fenced := resting and {action.node for action in node_actions(ws) if action.fences} & resting:
             ws = self._decide(as_if_down(self.with_loss(loss), fenced))
         outcome = Outcome(loss, quorum=ws.quorate, unfenced=[n for n in loss.nodes if n in unfenced])
+        if not ws.quorate and self.usual.no_quorum_policy == QuorumPolicy.FENCE:
+            outcome.is_fatal = any(node.online and node.name not in loss.nodes for node in self.usual.nodes)
         if loss.nodes and self._board is not None:
             outcome.doubted = sorted(nodes_with_failed_devices(self._board).intersection(loss.nodes))
         compare(self._services, self._without_successors(places(ws), outcome.unfenced), outcome)

@@ -10,8 +10,9 @@ from hashell.model.cib.merge import are_elements_equal
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
 from hashell.status.simulation.cleanup import members, plan_after_cleanup
+from hashell.status.simulation.fault_tolerance import SELF_FENCING
 from hashell.status.simulation.lost_services import find_affected_services
-from hashell.status.simulation.outages import describe_disconnect_risk
+from hashell.status.simulation.outages import describe_disconnect_risk, fences_without_quorum
 from hashell.status.simulation.plan import Plan, plan_of, reclassify_failovers
 
 if TYPE_CHECKING:
@@ -65,6 +66,8 @@ def effects(
     theirs = {change.kind for change in changes if base_name(change.id) in own}
     quorum_lost = is_true(present.get("have-quorum")) and not is_true(wanted.get("have-quorum"))
     said = ["quorum is lost"] if quorum_lost else []
+    if quorum_lost and fences_without_quorum(present):
+        said.append(SELF_FENCING)
     said += [warning.message for warning in fencing_gap_warnings(present, wanted)]
     said += filter(None, [describe_disconnect_risk(present, wanted)])
     said += [f"{node} is fenced: {why}" for node, why in fenced.items()]

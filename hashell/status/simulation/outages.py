@@ -52,8 +52,12 @@ def predict_stop_outage(cib: Element, nodes: Sequence[str], *, quorum_lost: bool
     after = as_if_down(cib, nodes)
     if quorum_lost:
         after.set("have-quorum", "0")
-    is_fatal = quorum_lost and schedule_cib(cib).working_set.no_quorum_policy == QuorumPolicy.FENCE
-    return PredictedOutage(nodes, _find_stopped_resources(cib, after), quorum_lost, is_fatal)
+    return predict_outage(cib, after, nodes)
+
+
+def fences_without_quorum(cib: Element) -> bool:
+    """Return whether the nodes of a quorate cluster would fence themselves if they lost quorum."""
+    return schedule_cib(cib).working_set.no_quorum_policy == QuorumPolicy.FENCE
 
 
 def find_unmanaged_on(cib: Element, nodes: Collection[str]) -> list[str]:
@@ -176,9 +180,11 @@ def _with_standby(cib: Element, nodes: Collection[str]) -> Element:
     return after.root
 
 
-def predict_outage(before: Element, after: Element) -> PredictedOutage:
-    """Predict which resources would go down if the CIB changed from `before` to `after`."""
-    return PredictedOutage((), _find_stopped_resources(before, after))
+def predict_outage(before: Element, after: Element, nodes: Sequence[str] = ()) -> PredictedOutage:
+    """Predict which resources would go down if the CIB changed from `before` to `after`, as `nodes` leave."""
+    quorum_lost = is_true(before.get("have-quorum")) and not is_true(after.get("have-quorum"))
+    is_fatal = quorum_lost and fences_without_quorum(before)
+    return PredictedOutage(nodes, _find_stopped_resources(before, after), quorum_lost, is_fatal)
 
 
 def _find_stopped_resources(before: Element, after: Element) -> list[str]:

@@ -6,7 +6,7 @@ import json
 from typing import TYPE_CHECKING, Any
 
 from hashell.status.dashboard.problem import abbreviate_names
-from hashell.status.simulation.fault_tolerance import PROMOTED
+from hashell.status.simulation.fault_tolerance import PROMOTED, SELF_FENCING
 from hashell.status.xml_output import json_to_xml
 
 if TYPE_CHECKING:
@@ -104,7 +104,7 @@ def _names(names: list[str]) -> str:
 
 
 def _describe_outcome(outcome: Outcome) -> str:
-    parts = []
+    parts = [SELF_FENCING] if outcome.is_fatal else []
     if outcome.down:
         parts.append(f"{_names(outcome.down)} would be down")
     if outcome.moved:

@@ -58,7 +58,7 @@ def planned_action(action: Action, ring: RingView | None = None) -> PlannedChang
     location constraint is temporary.
     """
     returns = action.declaration.edit is not None and action.verb != "move"
-    return PlannedChange(partial(forecast, action, ring=ring), partial(after_action, action, ring=ring), returns)
+    return PlannedChange(partial(forecast, action, ring=ring), partial(action.predict, ring=ring), returns)
 
 
 def planned_command(command: str, meant: CommandTraits, ring: RingView | None = None) -> PlannedChange:
@@ -81,13 +81,13 @@ def forecast(
 ) -> list[str]:
     """Describe an action's effects in at least one short sentence. Raises HashellError if the simulation fails."""
     subject = "" if action.declaration.on_node or action.verb == "ticket" else action.subject
-    wanted = after_action(action, cib, ring)
+    wanted = action.predict(cib, ring)
     said = effects(cib, wanted, subject, _IMPLIED_EFFECTS.get(action.verb, ()), silent)
     risks = find_action_risks([action], cib, wanted, source)
+    if wanted.get("have-quorum") != cib.get("have-quorum"):  # the effects already describe this outage
+        risks = [risk for risk in risks if risk.harm is not Harm.OUTAGE]
     is_notable = bool(_with_risks([risk for risk in risks if risk.harm is not Harm.FUTILE], said))
     said = _with_risks(risks, said)
-    if action.verb == "fence" and (unknown := describe_partition_risk(cib, [action.subject])):
-        return [unknown, *said]
     if not is_notable and action.verb in _EXPECTED_TO_CHANGE and not effects(cib, wanted, silent=silent):
         asked = action.argument if action.verb == "move" else ""
         return [f"nothing would change: {explain_resource(wanted, subject, asked, silent=silent).in_short()}"]
@@ -116,11 +116,6 @@ def _describe_stuck_resources(cib: _Element, node: str) -> list[str]:
     views = build_board(cib).resources
     stays = [view.id for view in views if view.kind == "primitive" and node in view.nodes and not view.managed]
     return [f"{format_name_list(stays)} will not leave it"] if stays else []
-
-
-def after_action(action: Action, cib: _Element, ring: RingView | None = None) -> _Element:
-    """Return a copy of the CIB as it would be after the action."""
-    return without_nodes(cib, [action.subject], ring, killed=True) if action.verb == "fence" else action.predict(cib)
 
 
 async def preview_change(planned: PlannedChange, cib: _Element, source: Source | None) -> list[str]:
@@ -202,7 +197,7 @@ def after_command(command: str, meant: CommandTraits, cib: _Element, ring: RingV
         case "resource cleanup", names:
             return without_failures(cib, *names)
         case "resource move" | "resource ban", (name, node) if not node.startswith("-"):
-            return after_action(Action(meant.name.split()[1], name, node), cib)
+            return Action(meant.name.split()[1], name, node).predict(cib)
         case "node fence" | "cluster kill" | "cluster stop", nodes if nodes and not _has_options(nodes):
             return without_nodes(cib, nodes, ring, killed=meant.name != "cluster stop")
     return asyncio.run(dry_run_command(command, cib)) if meant.edits else None

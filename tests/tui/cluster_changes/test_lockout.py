@@ -10,7 +10,6 @@ from hashell.model.operation.digest import parameters_digest
 from hashell.operations.actions import Action
 from hashell.settings import NodeSettings
 from hashell.tui.cluster_changes.lockout import Lockout, describe_lockout, fenced_local_node, predict_lockout
-from hashell.tui.cluster_changes.preview import after_action
 from tests.stack.pengine.cibs import cib, options, primitive, ran, state
 from tests.status.simulation.forecasts import predict
 
@@ -58,9 +57,7 @@ async def test_an_address_that_was_changed_while_nobody_managed_it_is_kept_until
     async def cut(address: str) -> Lockout | None:
         monkeypatch.setenv("SSH_CONNECTION", f"192.0.2.1 5000 {address} 22")
         managed = Action("maintenance-off", "")
-        return await predict_lockout(
-            lambda cib: after_action(managed, cib), before, LiveSource(NodeSettings(name="n1"))
-        )
+        return await predict_lockout(managed.predict, before, LiveSource(NodeSettings(name="n1")))
 
     found = await cut("192.0.2.9")
     assert found is not None and found.words.endswith("192.0.2.9, which vip replaces with 192.0.2.8")

@@ -79,7 +79,7 @@ async def test_a_primary_is_switched_to_the_node_under_the_cursor(keys: tuple[st
 
 def test_who_promotes_is_told_where() -> None:
     cib = unchanged(cluster(web_on=0))
-    demoted = preview.after_action(Action("demote", "disk-clone"), cib)
+    demoted = Action("demote", "disk-clone").predict(cib)
     assert "disk is promoted on node1" in preview.forecast(Action("promote", "disk-clone"), demoted)
 
 

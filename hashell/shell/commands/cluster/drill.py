@@ -27,6 +27,7 @@ from hashell.operations import drill as prediction
 from hashell.operations.actions import Action
 from hashell.operations.drill import Turn, find_wrong_reboots, name_resource, predict_turns, read_placement
 from hashell.operations.fencing import CLOCK_SKEW
+from hashell.operations.node_loss import read_votes
 from hashell.operations.runner import Runner
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands.cluster.lifecycle import open_embedded
@@ -61,7 +62,7 @@ def drill(session: Session, words: Arguments) -> None:
     session.note("checking the cluster's health")
     if problems := _find_problems(session):
         raise _unhealthy(problems, "the drill needs a healthy cluster, so nothing was changed")
-    turns = list(predict_turns(session.cib().root, [host.name for host in hosts], fences=fences))
+    turns = list(predict_turns(session.cib().root, [host.name for host in hosts], read_votes(session), fences=fences))
     session.out("\n".join(_describe_plan(turns, fences=fences)))
     if fences and not hosts[0].settings.embedded:
         session.out("A fence device that controls the wrong node takes down two nodes, which can stop all services.")
@@ -155,7 +156,7 @@ class Drill:
         for host, confirmed in zip(hosts, turns):
             with self._exclude_others(), self._connect_beside(host):
                 self._wait_healthy()
-                (turn,) = predict_turns(session.cib().root, [host.name], fences=self._fences)
+                (turn,) = predict_turns(session.cib().root, [host.name], read_votes(session), fences=self._fences)
                 if down := [unit for unit in turn.compare().down if unit not in confirmed.compare().down]:
                     message = f"the prediction has changed: without {host.name}, {', '.join(down)} would stay down"
                     raise _surprise(message, f"to see the new prediction: cluster drill {host.name}")

@@ -267,7 +267,8 @@ def _warn_before_stop(session: Session, names: list[str]) -> None:
     from hashell.client.storage_errors import describe_storage_problems
     from hashell.operations.risks import find_blocked_shutdown, find_shutdown_locks, find_start_alone_resets
     from hashell.status.membership.diagnostics import translate_errors
-    from hashell.status.membership.queries import quorum, read_membership
+    from hashell.status.membership.queries import read_membership
+    from hashell.status.membership.status_collector import read_ring
 
     async def warn() -> None:
         async with asyncio.timeout(3.0):
@@ -279,7 +280,7 @@ def _warn_before_stop(session: Session, names: list[str]) -> None:
                 session.tell(*find_blocked_shutdown(cib, names))
                 session.tell(*find_start_alone_resets(cib, await read_membership(cluster.source), names))
                 if names and session.has_agreed and isinstance(cluster.source, LiveSource):
-                    warn_of_stop_outage(session, cib, await quorum(cluster.source.settings), names)
+                    warn_of_stop_outage(session, cib, await read_ring(cluster.source.settings), names)
                 session.tell(*find_shutdown_locks(cib, names))
             finally:
                 await cluster.close()

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.status.membership.queries import Quorum
+    from hashell.status.membership.ring_status import RingView
     from hashell.status.simulation.outages import PredictedOutage
 
 
@@ -47,13 +48,13 @@ def confirm_stop(session: Session, names: Sequence[str]) -> bool:
     return True
 
 
-def warn_of_stop_outage(session: Session, cib: _Element, votes: Quorum, names: Sequence[str]) -> None:
+def warn_of_stop_outage(session: Session, cib: _Element, ring: RingView | None, names: Sequence[str]) -> None:
     """Warn of the services that would stop with the nodes, unless these are all the members."""
-    from hashell.status.simulation.outages import predict_stop_outage
+    from hashell.operations.node_loss import find_members, predict_stop
 
-    if all(node.name in names for node in votes.nodes if node.state == "member"):
+    if find_members(cib).intersection(Cib(cib).member_names()) <= set(names):
         return
-    outage = predict_stop_outage(cib, names, quorum_lost=stop_loses_quorum(votes, names))
+    outage = predict_stop(cib, names, ring)
     if outage.services or outage.is_fatal:
         session.tell(Warned(message=outage.words()))
 
@@ -64,7 +65,9 @@ def _confirm_quorum_loss(session: Session, names: Sequence[str]) -> bool:
     This is the fallback for a voting-only node that cannot read a CIB.
     """
     try:
-        lost = bool(_servers(session)) and stop_loses_quorum(_read_quorum(session), names)
+        if not _servers(session) or not _read_quorum(session).quorate:
+            return False
+        lost = _read_ring(session).is_quorate_without(names) is False
     except HashellError:
         return False
     if lost:
@@ -118,27 +121,22 @@ def confirm_voter_start(session: Session, names: Sequence[str]) -> None:
         )
 
 
-def describe_outage(session: Session, names: Sequence[str]) -> str:
-    """Return a clause for a confirmation prompt that names the resources that cannot run without these nodes, or ""."""
-    return "" if session.has_agreed else _describe_outage(session, names)
-
-
 def confirm_removal(session: Session, names: Sequence[str], deletions: str = "", *, yes: bool) -> None:
     """Ask before removing nodes, or warn of any outage if the user has agreed already. Raises HashellError."""
-    outage = _describe_outage(session, names, is_removal=True)
+    outage = _describe_removal(session, names)
     effect = f"removes {', '.join(names)} from the cluster{outage}"
     if outage and (yes or session.has_agreed):
         session.tell(Warned(message=f"this {effect}"))
     session.confirm(f"This {effect}{deletions}. Continue", yes=yes)
 
 
-def _describe_outage(session: Session, names: Sequence[str], *, is_removal: bool = False) -> str:
+def _describe_removal(session: Session, names: Sequence[str]) -> str:
     from hashell.status.simulation.outages import describe_partition_risk
 
     try:
         cib = _fetch_cib(session)
         words = "no node is left for any service" if _is_all(cib, names) else describe_partition_risk(cib.root, names)
-        found = None if words else _predict_outage(session, cib, names, is_removal=is_removal)
+        found = None if words else _predict_outage(session, cib, names, is_removal=True)
     except HashellError:
         return ", and this host cannot determine which resources would stop"
     words = words or (found.words() if found is not None else "")
@@ -156,12 +154,23 @@ def _predict_outage(
 
     Return None if all nodes are being stopped, or if the session uses a CIB file instead of a cluster.
     """
-    from hashell.status.simulation.outages import predict_stop_outage
+    from hashell.operations.node_loss import predict_removal, predict_stop
 
     if _is_all(cib, names) or (not _servers(session) and session.is_file):
         return None
-    loses_quorum = removal_loses_quorum if is_removal else stop_loses_quorum
-    return predict_stop_outage(cib.root, names, quorum_lost=loses_quorum(_read_quorum(session), names))
+    if is_removal:
+        return predict_removal(cib.root, names, _read_quorum(session))
+    return predict_stop(cib.root, names, _read_ring(session))
+
+
+def _read_ring(session: Session) -> RingView:
+    """Return the local membership daemon's members and their votes. Raises HashellError."""
+    from hashell.shell.commands.corosync import query_membership
+    from hashell.status.membership.status_collector import collect
+
+    source = find_source(session.base_environ(), session.options.node)
+    assert isinstance(source, LiveSource)
+    return query_membership(session, collect(source.settings))
 
 
 def _read_quorum(session: Session) -> Quorum:
@@ -172,26 +181,6 @@ def _read_quorum(session: Session) -> Quorum:
     source = find_source(session.base_environ(), session.options.node)
     assert isinstance(source, LiveSource)
     return query_membership(session, quorum(source.settings))
-
-
-def stop_loses_quorum(found: Quorum, names: Sequence[str]) -> bool:
-    """Return whether stopping the nodes would make a quorate partition lose quorum."""
-    going = sum(node.votes for node in found.nodes if node.name in names and node.state == "member")
-    return found.quorate and found.total - going < found.needed
-
-
-def removal_loses_quorum(found: Quorum, names: Sequence[str]) -> bool:
-    """Return whether a quorate partition would lose quorum when the nodes are removed in turn, stopped ones first."""
-    total, expected, needed = found.total, found.expected, found.needed
-    leaving = [node for node in found.nodes if node.name in names]
-    for node in sorted(leaving, key=lambda node: node.state == "member"):
-        if node.state == "member":
-            total -= node.votes
-        if total < needed:
-            return found.quorate
-        expected -= node.votes or 1  # the votes of a node that was never seen are unknown
-        needed = 1 if expected == 2 else expected // 2 + 1  # two nodes get `two_node`
-    return False
 
 
 def _confirm_or_warn(session: Session, found: PredictedOutage | None) -> None:

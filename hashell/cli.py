@@ -15,7 +15,8 @@ from hashell.shell.programs import PROGRAMS, run_program
 from hashell.stack.launcher import python_command, sanitize_path
 
 if TYPE_CHECKING:
-    from hashell.shell.session import Options
+    from hashell.model.exit_codes import ExitCode
+    from hashell.shell.session import Options, Session
 
 # Subprograms whose threads may still be running when they return.
 _WITH_THREADS = ("monitor", "exporter", "demo")
@@ -132,7 +133,7 @@ def _main(arguments: list[str]) -> int:
     if options.scripts:
         os.environ["HASHELL_SCRIPTS"] = options.scripts
     runs_on_shadow = options.shadow and words[:1] in (["monitor"], ["simulate"])  # the session selects it
-    if words and words[0] in PROGRAMS and not runs_on_shadow:
+    if words and words[0] in PROGRAMS and not (runs_on_shadow or options.dry_run):
         if options.node:
             os.environ["HASHELL_TALK_TO"] = options.node
         return run_program(words[0], words[1:])
@@ -166,7 +167,7 @@ def run_shell(options: Options, script: str, words: list[str]) -> int:
     """Run a script, a single command or the interactive prompt, and return the exit code."""
     from hashell.client.sources import check_node
     from hashell.model.diagnostics import HashellError
-    from hashell.shell import batch_mode
+    from hashell.shell.command_results import report_errors
     from hashell.shell.session import Session
 
     terminal = sys.stdin is not None and sys.stdin.isatty()
@@ -181,24 +182,33 @@ def run_shell(options: Options, script: str, words: list[str]) -> int:
     session.tell(*session.preferences.problems)
     try:
         reexec_as_user(session.preferences.get("core.user"))
-        if words:
-            code, at_level = batch_mode.run_arguments(session, words)
-            if not at_level:
-                return int(code)
-            session.one_line = False
-        if script or not terminal:
-            try:
-                lines = batch_mode.read_script(script or "-")
-            except HashellError as error:
-                session.tell(*error.diagnostics)
-                return 2
-            return int(batch_mode.run_script(session, lines))
-        from hashell.shell.interactive import run_interactive
+        if not options.dry_run:
+            return int(_run_input(session, script, words))
+        from hashell.shell.script_preview import preview
 
-        session.interactive = True
-        return int(run_interactive(session))
+        return int(report_errors(session, lambda: preview(session, lambda copy: _run_input(copy, script, words))))
     finally:
         session.close()
+
+
+def _run_input(session: Session, script: str, words: list[str]) -> ExitCode:
+    from hashell.model.diagnostics import HashellError
+    from hashell.shell import batch_mode
+    from hashell.shell.diagnostics import BadOption
+
+    if words:
+        code, at_level = batch_mode.run_arguments(session, words)
+        if not at_level:
+            return code
+        session.one_line = False
+    if script or not sys.stdin.isatty():
+        return batch_mode.run_file(session, script or "-")
+    if session.options.dry_run:
+        raise HashellError(BadOption(message="--dry-run needs a command, or a script with -f"))
+    from hashell.shell.interactive import run_interactive
+
+    session.interactive = True
+    return run_interactive(session)
 
 
 if __name__ == "__main__":

@@ -28,8 +28,16 @@ class SourceDiagnostic(Diagnostic):
         end = start + _EXCERPT if len(whole) > 2 * _EXCERPT else len(whole)
         shown = ("…" if start else "") + printable(whole[start:end]) + ("…" if end < len(whole) else "")
         column = at - start + (1 if start else 0)
-        caret = " " * column + "^" * max(1, min(self.width, len(shown) - column))
+        indent = _count_cells(shown[:column].ljust(column))
+        caret = " " * indent + "^" * max(1, _count_cells(shown[column : column + self.width]))
         return f"{head}\n    {shown}\n    {caret}"
+
+
+def _count_cells(text: str) -> int:
+    """Return the width of text on a terminal, where Chinese characters take two cells and combining marks none."""
+    from unicodedata import category, east_asian_width
+
+    return sum(2 if east_asian_width(char) in ("W", "F") else 1 for char in text if category(char) != "Mn")
 
 
 class SyntaxFault(SourceDiagnostic):
@@ -72,9 +80,12 @@ class UnknownStatement(SourceDiagnostic):
     code: ClassVar[str] = "H203"
     word: str = ""
     near: str = ""
+    script: str = ""  #: the file's name, if it is a script of shell commands
     says = "'{word}' is not a statement of the configure language"
 
     def remedy(self) -> str:
+        if self.script:
+            return f"this file is a script; run it with `hashell -f {self.script}`"
         return f"did you mean '{self.near}'?" if self.near else "`help configure` lists the statements"
 
 
@@ -150,7 +161,7 @@ class DuplicateObject(SourceDiagnostic):
     kind: str = ""
     name: str = ""
     existing: bool = False
-    helps = "use another id, or `edit`, `load update` or `delete` the existing one"
+    helps = "use another id, or `edit`, `load update` or `delete` the existing one; `undo` reverts an uncommitted one"
 
     def text(self) -> str:
         if self.existing:

@@ -5,18 +5,26 @@ from __future__ import annotations
 import re
 from collections import deque
 from collections.abc import Iterable, Iterator
+from functools import partial
 from itertools import groupby, islice
+from typing import TYPE_CHECKING
 
 from hashell.authoring.input_files import read_source
+from hashell.client.diagnostics import Note
 from hashell.grammar.diagnostics import diagnose_error_limit
 from hashell.grammar.tokenizer import LogicalLine, iter_lines, logical_lines, split_words, words_as_line
-from hashell.model.diagnostics import HashellError
+from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.input_limits import MAX_ERRORS
+from hashell.shell.command_results import Work, report_change, run_and_wait
 from hashell.shell.command_table import Command, Level
-from hashell.shell.dispatch import HELP, leave_all, match_child, run_line, run_reporting_errors
+from hashell.shell.dispatch import HELP, change_level, leave_all, match_child, return_to, run_line, run_reporting_errors
 from hashell.shell.session import Session
 
+if TYPE_CHECKING:
+    from hashell.grammar.configuration import Configuration
+
+_MAX_LISTED = 20
 _UNDO = re.compile(r"\bun?d?o?\b", re.IGNORECASE)  # with its abbreviations
 _SWITCH_WORDS = frozenset({"cib", "new", "use", "import"})
 _KEYWORDS = frozenset(
@@ -24,31 +32,134 @@ _KEYWORDS = frozenset(
 )
 
 
-def read_script(path: str) -> Iterator[LogicalLine]:
-    """Return the logical lines of a script file (`-` is standard input). Raises HashellError (UnreadableFile)."""
-    return iter_lines(read_source(path, urls=False), "stdin" if path == "-" else path)
+def run_file(session: Session, path: str) -> ExitCode:
+    """Run a script, or load a plain configuration, from a file (`-` is standard input). Return the exit code."""
+    from hashell.shell.script_files import Kind, classify_text
+
+    try:
+        text = read_source(path, urls=False)
+    except HashellError as error:
+        session.tell(*error.diagnostics)
+        return ExitCode.INVALID_PARAM
+    file = "stdin" if path == "-" else path
+    kind = classify_text(session.root, text) if len(session.stack) == 1 else Kind.SCRIPT
+    if kind is Kind.CONFIGURATION:
+        work = partial(run_and_wait, session, partial(_load_configuration, session, text, file))
+        return run_reporting_errors(session, lambda: report_change(session, "configure load", work))
+    if kind is Kind.CONFIGURE_SCRIPT and (code := run_line(session, words_as_line(["configure"]))):
+        return code
+    return ScriptRun(session, text, file).run()
 
 
-def run_script(session: Session, lines: Iterable[LogicalLine]) -> ExitCode:
-    """Run a script's commands, commit pending changes, and return the exit code of the first failure."""
-    failed = ExitCode.OK
-    unrecognized = 0
-    for line in apply_definitions(session, lines):
-        if unrecognized >= MAX_ERRORS:
-            session.tell(diagnose_error_limit(line.place(0)))
-            if session.pending:
-                session.note("the script was aborted, so the pending changes were not committed")
-            return failed
-        code = run_script_line(session, line)
-        # Only unknown commands count towards the limit: a script may delete many objects that are already gone.
-        if code is not ExitCode.OK and not _names_command(session, line):
-            unrecognized += 1
-        if failed is ExitCode.OK and code is not ExitCode.OK:
-            failed = code
-        if session.left:
-            break
-    code = finish(session)
-    return failed if failed is not ExitCode.OK else code
+def _load_configuration(session: Session, text: str, file: str) -> ExitCode:
+    """Load and commit statements as `configure load update` does."""
+    from hashell.shell.commands.configure.load_command import load_text
+
+    session.connection.purpose = "configure load update"
+    change_level(session, "configure")
+    try:
+        load_text(session, text, file, "update")
+    finally:
+        return_to(session, [session.root])
+    return ExitCode.OK
+
+
+class ScriptRun:
+    """One run of a script, with a record of the lines that failed and the changes that were committed."""
+
+    def __init__(self, session: Session, text: str, file: str) -> None:
+        self._session, self._text, self._file = session, text, file
+        self._levels = list(session.stack)
+        self._code = ExitCode.OK
+        self._failures: list[str] = []
+        self._commits: list[str] = []
+
+    def run(self) -> ExitCode:
+        """Run the commands, commit pending changes, and return the exit code of the first failure."""
+        session = self._session
+        try:
+            if self._run_lines():
+                self._record("the end of the script", partial(finish, session))
+                if self._failures:
+                    self._summarize()
+            else:
+                discarded = ", and the pending changes were not committed" if session.pending else ""
+                self._summarize(f"the script was aborted{discarded}")
+        except KeyboardInterrupt:
+            self._summarize(f"interrupted at {session.place or 'the start'}, which may have had a partial effect")
+            raise
+        finally:
+            session.place = None
+        return self._code
+
+    def _run_lines(self) -> bool:
+        """Run the script's lines, and return False if it has to be aborted."""
+        session, unrecognized, is_checked = self._session, 0, False
+        for line in apply_definitions(session, iter_lines(self._text, self._file)):
+            session.place = line.place(0)
+            if session.is_strict and not is_checked:  # the script itself may have set the preference
+                is_checked = True
+                if not self._check():
+                    return False
+            if unrecognized >= MAX_ERRORS:
+                session.tell(diagnose_error_limit(session.place))
+                return False
+            if not self._record(f"line {session.place.line}", partial(run_script_line, session, line)):
+                if session.is_strict:
+                    return False
+                # Only unknown commands count towards the limit: a script may delete many objects that are already gone.
+                unrecognized += not _names_command(session, line)
+            if session.left:
+                break
+        return True
+
+    def _check(self) -> bool:
+        """Print the errors that show without running the script, and return whether there are none."""
+        from hashell.shell.script_files import check_script
+
+        found = check_script(self._text, self._file, self._levels)
+        if errors := [each for each in found if each.severity is Severity.ERROR]:
+            self._session.tell(*errors)
+            self._code = self._code or ExitCode.DATAERR
+        return not errors
+
+    def _record(self, where: str, work: Work) -> bool:
+        """Run one step of the script, record its failure or its changes, and return whether it succeeded."""
+        session = self._session
+        count, space = session.connection.change_count, session.working_copy
+        versions = (space.original, space.config) if space is not None else None
+        code = work()
+        if session.connection.change_count > count:
+            session.definitions.clear()  # later errors in these objects come from later lines
+            names = _list_changed_ids(*versions) if versions and len(self._commits) < _MAX_LISTED else []
+            shadow = session.environ().get("CIB_shadow")
+            target = f", with the shadow CIB {shadow} in use" if shadow else ""
+            self._commits.append(f"{where} ({_join(names) or session.command}{target})")
+        if code is not ExitCode.OK:
+            self._failures.append(where)
+            self._code = self._code or code
+        return code is ExitCode.OK
+
+    def _summarize(self, ending: str = "") -> None:
+        failures = f"failed at {_join(self._failures)}" if self._failures else ""
+        commits = f"changes were committed at {_join(self._commits)}" if self._commits else "nothing was committed"
+        subject = f"dry run of {self._file} on a copy" if self._session.options.dry_run else self._file
+        summary = "; ".join(filter(None, (failures, ending, commits)))
+        self._session.output.tell(Note(message=f"{subject}: {summary}"), stderr=True)
+
+
+def _list_changed_ids(before: Configuration, after: Configuration) -> list[str]:
+    """Return the ids of the objects that were added, changed or deleted."""
+    from hashell.grammar.editable_cib import object_id
+    from hashell.grammar.selectors import find_changed_objects
+
+    changed = [*find_changed_objects(after, before), *find_changed_objects(before, after)]
+    return list(dict.fromkeys(map(object_id, changed)))
+
+
+def _join(items: list[str]) -> str:
+    more = f" and {len(items) - _MAX_LISTED} more" if len(items) > _MAX_LISTED else ""
+    return ", ".join(items[:_MAX_LISTED]) + more
 
 
 def run_script_line(session: Session, line: LogicalLine) -> ExitCode:
@@ -159,7 +270,8 @@ def _apply_valid_prefix(session: Session, lines: deque[LogicalLine], *, may_undo
         applied = 0
         try:
             with space.change() as before:
-                for _ in create_in_order(space.config, statements):
+                for statement in create_in_order(space.config, statements):
+                    session.record_definition(statement)
                     applied += 1
                 # The commit checks which statement closed an ordering cycle, so bisect until that one runs alone.
                 cycles = list_order_cycles(Cib(space.config.root))

@@ -178,6 +178,8 @@ def _run_command(session: Session, command: Command, words: list[Word], start: l
         except HashellError as error:
             from hashell.shell.pcs_equivalents import find_equivalent
 
+            if session.is_strict and not any(level.leave for level in start):
+                session.drop_workspace()  # leaving `configure` would commit the part of the command that succeeded
             match error.diagnostics:
                 case [WrongArguments() as wrong]:
                     equivalent = find_equivalent([*session.path().split(), *(word.text for word in words)])
@@ -192,6 +194,7 @@ def _run_command(session: Session, command: Command, words: list[Word], start: l
     name = " ".join([*levels, command.name])
     commits = not command.read_only and any(level.leave for level in session.stack[len(start) :])
     work: Work = partial(run_and_wait, session, run, always=command.changes) if command.changes or commits else run
+    session.output.fields = {}
     has_own_form = _has_own_form(command, words)
     if session.output.form == "text" or has_own_form or (command.statement and not commits):
         return work()
@@ -267,7 +270,7 @@ def _run_navigation(session: Session, move: Callable[[], object], *, ups: int) -
     def run() -> ExitCode:
         count = session.connection.change_count
         move()
-        if session.connection.change_count > count and not session.interactive:
+        if session.connection.change_count > count and not (session.interactive or session.hides_notes):
             message = "pending changes were committed without `commit`; for a dry run, end with `commit --plan`"
             session.output.tell(Note(message=message), stderr=True)
         return ExitCode.OK
@@ -372,7 +375,7 @@ def _takes_raw_arguments(command: Command) -> bool:
 def _call(session: Session, command: Command, words: list[Word], given: list[str]) -> ExitCode:
     if command.statement and words[0].text.lower() not in command.aliases:
         words = [words[0].named(command.name), *words[1:]]  # the user may have typed an abbreviation
-    result = command.load()(session, words if command.statement else given)
+    result = session.invoke(command, words if command.statement else given)
     if isinstance(result, ExitCode):
         return result
     return ExitCode.ERROR if result is False else ExitCode.OK

@@ -24,8 +24,13 @@ if TYPE_CHECKING:
 #: Each global option, with the field of `Options` that it sets, if any.
 _FIELDS = {
     Option(
-        "-f --file", "run commands from FILE (- for standard input) and commit at the end", "FILE", completer="files"
+        "-f --file",
+        "run a script or load a configuration (- for standard input), and commit",
+        "FILE",
+        completer="files",
     ): "",
+    Option("--strict", "check the script first; at a failure, stop and discard the pending changes"): "strict",
+    Option("--dry-run", "run on a copy of the CIB, and print the difference and the plan"): "dry_run",
     Option("-F --force", "answer yes to all prompts, and commit despite semantic errors"): "force",
     YES: "yes",
     Option("-n --no", "answer no to all prompts"): "decline",
@@ -42,7 +47,8 @@ _FIELDS = {
         words=("plain", "color", "color-always"),
     ): "style",
     Option("-o --opt --option", "override a shell option (see `options`) for this run", "NAME=VAL"): "",
-    Option("--scriptdir", "also search DIR for configuration wizards", "DIR", completer="files"): "scripts",
+    # Scripts may use --s, which was a unique abbreviation before --strict existed.
+    Option("--scriptdir --s", "also search DIR for configuration wizards", "DIR", completer="files"): "scripts",
     FORM: "form",
     Option("-R --regression --regression-tests", "print each command line before running it"): "echo",
     Option("-d --debug", "print debugging details"): "debug",
@@ -127,6 +133,8 @@ def _build_options(given: Arguments) -> Options:
     options.reports = tuple(given.values("--report"))
     if options.at and not options.reports:
         raise OptionError("--at needs --report")
+    if options.dry_run and options.reports:
+        raise OptionError("--dry-run cannot be combined with --report")
     for assignment in given.values("--opt"):
         key, equals, value = assignment.partition("=")
         if not equals or "." not in key:

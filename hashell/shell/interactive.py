@@ -17,6 +17,7 @@ from prompt_toolkit.filters import Condition
 from prompt_toolkit.formatted_text import StyleAndTextTuples
 from prompt_toolkit.history import FileHistory, History, InMemoryHistory
 from prompt_toolkit.key_binding import KeyBindings, KeyPressEvent
+from prompt_toolkit.layout.processors import TabsProcessor
 from prompt_toolkit.lexers import Lexer
 from prompt_toolkit.shortcuts import CompleteStyle
 from prompt_toolkit.styles import Style
@@ -264,6 +265,7 @@ class Prompt:
             complete_style=CompleteStyle.COLUMN,
             key_bindings=_build_key_bindings(self.completer, history),
             multiline=True,
+            input_processors=[TabsProcessor(char1=" ", char2=" ")],
             prompt_continuation=_continuation_prompt,
             bottom_toolbar=self._toolbar,
             reserve_space_for_menu=8,
@@ -349,11 +351,15 @@ def run_interactive(session: Session) -> ExitCode:
 
 def _run(session: Session, lines: list[LogicalLine]) -> None:
     session.has_failed_switch = False  # the user has seen the error, and the prompt names the CIB in use
-    for line in lines:
+    for count, line in enumerate(lines, 1):
         if session.left:
             return
         try:
-            run_script_line(session, line)
+            code = run_script_line(session, line)
         except KeyboardInterrupt:
             session.note("interrupted; actions already started may continue in the cluster")
+            return
+        if code is not ExitCode.OK and count < len(lines):
+            pending = "; `diff` shows the pending changes" if session.pending else ""
+            session.note(f"command {count} of {len(lines)} failed, so the rest of the paste was not run{pending}")
             return

@@ -72,6 +72,7 @@ class Output:
     stdout: TextIO = field(default_factory=lambda: sys.stdout)
     stderr: TextIO = field(default_factory=lambda: sys.stderr)
     collecting: bool = False  # output is being captured for a JSON or XML document, so notes go to stderr
+    fields: dict[str, object] = field(default_factory=dict)  #: structured results to add to the next JSON document
 
     def uses_colour(self, stream: TextIO) -> bool:
         if "color-always" in self.style:
@@ -109,11 +110,12 @@ class Output:
 
         The `changed` field is omitted if it is None.
         """
+        fields, self.fields = self.fields, {}
         if self.form == "json":
             import json
 
             effect = {} if changed is None else {"changed": changed}
-            text = json.dumps({"command": command, "code": code, **effect, "lines": lines}, indent=2)
+            text = json.dumps({"command": command, "code": code, **effect, "lines": lines, **fields}, indent=2)
         else:
             from xml.sax.saxutils import escape, quoteattr
 

@@ -6,21 +6,22 @@ import os
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import HostChanged, Note, Progress, Warned
 from hashell.lightclass import dataclass, field
-from hashell.model.diagnostics import Diagnostic, HashellError, Severity, printable
+from hashell.model.diagnostics import Diagnostic, HashellError, Place, Severity, printable
 from hashell.operations.context import Context
 from hashell.shell.command_definitions.root import root_level
-from hashell.shell.command_table import Level
+from hashell.shell.command_table import Command, Level
 from hashell.shell.diagnostics import NotConfirmed
 from hashell.shell.output import Output
 from hashell.shell.preferences import Preferences
 
 if TYPE_CHECKING:
     from hashell.authoring.workspace import Workspace, WorkspaceOptions
+    from hashell.grammar.syntax_tree import Statement
     from hashell.operations.goals import Goal
     from hashell.status.history.history_files import Records
     from hashell.status.simulation.trial_status import TrialStatus
@@ -34,6 +35,8 @@ class Options:
     yes: bool = False
     decline: bool = False
     wait: bool = False
+    strict: bool = False
+    dry_run: bool = False
     is_from_monitor: bool = False  #: the command was typed in the monitor, which shows the progress of -w itself
     debug: bool = False
     echo: bool = False
@@ -77,6 +80,8 @@ class Session(Context):
         self.standing: list[str] = []  # the level path that the user will be at after the current line
         self.ignore_shadow = False  # `cib use live` has overridden CIB_shadow
         self.has_failed_switch = False  #: a script failed to select the CIB that its next commands are meant for
+        self.place: Place | None = None  #: the line of a script that is running
+        self.definitions: dict[str, Place] = {}  # the line at which a script defined each id
         self.trial: TrialStatus | None = None  #: what the cibstatus level has loaded and changed
         self.history: Records | None = None  #: the source and limits of the history level
         self.template = ""  #: the template in use, for commands that name none
@@ -109,6 +114,15 @@ class Session(Context):
             forced=self.options.force,
             at_once=self.interactive,
         )
+
+    @property
+    def is_strict(self) -> bool:
+        """Whether a failed command ends the run and discards the pending changes."""
+        return not self.interactive and (self.options.strict or self.preferences.on("core.strict"))
+
+    def invoke(self, command: Command, arguments: list[Any]) -> object:
+        """Call a command's handler. The sessions of `check` and --dry-run override this to skip commands."""
+        return command.load()(self, arguments)
 
     # -- the level -----------------------------------------------------------------------------------------
 
@@ -169,7 +183,19 @@ class Session(Context):
                 if self.shows_progress:
                     self.output.tell(diagnostic, stderr=True)
             elif not (self.hides_notes and diagnostic.severity is Severity.NOTE):
-                self.output.tell(diagnostic, self.adapt_hint)
+                self.output.tell(self.locate(diagnostic), self.adapt_hint)
+
+    def record_definition(self, statement: Statement) -> None:
+        """Remember where a file defines an object, so that a later commit can report errors at that line."""
+        if statement.id and statement.place is not None and statement.place.line and not self.interactive:
+            self.definitions[statement.id] = statement.place
+
+    def locate(self, diagnostic: Diagnostic) -> Diagnostic:
+        """Give a script's error a location if it has none: the definition of its object, or else the current line."""
+        if diagnostic.place is not None or diagnostic.severity is not Severity.ERROR:
+            return diagnostic
+        place = self.definitions.get(getattr(diagnostic, "owner", ""), self.place)
+        return diagnostic if place is None else diagnostic.copy_with(place=place)
 
     def adapt_hint(self, hint: str) -> str:
         """Rewrite the commands that a message suggests, so that the user can type them exactly as shown.

@@ -65,10 +65,12 @@ def root_level() -> Level:
                     "update the cluster configuration to match the given files",
                     (Argument("FILE", "files", repeat=True),), _APPLY_HELP, example="apply web.crm", crmsh="new",
                     options=_APPLY, strict=True, formats_output=True),
-            Command("check", "toplevel.config_files:check", "validate configuration files without a cluster",
+            Command("check", "toplevel.config_files:check", "validate configurations and scripts without a cluster",
                     (Argument("FILE", "files", repeat=True),),
                     "check [--strict] FILE…\n\nChecks syntax, structure, agents and their parameters, and gives the "
-                    "location of each error.\nWarnings fail the check only with --strict. Use - for standard input.",
+                    "location of each error.\nIn a script, it checks the commands, their number of arguments and the "
+                    "syntax, and runs nothing.\n"
+                    "Warnings fail the check only with --strict. Use - for standard input.",
                     example="check web.crm", crmsh="new", options=(_STRICT,), strict=True),
             Command("fmt", "toplevel.config_files:fmt", "reformat configuration files in the standard style",
                     (Argument("FILE", "files", repeat=True),),

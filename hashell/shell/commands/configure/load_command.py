@@ -23,6 +23,7 @@ from hashell.model.text.input_limits import MAX_XML_BYTES
 from hashell.model.text.xml_format import parse
 from hashell.operations.deletions import WouldInterrupt, refuse_deleting_running, refuse_empty_input
 from hashell.shell.diagnostics import WrongArguments
+from hashell.shell.script_files import refuse_script
 from hashell.shell.session import Session
 
 METHODS = ("update", "replace", "push")
@@ -44,13 +45,21 @@ def load(session: Session, words: list[str]) -> None:
     if as_xml:
         _confirm_and_apply(session, xml_statements(read_source_bytes(path, MAX_XML_BYTES), path), method, in_order=True)
         return
-    text = read_source(path)
+    load_text(session, read_source(path), file, method)
+
+
+def load_text(session: Session, text: str, file: str, method: str) -> None:
+    """Load the statements that were read from a file into the working copy. Raises HashellError."""
     outcome = session.workspace.parser.parse_text(text, file)
+    if not outcome.ok:
+        refuse_script(session.root, text, file)
     try:
         statements = outcome.check()
         session.tell(*outcome.diagnostics)
         _confirm_and_apply(session, statements, method)
-        _report_loaded(session, "standard input" if path == "-" else path)
+        _report_loaded(session, "standard input" if file == "stdin" else file)
+        for statement in statements:
+            session.record_definition(statement)
     except HashellError as error:
         if error.diagnostics[0].place is None:  # the error is not in the loaded text
             raise

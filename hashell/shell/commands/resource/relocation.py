@@ -20,7 +20,7 @@ from hashell.shell.commands.resource.control import active_nodes
 from hashell.shell.session import Session
 
 
-def _parse_placement(session: Session, verb: str, words: Arguments) -> Action:
+def parse_placement(session: Session, verb: str, words: Arguments) -> Action:
     """Parse the arguments of `move` and `ban`: RESOURCE, and optionally NODE, LIFETIME, force and --keep."""
     cib = session.cib()
     cib.resource(words[0])
@@ -41,7 +41,7 @@ def _parse_placement(session: Session, verb: str, words: Arguments) -> Action:
 
 
 def move(session: Session, words: Arguments) -> None:
-    action = _parse_placement(session, "move", words)
+    action = parse_placement(session, "move", words)
     is_stopped = not session.is_file and not active_nodes(session, action.subject)
     run_actions(session, action)
     if is_stopped and not action.keep and not action.lifetime:
@@ -52,7 +52,7 @@ def move(session: Session, words: Arguments) -> None:
 
 
 def ban(session: Session, words: Arguments) -> None:
-    run_actions(session, _parse_placement(session, "ban", words))
+    run_actions(session, parse_placement(session, "ban", words))
 
 
 def restart(session: Session, words: list[str]) -> ExitCode | None:

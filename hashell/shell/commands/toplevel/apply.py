@@ -19,6 +19,7 @@ from hashell.operations.caller import Caller
 from hashell.operations.errors import with_exit_code
 from hashell.operations.plans import authorize
 from hashell.shell.command_options import Arguments
+from hashell.shell.script_files import refuse_script
 from hashell.shell.session import Session
 from hashell.status.xml_output import json_to_xml
 
@@ -40,6 +41,8 @@ def apply(session: Session, words: Arguments) -> ExitCode:
         result, error = failure.result, failure
     except HashellError as failure:
         error = failure
+    if result.changed and not words.has("--check"):
+        session.connection.count_change()  # the API has its own connection
     code = error.exit_code if error else ExitCode.DRIFT if words.has("--check") and result.changed else ExitCode.OK
     if session.options.form == "text":
         _print_result(session, result, is_complete=error is None)
@@ -61,6 +64,8 @@ def _run(session: Session, words: Arguments) -> api.Result:
     prune, secrets, expect = words.has("--prune"), words.get("--secrets") or None, words.get("--expect")
     force, wait = session.options.force or words.has("--force"), _choose_timeout(session, words)
     files = {"(stdin)" if path == "-" else path: read_source(path) for path in dict.fromkeys(words)}
+    for file, text in files.items():
+        refuse_script(session.root, text, file)
 
     def report_progress(message: str) -> None:
         session.output.tell(Note(message=message), stderr=True)

@@ -13,18 +13,23 @@ from hashell.model.text.decoding import encode_text
 from hashell.model.text.input_limits import MAX_ERRORS
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands.configure.load_command import summarize_counts
+from hashell.shell.script_files import check_script, is_script
 from hashell.shell.session import Session
 
 
 def check(session: Session, words: Arguments) -> ExitCode:
-    """Validate configuration files. Errors fail the command; warnings do only with --strict."""
+    """Validate configurations and scripts. Errors fail the command; warnings do only with --strict."""
     from hashell.authoring.cluster_agents import ClusterAgents
     from hashell.grammar.checks.config_file import check_text
 
     agents = ClusterAgents(session.connection)
     found: list[Diagnostic] = []
     for path in words:
-        found += check_text(read_source(path), "(stdin)" if path == "-" else path, agents)
+        text, file = read_source(path), "(stdin)" if path == "-" else path
+        if is_script(session.root, text):
+            found += check_script(text, file, [session.root])
+        else:
+            found += check_text(text, file, agents)
     session.tell(*found)
     if found:
         session.note(summarize_counts(found))

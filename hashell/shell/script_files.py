@@ -1,0 +1,125 @@
+"""Distinguishes scripts from plain configurations, and checks a script without running it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from enum import Enum, auto
+from typing import Any
+
+from hashell.grammar.diagnostics import UnknownStatement, diagnose_error_limit
+from hashell.grammar.parse.parser import CrmParser
+from hashell.grammar.syntax_tree import KEYWORDS
+from hashell.grammar.tokenizer import iter_lines, quote_word
+from hashell.model.diagnostics import Diagnostic, HashellError, Severity
+from hashell.model.text.input_limits import MAX_ERRORS
+from hashell.shell.command_table import Command, Level
+from hashell.shell.dispatch import HELP, change_level, is_navigation, match_child, run_line
+from hashell.shell.session import Options, Session
+
+
+class Kind(Enum):
+    """What a file in the crm language contains."""
+
+    CONFIGURATION = auto()  #: statements, and no command
+    CONFIGURE_SCRIPT = auto()  #: statements, then commands of the configure level such as `commit`
+    SCRIPT = auto()  #: commands that begin at the top level
+    UNKNOWN = auto()
+
+
+_SCRIPTS = (Kind.SCRIPT, Kind.CONFIGURE_SCRIPT)
+
+
+def classify_text(root: Level, text: str) -> Kind:
+    """Return the kind of a file, judging by the first words of its lines.
+
+    `node` and `monitor` are both statements and top-level commands, so they do not make a file a configuration.
+    """
+    configure, node = root.level("configure"), root.level("node")
+    assert configure is not None and node is not None
+    kind, unknown = Kind.UNKNOWN, 0
+    has_bad_start = False  # such as a misspelt `configure`, which must not be made up for
+    for line in iter_lines(text):
+        first, second, *_ = *line.text.lower().split(maxsplit=2), ""
+        if first == "resource" or (first == "node" and (not second or node.command(second))):
+            return Kind.SCRIPT
+        if first in ("node", "monitor"):
+            continue
+        if first in (*KEYWORDS, "xml"):
+            if kind is Kind.UNKNOWN:
+                kind, has_bad_start = Kind.CONFIGURATION, unknown > 0
+        elif kind is not Kind.UNKNOWN and (configure.command(first) or is_navigation(first)):
+            kind = Kind.SCRIPT if has_bad_start else Kind.CONFIGURE_SCRIPT
+        # After a statement, `op` is more likely to follow a forgotten backslash than to abbreviate `options`.
+        elif first in root.children() or (kind is Kind.UNKNOWN and _is_command(root, first)):
+            return Kind.SCRIPT
+        elif (unknown := unknown + 1) > MAX_ERRORS:
+            break
+    return kind
+
+
+def _is_command(root: Level, word: str) -> bool:
+    try:
+        return word in ("crm", "hashell", *HELP) or is_navigation(word) or match_child(root, word) is not None
+    except HashellError:
+        return False
+
+
+def is_script(root: Level, text: str) -> bool:
+    """Return whether a file contains commands, and is not also valid as a configuration, like `node server`."""
+    return classify_text(root, text) in _SCRIPTS and not CrmParser().parse_text(text).ok
+
+
+def refuse_script(root: Level, text: str, file: str) -> None:
+    """Raise HashellError with one error that names `-f`, if a file that should be a configuration is a script."""
+    if classify_text(root, text) not in _SCRIPTS:
+        return
+    path = "-" if file in ("stdin", "(stdin)") else quote_word(file)
+    for error in CrmParser().parse_text(text, file).diagnostics:
+        if isinstance(error, UnknownStatement):
+            raise HashellError(error.copy_with(script=path))
+
+
+class _CheckSession(Session):
+    """A session that looks up and parses commands as usual, but collects the errors and calls no handler."""
+
+    def __init__(self) -> None:
+        # The script may raise the skill level itself.
+        super().__init__(Options(temporary={"core.wait": "no", "core.skill_level": "expert"}))
+        self.found: list[Diagnostic] = []
+        self._parser = CrmParser()
+
+    def tell(self, *diagnostics: Diagnostic) -> None:
+        self.found += [self.locate(each) for each in diagnostics if each.severity is not Severity.NOTE]
+
+    def invoke(self, command: Command, arguments: list[Any]) -> None:
+        from hashell.shell.commands.configure.object_creation import normalize_statement
+
+        if command.statement:
+            may_define_node = len(arguments) < 3 or arguments[2].text in ("attributes", "utilization")
+            if words := normalize_statement(self.root, arguments, lambda _: may_define_node):
+                self.tell(*self._parser.parse_words(words).warnings)
+
+
+def check_script(text: str, file: str, levels: Sequence[Level]) -> list[Diagnostic]:
+    """Return the unknown commands, wrong arguments and syntax errors of a script that begins in the given levels."""
+    session = _CheckSession()
+    session.stack[:] = levels
+    if len(levels) == 1 and classify_text(session.root, text) is Kind.CONFIGURE_SCRIPT:
+        change_level(session, "configure")
+
+    def check_lines() -> None:
+        failures = 0
+        for line in iter_lines(text, file):
+            session.place = line.place(0)
+            if failures >= MAX_ERRORS:
+                session.tell(diagnose_error_limit(session.place))
+                return
+            failures += bool(run_line(session, line))
+            if session.left:
+                return
+
+    try:
+        session.output.capture(check_lines)  # discards the output of `help`
+    finally:
+        session.close()
+    return session.found

@@ -19,7 +19,7 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.editable_cib import Cib
 from hashell.health import cib_checks, fencing, node_loss
 from hashell.health.context import Context, Scope
-from hashell.health.results import Check, State, conclude
+from hashell.health.results import CIB, Check, State, conclude
 from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.ring_timing import RingTiming
 from hashell.model.timing_checks import NodeTiming, find_hazards, read_settings
@@ -88,7 +88,9 @@ def _check_configuration(context: Context) -> list[Check]:
         Check("configuration", State.NOTE if "deprecated" in each.text() else State.PROBLEM, each.text())
         for each in errors
     )
-    return conclude("configuration", found, "the configuration is valid, apart from agents, which were not checked")
+    return conclude(
+        "configuration", found, "the configuration is valid, apart from agents, which were not checked", CIB
+    )
 
 
 def _check_drift(confs: dict[str, CorosyncText]) -> list[Check]:
@@ -100,7 +102,7 @@ def _check_drift(confs: dict[str, CorosyncText]) -> list[Check]:
         for node, conf in others
         if (keys := list_differing_settings(own, conf))
     )
-    return conclude("corosync-conf", found, "the nodes have the same corosync.conf")
+    return conclude("corosync-conf", found, "the nodes have the same corosync.conf", confs)
 
 
 def _check_timeouts(context: Context, report: Report, conf: CorosyncText | None) -> list[Check]:
@@ -122,4 +124,4 @@ def _check_timeouts(context: Context, report: Report, conf: CorosyncText | None)
     ring = RingTiming(token / 1000, (conf.compute_exclusion_time() - token) / 1000)
     hazards = find_hazards(settings, NodeTiming(ring, conf.value("quorum.two_node") == "1", watchdog / 1000))
     found = (Check("timeouts", State.PROBLEM, each.text(), each.remedy()) for each in hazards)
-    return conclude("timeouts", found, "a lost node is reset before its resources are recovered")
+    return conclude("timeouts", found, "a lost node is reset before its resources are recovered", (*CIB, "sbd"))

@@ -11,6 +11,7 @@ from hashell.health.context import Context
 from hashell.health.requirements import SERVERS, is_self_contained
 from hashell.health.results import Check, State, conclude
 from hashell.health.survey import Subject, Survey, covers
+from hashell.status.dashboard.problem import abbreviate_names
 
 #: Failed validations that no other resource can cure by starting first.
 _NOT_INSTALLED = re.compile(r"find command: ((/usr)?/s?bin/)?[^/]+$|^(User|Group) \S+ doesn't exis?t")
@@ -26,13 +27,26 @@ def check_activity(context: Context) -> list[Check]:
     """Check what really runs and answers. A problem counts only if it is seen twice while the cluster does nothing."""
     if not (context.is_live and context.board.have_quorum and context.hosts and context.board.resources):
         return []
-    found = list(_inspect(Survey(context)))
-    if seen := {(each.id, each.node, each.resource) for each in found if each.state is State.PROBLEM}:
-        found = [c for c in _inspect(Survey(context)) if c.state is State.NOTE or (c.id, c.node, c.resource) in seen]
+    survey = Survey(context)
+    found = list(_inspect(survey))
+    if seen := {(each.id, each.node, each.resource) for each in found if each.state is not State.NOTE}:
+        unseen = {gap.node for gap in survey.gaps}
+        survey = Survey(context)
+        found = [
+            each
+            for each in _inspect(survey)
+            if each.state is not State.PROBLEM or each.node in unseen or (each.id, each.node, each.resource) in seen
+        ]
         cibs = context.cib, context.connection.cib().root
         if len({frozenset(op.get("transition-magic") for op in cib.iter("lrm_rsc_op")) for cib in cibs}) > 1:
             return [Check("activity", State.UNKNOWN, "resources changed while the nodes were inspected", "try again")]
-    return conclude("activity", found, "what runs and answers on the inspected nodes agrees with the cluster")
+    examined = [each.id for each in survey.subjects if survey.is_observed(each)]
+    agents = {each.get("id", ""): context.query.agent(each) for each in context.query.primitives()}
+    if rest := [id for id, agent in agents.items() if id not in examined and not (agent.is_fencing or agent.is_remote)]:
+        message = f"the state of {abbreviate_names(rest)} is taken from the cluster, and was not verified on the hosts"
+        found.append(Check("scope", State.NOTE, message))
+    message = f"the inspected hosts agree with the cluster on the state of {abbreviate_names(examined)}"
+    return conclude("activity", found, message, examined)
 
 
 def _inspect(survey: Survey) -> Iterator[Check]:
@@ -42,8 +56,7 @@ def _inspect(survey: Survey) -> Iterator[Check]:
     answers = survey.ask({node: {task[1:]: task[1:] for task in tasks if task[0] == node} for node in survey.hosts})
     yield from dict.fromkeys(check for each in instances for check in each.assess(answers))
     yield from _find_unserved_addresses(survey, instances)
-    for node in sorted(survey.missed):
-        yield Check("activity", State.NOTE, f"an agent was too slow on {node}, or it lacks python3, ip or ss", "", node)
+    yield from sorted(set(survey.gaps), key=str)
 
 
 def _compare(survey: Survey, subject: Subject) -> Iterator[Check]:

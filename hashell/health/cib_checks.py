@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from hashell.authoring.workspace import Workspace
 from hashell.health.context import Context
-from hashell.health.results import Check, State, conclude
+from hashell.health.results import CIB, Check, State, conclude
 from hashell.lightclass import replace
 from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.model.query.dlm import uses_dlm
@@ -55,7 +55,7 @@ def check_configuration(context: Context) -> Iterator[Check]:
         message = f"the configuration has {count} error{'s' * (count != 1)}"
         yield Check("configuration", State.PROBLEM, message, "`verify` shows the details", separator=": ")
     else:
-        yield Check("configuration", State.OK, "the configuration is valid")
+        yield Check("configuration", State.OK, "the configuration is valid", examined=CIB)
     # A warning that was overlooked at the commit often explains a problem below.
     warnings = [each for each in found if each.severity is Severity.WARNING]
     for each in warnings[:_MAX_WARNINGS]:
@@ -87,7 +87,7 @@ def check_status(context: Context) -> Iterator[Check]:
         if kind in unknown:
             yield from checks  # a notice or another problem says why their state is not known
         else:
-            yield from conclude(f"status-{kind}", checks, _HEALTHY[kind])
+            yield from conclude(f"status-{kind}", checks, _HEALTHY[kind], CIB)
     yield from (_convert(notice, State.NOTE) for notice in notices if notice.state != PENDING and not notice.strands)
 
 
@@ -143,4 +143,4 @@ def check_safeguards(context: Context) -> list[Check]:
         Check("safeguards", State.PROBLEM, f"{name}={value}: {effect}", f"run `configure property {name}={safe}`")
         for name, value, safe, effect in unsafe
     )
-    return conclude("safeguards", found, "no emergency setting is left on")
+    return conclude("safeguards", found, "no emergency setting is left on", CIB)

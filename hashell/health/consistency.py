@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from shlex import quote
 
@@ -51,7 +51,7 @@ def check_secrets(context: Context) -> list[Check]:
             if states[node] != OK
         ]
     passed = "all nodes have the same secrets" if context.scope.peers else "this node has all secrets"
-    return conclude("secrets", found, passed)
+    return conclude("secrets", found, passed, (node for secret in secrets for node in inventory.reached(secret)))
 
 
 def check_keys(context: Context) -> Iterator[Check]:
@@ -66,7 +66,7 @@ def check_keys(context: Context) -> Iterator[Check]:
             check_no_rotation(list(members.values()))
         except HashellError as error:
             found = [Check("keys", State.PROBLEM, error.diagnostics[0].text(), "`cluster rotate-key` finishes it")]
-        yield from _conclude(context, "keys", found, "the nodes have the same authkey")
+        yield from _conclude(context, "keys", found, "the nodes have the same authkey", members)
     if members and context.list_online("remote", "guest"):
         hosts = _select_hosts(context, "member", "remote")
         # No node has this file if the cluster uses certificates or another location.
@@ -92,7 +92,7 @@ def check_tokens(context: Context) -> list[Check]:
     copies = dict(zip(hosts, map_hosts(hosts.values(), lambda host: read_copy(host, TOKEN_FILE))))
     if not any(copy.file for copy in copies.values()):
         return []
-    return _conclude(context, "tokens", list(compare_tokens(copies)), "the nodes have the same access tokens")
+    return _conclude(context, "tokens", list(compare_tokens(copies)), "the nodes have the same access tokens", hosts)
 
 
 def compare_tokens(copies: Mapping[str, TokenCopy]) -> Iterator[Check]:
@@ -123,7 +123,8 @@ def check_corosync_conf(context: Context) -> Iterator[Check]:
         map_hosts(hosts, Host.conf)  # `detect_conf_drift` skips a file that cannot be read
         other = detect_conf_drift(hosts)
         found = [Check("corosync-conf", State.PROBLEM, other.text(), other.remedy(), separator=": ")] if other else []
-        yield from _conclude(context, "corosync-conf", found, "the nodes have the same corosync.conf")
+        names = [host.name for host in hosts]
+        yield from _conclude(context, "corosync-conf", found, "the nodes have the same corosync.conf", names)
 
 
 def check_releases(context: Context) -> Iterator[Check]:
@@ -143,9 +144,8 @@ def check_releases(context: Context) -> Iterator[Check]:
         yield from found
         return
     subject, product = ("the nodes", "hashell") if installed == answers else ("the nodes with hashell", "it")
-    yield from _conclude(
-        context, "releases", found, f"{subject} have the same release of {product}: {installed[0].installed}"
-    )
+    message = f"{subject} have the same release of {product}: {installed[0].installed}"
+    yield from _conclude(context, "releases", found, message, (each.name for each in installed))
 
 
 def _select_hosts(context: Context, *kinds: str) -> dict[str, Host]:
@@ -154,10 +154,10 @@ def _select_hosts(context: Context, *kinds: str) -> dict[str, Host]:
     return {name: host for name, host in context.hosts.items() if name in context.list_online(*kinds)}
 
 
-def _conclude(context: Context, id: str, found: list[Check], message: str) -> list[Check]:
+def _conclude(context: Context, id: str, found: list[Check], message: str, examined: Iterable[str]) -> list[Check]:
     """Return the results of a check that compares the nodes, adding an OK result if all nodes agree.
 
     No OK result is added if any node could not be inspected. A separate health check reports such nodes.
     """
     names = {node.name for node in context.board.nodes if node.kind == "member"} | dict(context.board.voters).keys()
-    return conclude(id, found, message) if names <= context.hosts.keys() else found
+    return conclude(id, found, message, examined) if names <= context.hosts.keys() else found

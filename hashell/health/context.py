@@ -84,6 +84,13 @@ class Context:
         names = [n.name for n in self.board.nodes if n.kind in kinds and n.state not in ("offline", "UNCLEAN")]
         return names + [name for name, is_member in self.board.voters if is_member and "voter" in kinds]
 
+    def list_responsive(self) -> list[str]:
+        """Return the members whose daemons should answer. The status checks report the other ones."""
+        reported = {node for node, _, _ in self.board.silent}
+        reported |= {node.name for node in self.board.nodes if node.state == "pending"}
+        members = self.list_online("member") if self.board.stalled_since is None else []
+        return [node for node in members if node not in reported]
+
     @cached_property
     def access(self) -> dict[str, Host | str]:
         """Map each online node that the health checks should inspect to a `Host` for running commands on it.

@@ -18,14 +18,17 @@ from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import Denied
 
 _RECOVERY = "S_RECOVERY"
-_TIMEOUT = 2.0
+_TIMEOUT = 10.0
 
 
 def check_controllers(context: Context) -> Iterator[Check]:
-    """Report each member whose controller is in S_RECOVERY. The status checks report those that do not answer."""
+    """Report each member whose controller is in S_RECOVERY or does not answer."""
     if not context.is_live:
         return
-    states = context.connection.run(_read_states(context.settings, context.list_online("member")))
+    nodes = context.list_responsive()
+    states = context.connection.run(_read_states(context.settings, nodes))
+    for node in (node for node in nodes if node not in states):
+        yield Check("controller", State.UNKNOWN, f"the controller on {node} did not report its state", node=node)
     for node in (node for node, state in states.items() if state == _RECOVERY):
         message = f"the controller on {node} is in {_RECOVERY} and refuses the DC's actions"
         advice = f"restart its controller or fence it with `node fence {node}`"

@@ -65,7 +65,10 @@ def check_fence_devices(context: Context) -> list[Check]:
         for check in assess(target, {each: answers.get(each.id, {}).get(target.node, []) for each in target.devices})
     ]
     asker = "a surviving node" if context.scope.peers else "this node"
-    return conclude(_ID, found, f"the fence devices answer {asker} for each target") if plans else []
+    attempts = (check for by_target in answers.values() for checks in by_target.values() for check in checks)
+    tested = sorted({node for check in attempts for node in check.examined})
+    scope = "each target" if len(tested) == len(targets) else f"{' '.join(tested)} only"
+    return conclude(_ID, found, f"the fence devices answer {asker} for {scope}", tested) if plans else []
 
 
 def assess(target: NodeFencing, attempts: dict[FenceDevice, list[Check]]) -> Iterator[Check]:
@@ -95,7 +98,7 @@ def _try_survivors(
         else:
             state, reason = _query_over_ssh(host, device, target)
         if state is State.OK:
-            yield Check(_ID, state, reason)
+            yield Check(_ID, state, reason, examined=(target,))
             return
         if state is State.UNKNOWN:
             yield Check(

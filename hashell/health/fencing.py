@@ -13,7 +13,7 @@ from hashell.client.timing_report import check_timing, read_node_timing
 from hashell.grammar.checks.fence_race import RACE, has_fence_race
 from hashell.grammar.editable_cib import Cib
 from hashell.health.context import Context
-from hashell.health.results import Check, State, conclude
+from hashell.health.results import CIB, Check, State, conclude
 from hashell.model.diagnostics import HashellError
 from hashell.model.fencing_proofs import read_proofs
 from hashell.model.query.fencing import has_fence_device, has_watchdog_fencing
@@ -31,11 +31,11 @@ def check_fencing(context: Context) -> Iterator[Check]:
     board = context.board
     if has_fence_device(context.query):
         if not board.unfenced and not nodes_with_failed_devices(board):
-            yield Check("fencing", State.OK, "each node has a fencing device")
+            yield Check("fencing", State.OK, "each node has a fencing device", examined=CIB)
     elif not has_watchdog_fencing(context.query):
         yield Check("fencing", State.PROBLEM, "no fencing device is defined", "see `help Fencing`")
     elif board.stonith_enabled and not board.unguarded:
-        yield Check("fencing", State.OK, "watchdog fencing is configured")
+        yield Check("fencing", State.OK, "watchdog fencing is configured", examined=CIB)
     is_two_node = context.has_real_hosts and context.conf and context.conf.value("quorum.two_node") == "1"
     if is_two_node and has_fence_race(Cib(context.cib)):
         yield Check("fence-race", State.NOTE, *RACE)  # a note, because a device may have a delay of its own
@@ -77,9 +77,8 @@ def _check_recovery_timeouts(context: Context) -> list[Check]:
         found.append(
             Check("timeouts", State.UNKNOWN, f"the fencing timeouts were not fully checked: cannot read {source}")
         )
-    return conclude(
-        "timeouts", found, "the timeouts on this node let a lost node stop before its resources are recovered"
-    )
+    message = "the timeouts on this node let a lost node stop before its resources are recovered"
+    return conclude("timeouts", found, message, [context.local_name])
 
 
 def _check_write_timeouts(context: Context) -> Iterator[Check]:
@@ -115,4 +114,4 @@ def _check_primary(primary: Primary, node: str, host: Host | str, fencing_time: 
         if (warning := check_write_timeout(subject, timeout, fencing_time))
     ]
     message = f"{subject} is configured not to write alone within the {ceil(fencing_time)} s that fencing can take"
-    return found or [Check("timeouts", State.OK, message, node=node, resource=primary.id)]
+    return found or [Check("timeouts", State.OK, message, node=node, resource=primary.id, examined=(node,))]

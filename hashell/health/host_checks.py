@@ -13,10 +13,17 @@ from lxml import etree
 from hashell.client.host import Host, last_line
 from hashell.grammar.checks.value_types import is_address
 from hashell.health.context import Context
-from hashell.health.requirements import Requirement, Requirements, list_daemon_requirements, list_storage_requirements
+from hashell.health.requirements import (
+    SKIPPED,
+    Requirement,
+    Requirements,
+    list_daemon_requirements,
+    list_storage_requirements,
+)
 from hashell.health.results import Check, State, conclude
 from hashell.model.diagnostics import HashellError, printable
 from hashell.model.values.ids import base_name
+from hashell.status.dashboard.problem import abbreviate_names
 
 _PASSED = {
     "agents": "the agents and units are installed",
@@ -43,22 +50,20 @@ def check_hosts(context: Context) -> Iterator[Check]:
     """Check that each online node has what its resources and the cluster daemons need."""
     if not context.is_live:
         return
-    found, tested = inspect_hosts(context, context.access)
-    if any(check.id == "hosts" for check in found):
-        yield from found
-        return
-    where = "every online node" if context.scope.peers else "this node"
-    for id in (id for id in _PASSED if id in tested):
-        yield from conclude(id, (check for check in found if check.id == id), f"{_PASSED[id]} on {where}")
+    results = inspect_hosts(context, context.access)
+    yield from (check for check in results if check.id == "hosts")
+    for id, message in _PASSED.items():
+        if own := [check for check in results if check.id == id]:
+            nodes = sorted({node for check in own for node in check.examined})
+            found = (check for check in own if check.state is not State.OK)
+            yield from conclude(id, found, f"{message} on {abbreviate_names(nodes)}", nodes)
 
 
-def inspect_hosts(
-    context: Context, access: Mapping[str, Host | str], resources: Collection[str] = ()
-) -> tuple[list[Check], set[str]]:
+def inspect_hosts(context: Context, access: Mapping[str, Host | str], resources: Collection[str] = ()) -> list[Check]:
     """Check in parallel that each node's host meets the cluster's prerequisites and has an accurate clock.
 
     `access` maps each node name to a `Host` on which to run commands, or to the reason why login failed. Return the
-    problems found and the ids of all checks that were run. With `resources`, only their requirements are checked.
+    result of each test that applies. With `resources`, only their requirements are checked.
     """
     hosts = {node: host for node, host in access.items() if isinstance(host, Host)}
     plans = {
@@ -76,9 +81,7 @@ def inspect_hosts(
     found = [_report_unchecked(node, reason) for node, reason in access.items() if isinstance(reason, str)]
     with ThreadPoolExecutor(max_workers=16) as pool:
         found += [check for checks in pool.map(inspect, plans) for check in checks]
-    tested = {each.failure.id for plan in plans.values() for each in plan}
-    tested |= {"clocks" for host in hosts.values() if not host.local}
-    return found, tested
+    return found
 
 
 def _report_unchecked(node: str, reason: str, advice: str = "") -> Check:
@@ -114,7 +117,7 @@ def _list_requirements(context: Context, node: str, host: Host) -> Iterator[Requ
 
 
 def evaluate(host: Host, requirements: Sequence[Requirement]) -> Iterator[Check]:
-    """Test a host's requirements in one shell session, and yield a result for each that did not pass.
+    """Test a host's requirements in one shell session, and yield a result for each that applies.
 
     Raises HashellError.
     """
@@ -128,7 +131,9 @@ def evaluate(host: Host, requirements: Sequence[Requirement]) -> Iterator[Check]
         if code == _COMMAND_NOT_FOUND:
             message = f"the {failure.id} check did not run on {failure.node}: {printable(last_line(result.stderr))}"
             yield replace(failure, state=State.UNKNOWN, message=message, advice="")
-        elif code != "0":
+        elif code == "0":
+            yield Check(failure.id, State.OK, "", node=failure.node, examined=(failure.node,))
+        elif code != SKIPPED:
             yield replace(failure, message=failure.message + (f" ({printable(' '.join(detail))})" if detail else ""))
 
 
@@ -140,6 +145,8 @@ def check_clock(host: Host, node: str) -> Iterator[Check]:
     elif (skew := max(before - int(answer), int(answer) - after)) > _MAX_SKEW:
         message = f"the clock of {node} is {skew:.0f} s {'behind' if int(answer) < before else 'ahead of'} this node's"
         yield Check("clocks", State.PROBLEM, message, "synchronize the clocks with NTP", node)
+    else:
+        yield Check("clocks", State.OK, "", node=node, examined=(node,))
 
 
 # Health checks of mounted Filesystem resources, whose default monitor only checks that the mount exists.
@@ -162,7 +169,8 @@ def list_mount_requirements(resource: str, node: str, parameters: Mapping[str, s
     usage = f"s=$({limit} stat -f -c '%a %S %b %c %d' -- {quote(directory)}) || exit 127; set -- $s"
     mount = f"s=$({limit} findmnt -n -o FSTYPE,OPTIONS -M {quote(directory)}); test $? -le 1 || exit 127"
     # The type may have been detected instead of configured. Of stacked mounts, the last is visible.
-    exempt = f'{mount}; set -- $(echo "$s" | tail -n 1); case "$1" in {"|".join(_READ_ONLY_TYPES)}) exit 0;; esac'
+    types = "|".join(_READ_ONLY_TYPES)
+    exempt = f'{mount}; set -- $(echo "$s" | tail -n 1); case "$1" in {types}) exit {SKIPPED};; esac'
     for test, cause, advice in (
         (
             'case ",$2," in *,ro,*|*,emergency_ro,*) false;; esac',

@@ -45,7 +45,7 @@ def check_network(context: Context) -> Iterator[Check]:
             Check("links", State.PROBLEM, f"link {link.number} to {node} ({link.ends()}) is down", advice, node)
             for link, node in down
         )
-        yield from conclude("links", found, "this node's links to the other members are up")
+        yield from conclude("links", found, "this node's links to the other members are up", [context.local_name])
 
 
 def check_token(context: Context) -> Iterator[Check]:
@@ -82,7 +82,7 @@ def _check_encryption(connection: Connection, settings: NodeSettings) -> Iterato
         message = "cluster traffic is signed but not encrypted: any host on its network can read the configuration"
         yield Check("encryption", State.NOTE, message, "see `help Encryption`")
     else:
-        yield Check("encryption", State.OK, "cluster traffic is encrypted")
+        yield Check("encryption", State.OK, "cluster traffic is encrypted", examined=("totem",))
 
 
 def check_lease(context: Context) -> Iterator[Check]:
@@ -119,7 +119,8 @@ def check_lease(context: Context) -> Iterator[Check]:
             return
         can_have_lease = len(names) + len(context.board.voters) > 2
         advice = f"`{lease.remedy()}` changes that" if lease.remedy() and can_have_lease else ""
-        yield Check("lease", State.OK if lease.held else State.NOTE, lease.text(), advice)
+        state = State.OK if lease.held else State.NOTE
+        yield Check("lease", state, lease.text(), advice, examined=(context.local_name,))
     elif not lease.stale:
         yield Check("lease", State.PROBLEM, lease.text(), f"run `{lease.remedy()}` on this node", context.local_name)
 
@@ -134,14 +135,14 @@ def check_voter(connection: Connection, source: LiveSource) -> Iterator[Check]:
     causes = {each.node: each.explain() for each in connection.run(read_membership(source)).absent if each.cause}
     found = [Check("status-node", State.PROBLEM, text, node=node) for node, text in causes.items()]
     if votes.quorate:
-        yield Check("status-cluster", State.OK, "this partition has quorum")
+        yield Check("status-cluster", State.OK, "this partition has quorum", examined=("votequorum",))
         shut_out = connection.run(read_excluded_nodes(source))
         for name in (name for name in lost if name not in causes):
             message, advice = f"{name} is not in the cluster membership", f"`cluster start {name}` brings it back"
             if name in shut_out:
                 message, advice = CANNOT_JOIN.format(name), "`corosync status` on each of them shows which link is down"
             found.append(Check("status-node", State.PROBLEM, message, advice, name))
-        found = conclude("status-node", found, "all nodes are in the cluster membership")
+        found = conclude("status-node", found, "all nodes are in the cluster membership", ["votequorum"])
     else:
         message = f"this node has no quorum and cannot reach {', '.join(lost) or 'enough votes'}"
         advice = "check their resources with `hashell status` there, and the links with `corosync status` here"

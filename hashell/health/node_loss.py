@@ -31,7 +31,8 @@ def check_failover(context: Context) -> list[Check]:
         return [Check(_ID, State.UNKNOWN, "failover cannot be simulated without quorum")]
     if sum(node.kind == "member" for node in board.nodes) == 1:
         return [Check(_ID, State.NOTE, "the cluster has a single node, so nothing can fail over")]
-    return conclude(_ID, _simulate_losses(context), "the simulated failover of each node succeeds")
+    members = context.list_online("member")
+    return conclude(_ID, _simulate_losses(context), "the simulated failover of each node succeeds", members)
 
 
 def _simulate_losses(context: Context) -> Iterator[Check]:

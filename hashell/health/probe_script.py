@@ -25,8 +25,10 @@ def run(argv: "list[str]", env: Any = None) -> Any:
         code = subprocess.call(words, stdin=subprocess.DEVNULL, stdout=file, stderr=file, env=env, cwd="/")
         file.seek(0)
         output = file.read().decode(errors="replace")
-    if code < 0 or code in (127, 137):
-        raise OSError(f"{argv[0]} did not complete")
+    if code < 0 or code == 137:
+        raise TimeoutError(f"no result within {COMMAND_TIMEOUT} s")
+    if code == 127:
+        raise OSError(output.strip().rpartition("\n")[2] or f"{argv[0]} is missing")
     return {"code": code, "output": output, "reason": ["", *re.findall("ocf-exit-reason:([ -~]+)", output)][-1]}
 
 
@@ -102,12 +104,16 @@ def resolve(interface: str, source: str, address: str) -> "list[str]":
 
 
 def main(tasks: "list[Any]") -> None:
-    """Run each [function, argument…] in parallel, and print the results as JSON, with null for a failed task."""
+    """Run each [function, argument…] in parallel, and print JSON results, with the `error` of a failed task."""
     deadline = time.monotonic() + BUDGET
 
     def perform(task: "list[Any]") -> Any:
-        with suppress(OSError, ValueError):
-            return globals()[task[0]](*task[1:]) if time.monotonic() < deadline else None
+        try:
+            if time.monotonic() > deadline:
+                raise TimeoutError(f"earlier tests took over {BUDGET} s")
+            return globals()[task[0]](*task[1:])
+        except (OSError, ValueError) as error:
+            return {"error": str(error), "is_timeout": isinstance(error, TimeoutError)}
 
     with ThreadPoolExecutor(8) as pool:
         print(json.dumps(list(pool.map(perform, tasks))))

@@ -34,7 +34,7 @@ def inspect_subject(context: Context, subject: str) -> list[Check]:
     """
     online, resources = context.list_online("member", "remote", "voter"), members(context.cib, subject)
     if subject in online:
-        found, _ = inspect_hosts(context, context.connect([subject], _TIMEOUT))
+        found = inspect_hosts(context, context.connect([subject], _TIMEOUT))
         return [check for check in found if check.state is State.PROBLEM]
     if any(base_name(each.resource) in resources and not each.refused for each in context.board.failures):
         return []
@@ -45,7 +45,7 @@ def inspect_subject(context: Context, subject: str) -> list[Check]:
     # A resource fails over together with its group and with what it is colocated with.
     tops = tops.union(*(context.find_colocated(top, together=True) for top in tops))
     resources = {subject, *tops}.union(*(members(context.cib, top) for top in tops))
-    found, _ = inspect_hosts(context, context.connect(nodes, _TIMEOUT), resources)
+    found = inspect_hosts(context, context.connect(nodes, _TIMEOUT), resources)
     missed = {check.node for check in found if check.state is State.UNKNOWN}
-    inspected = [Check("hosts", State.OK, f"{node} was inspected", node=node) for node in nodes if node not in missed]
+    inspected = [Check("hosts", State.OK, "", node=node, examined=(node,)) for node in nodes if node not in missed]
     return [*(check for check in found if check.state is State.PROBLEM), *inspected]

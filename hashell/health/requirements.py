@@ -36,6 +36,8 @@ _TOOLS = {
     "ocf:suse:SAPHanaController": ("crm_attribute",),
     "stonith:fence_scsi": ("corosync-cmapctl",),
 }
+#: The exit status of a shell test that does not apply to a host, and so neither passes nor fails.
+SKIPPED = "77"
 _TOOLS_ADVICE = "install the package hashell-tools there, or run `cluster install-tools` there"
 #: The customary names of OCF parameters for paths that must exist before the start.
 _PATHS = (
@@ -180,9 +182,9 @@ class Requirements:
 
         Paths on file systems that the cluster mounts are exempt. `word` is the path as a shell expression.
         """
-        mounted = "".join(f'"$(realpath -m {quote(path)})"/*) exit 0;; ' for path in self._mounts if path)
+        mounted = "".join(f'"$(realpath -m {quote(path)})"/*) exit {SKIPPED};; ' for path in self._mounts if path)
         test = (
-            f'p={word}; test -z "$p" && exit; test {flag} "$p" && exit; {unless} && exit; '
+            f'p={word}; test -z "$p" && exit {SKIPPED}; test {flag} "$p" && exit; {unless} && exit; '
             f'case "$(realpath -m "$p")/" in {mounted}*) printf %s "$p"; false;; esac'
         )
         if self._has_hidden_mounts:
@@ -230,7 +232,7 @@ def list_storage_requirements(settings: NodeSettings, node: str, cib_size: int) 
     for path, user in ((settings.cib_dir, settings.user), (settings.ring_dir, ""), (settings.agent_dir, "")):
         word, prefix = quote(str(path)), f"{node} cannot store {'the CIB' if path == settings.cib_dir else 'state'}"
         # The daemons create a missing directory. File systems without an inode limit report 0 inodes in total.
-        read = f"test -d {word} || exit 0; set -- $(stat -f -c '%a %S %c %d' {word})"
+        read = f"test -d {word} || exit {SKIPPED}; set -- $(stat -f -c '%a %S %c %d' {word})"
         switch = f"setpriv --reuid {quote(user)} --regid {quote(settings.group)} --init-groups " if user else ""
         for test, cause, advice in (
             (f"test $(($1 * $2)) -ge {needed}", "is full", "free some space"),
@@ -243,8 +245,8 @@ def list_storage_requirements(settings: NodeSettings, node: str, cib_size: int) 
 
 
 def list_daemon_requirements(node: str, program: str) -> Iterator[Requirement]:
-    """Yield shell tests of the running hashelld or hashell-remoted. They pass on a host that runs Pacemaker."""
-    pid = f"pid=$(pgrep -o -x {program}) || exit 0"
+    """Yield shell tests of the running hashelld or hashell-remoted. They skip a host that runs Pacemaker."""
+    pid = f"pid=$(pgrep -o -x {program}) || exit {SKIPPED}"
     if program == "hashelld":
         message = f"the daemons on {node} may fail at any time: the cluster user cannot read hashell's installation"
         yield Requirement(f"{pid}; {ACCESS_TEST}", Check("installation", State.PROBLEM, message, ACCESS_ADVICE, node))

@@ -8,6 +8,9 @@ from enum import StrEnum
 
 from hashell.model.hints import commands_in
 
+#: What a check has examined if it judges only the configuration or the recorded status.
+CIB = ("CIB",)
+
 
 class State(StrEnum):
     """The verdict of a check. A note is information, and does not affect the overall result."""
@@ -20,7 +23,10 @@ class State(StrEnum):
 
 @dataclass(frozen=True)
 class Check:
-    """The result of a health check. `id` is the stable name of the check; several results can share it."""
+    """The result of a health check. `id` is the stable name of the check; several results can share it.
+
+    A check passes only by naming what it examined: an OK result without `examined` raises ValueError.
+    """
 
     id: str
     state: State
@@ -29,6 +35,11 @@ class Check:
     node: str = ""
     resource: str = ""
     separator: str = "; "  #: joins message and advice in `text`
+    examined: tuple[str, ...] = ()  #: the nodes, resources or sources for which an OK result holds
+
+    def __post_init__(self) -> None:
+        if self.state is State.OK and not self.examined:
+            raise ValueError(f"the {self.id} check cannot pass without naming what it examined")
 
     @property
     def text(self) -> str:
@@ -48,13 +59,14 @@ class Check:
     def as_dict(self) -> dict[str, str]:
         """Return this health check result as a dictionary for JSON and XML output."""
         names = ("id", "state", "node", "resource", "message", "advice", "command")
-        return {name: str(getattr(self, name)) for name in names}
+        return {name: str(getattr(self, name)) for name in names} | {"examined": " ".join(self.examined)}
 
     @classmethod
     def from_dict(cls, fields: Mapping[str, str]) -> Check:
         """Create a health check result from its dictionary form. Raises KeyError or ValueError."""
-        texts = (fields[name] for name in ("message", "advice", "node", "resource"))
-        return cls(fields["id"], State(fields["state"]), *texts)
+        texts = {name: fields[name] for name in ("message", "advice", "node", "resource")}
+        examined = tuple(fields.get("examined", "unstated").split())  # releases up to 1.3 omit it
+        return cls(fields["id"], State(fields["state"]), **texts, examined=examined)
 
     def __str__(self) -> str:
         label = self.state if self.state in (State.OK, State.NOTE) else self.state.upper()
@@ -82,10 +94,15 @@ class Report:
         return f"{self.count(State.OK)} of {total} checks passed" + (f", {unknown} unknown" if unknown else "")
 
 
-def conclude(id: str, findings: Iterable[Check], message: str) -> list[Check]:
+def conclude(id: str, findings: Iterable[Check], message: str, examined: Iterable[str]) -> list[Check]:
     """Return a health check's findings, preceded by an OK result with `message` if the check passed.
 
-    The check has passed if no finding has the state PROBLEM or UNKNOWN.
+    The check has passed if it examined something, and no finding has the state PROBLEM or UNKNOWN.
     """
-    found = tuple(findings)
-    return [Check(id, State.OK, message), *found] if Report(found).state is State.OK else list(found)
+    found = list(findings)
+    names = tuple(dict.fromkeys(examined))
+    if not names:
+        return found or [Check(id, State.NOTE, f"the {id} check is not applicable: it found nothing to examine")]
+    if Report(tuple(found)).state is not State.OK:
+        return found
+    return [Check(id, State.OK, message, examined=names), *found]

@@ -54,6 +54,7 @@ _CHECKS: Mapping[str, Callable[[Context], Iterable[Check]]] = {
 }
 #: The checks whose remedies change what the scheduler does. Those of `status` have been tried already.
 _CHANGING = ("safeguards", "mounts", "activity", "services")
+_FULL_CHECK = "`cluster health` as root on a node includes them"
 
 
 def check_health(connection: Connection, scope: Scope | None = None) -> Report:
@@ -91,9 +92,9 @@ def run_checks(context: Context) -> Iterator[Check]:
     if not context.is_live:
         yield Check("scope", State.NOTE, "this is a CIB file, so no host or fence device was checked")
     if not context.scope.peers:
-        yield Check("scope", State.NOTE, "the other hosts were not inspected, as requested")
+        yield Check("scope", State.NOTE, "the other hosts were not inspected", _FULL_CHECK)
     if not context.scope.devices:
-        yield Check("scope", State.NOTE, "the fence devices were not queried, as requested")
+        yield Check("scope", State.NOTE, "the fence devices were not queried", _FULL_CHECK)
 
 
 def _try_advice(context: Context, check: Check) -> Check:

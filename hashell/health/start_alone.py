@@ -22,7 +22,7 @@ from hashell.client.factory import open_cluster
 from hashell.client.fencing.devices import find_power_levels
 from hashell.client.fencing.gaps import device_users
 from hashell.client.sources import LiveSource
-from hashell.health.results import Check, State
+from hashell.health.results import CIB, Check, State
 from hashell.health.unblock import plan_unblock, read_start_alone, unblock
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
@@ -56,7 +56,9 @@ def check_start_alone(context: Context) -> Iterator[Check]:
         if policy.mode is Mode.ANY_NODE and not policy.replicated:
             yield from _check_power_reports(context)
         else:
-            yield Check(_ID, State.OK, "after an outage, a node starts alone only if it had outlived its peer")
+            yield Check(
+                _ID, State.OK, "after an outage, a node starts alone only if it had outlived its peer", examined=CIB
+            )
 
 
 def _check_power_reports(context: Context) -> Iterable[Check]:
@@ -76,7 +78,7 @@ def _check_power_reports(context: Context) -> Iterable[Check]:
             continue
         found.append(Check(_ID, State.NOTE, message, "see `help Quorum`", node))
     promise = "after an outage, either node starts alone if its fence devices report that its peer is off"
-    return found or [Check(_ID, State.OK, promise)]
+    return found or [Check(_ID, State.OK, promise, examined=CIB)]
 
 
 async def start_alone(cluster: Cluster) -> None:

@@ -2,26 +2,18 @@
 
 from __future__ import annotations
 
-import json
 import re
 import sys
-from collections.abc import Iterator, Mapping
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Iterator
 from contextlib import suppress
 from ipaddress import ip_address, ip_interface, ip_network
-from pathlib import Path
-from shlex import quote
-from types import SimpleNamespace
 from typing import Any, NamedTuple
 
 from lxml.etree import _Element
 
-from hashell.client.host import last_line
-from hashell.health import probe_script
 from hashell.health.context import Context
+from hashell.health.prober import Prober
 from hashell.health.requirements import SERVERS
-from hashell.lightclass import replace
-from hashell.model.diagnostics import HashellError
 from hashell.model.fencing_lease_policy.agent_traits import ADDRESSES, NAMESPACE
 from hashell.model.secrets import PLACEHOLDER
 from hashell.ra import bundled_agents
@@ -54,34 +46,17 @@ class Subject(NamedTuple):
     mark: str  #: identifies its processes: a unit, or a variable that they inherit from the agent
 
 
-class Survey:
+class Survey(Prober):
     """The resources at rest, and the addresses, listening sockets, units and agent results of each node."""
 
     def __init__(self, context: Context) -> None:
-        self.context, self.missed = context, set[str]()
+        self.context = context
         # The settings of an embedded remote node, which its agents need, are not known here.
         nodes = context.list_online("member", *(["remote"] if context.has_real_hosts else []))
-        self.hosts = {node: replace(host, seconds=60) for node, host in context.hosts.items() if node in nodes}
+        super().__init__("activity", {node: host for node, host in context.hosts.items() if node in nodes})
         self._attributes = {node.name: node.attrs for node in context.working_set.nodes}
         self.subjects = [each for element in context.query.primitives() for each in self._describe(element)]
         self.facts = self.ask({node: dict(self._list_tasks(node)) for node in self.hosts})
-
-    def ask(self, tasks: Mapping[str, Mapping[Any, Any]]) -> dict[str, dict[Any, Any]]:
-        """Run tasks of `probe_script`. Return the results by key, and note incomplete nodes in `missed`."""
-        python = f"$(command -v {quote(sys.executable)} || command -v python3 || echo /usr/libexec/platform-python)"
-
-        def run(node: str) -> dict[Any, Any]:
-            script = f"{Path(probe_script.__file__).read_text()}\nmain({list(tasks[node].values())!a})\n".encode()
-            with suppress(HashellError, ValueError):
-                output = self.hosts[node].run(f'PATH=$PATH:/usr/sbin:/sbin "{python}" -I -S -', script).stdout
-                results = json.loads(last_line(output), object_hook=lambda fields: SimpleNamespace(**fields))
-                return {key: result for key, result in zip(tasks[node], results) if result is not None}
-            return {}
-
-        with ThreadPoolExecutor(max_workers=16) as pool:
-            found = dict(zip(tasks, pool.map(lambda node: run(node) if tasks[node] else {}, tasks)))
-        self.missed.update(node for node in tasks if len(found[node]) < len(tasks[node]))
-        return found
 
     def observe(self, subject: Subject, node: str) -> tuple[bool | None, str]:
         """Return whether a resource works on a node, or None if that is unknown, and the evidence."""
@@ -97,6 +72,11 @@ class Survey:
             return None, ""
         evidence = result.reason or f"the agent's monitor returns {result.code}"
         return not result.code if result.code in (0, 7) or result.reason else None, evidence
+
+    def is_observed(self, subject: Subject) -> bool:
+        """Return whether a resource's state is known on all its idle nodes or, without any, on all its active nodes."""
+        nodes = subject.idle or subject.active
+        return bool(nodes) and all(self.observe(subject, node)[0] is not None for node in nodes)
 
     def list_listeners(self, subject: Subject, node: str) -> list[Any]:
         """Return the listening sockets of a resource on a node, by port."""

@@ -102,6 +102,7 @@ class Check:
     message: str
     advice: str
     command: str
+    examined: str = ""  #: the nodes, resources or sources for which "ok" holds, separated by spaces
 
 
 @dataclass(frozen=True)

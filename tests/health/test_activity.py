@@ -61,6 +61,18 @@ def test_no_agent_is_run_if_the_scope_excludes_agents(settle: Settle, tmp_path: 
     assert not list_problems(context) and not (tmp_path / "ran").exists()
 
 
+def test_agent_that_is_killed_makes_the_result_unknown(settle: Settle, tmp_path: Path) -> None:
+    script = "case $1/$HASHELL_NODE_NAME in monitor/node2) kill -9 $$;; monitor/node1|valid*) ;; *) exit 7;; esac"
+    found = activity.check_activity(embed(settle(APP), tmp_path, script))
+    (gap,) = (check for check in found if check.id == "activity")
+    assert (gap.state, gap.node) == (State.UNKNOWN, "node2") and "app monitor" in gap.message
+
+
+def test_resource_that_cannot_be_observed_does_not_pass(settle: Settle, tmp_path: Path) -> None:
+    context = embed(settle("primitive app ocf:test:app\nclone apps app"), tmp_path, "exit 0")
+    assert [check.state for check in activity.check_activity(context)] == [State.NOTE]
+
+
 def test_agent_cannot_change_the_cluster(tmp_path: Path) -> None:
     (tmp_path / "crm_attribute").write_text(f"#!/bin/sh\ntouch {tmp_path}/changed\n")
     (tmp_path / "crm_attribute").chmod(0o755)

@@ -22,4 +22,7 @@ def test_only_a_controller_in_recovery_is_a_problem(settle: Settle, monkeypatch:
     monkeypatch.setattr(CrmdClient, "ping", ping)
     context = settle()
     context.is_live = True
-    assert [(check.node, check.state) for check in check_controllers(context)] == [("node2", State.PROBLEM)]
+    assert [(check.node, check.state) for check in check_controllers(context)] == [
+        ("node1", State.UNKNOWN),
+        ("node2", State.PROBLEM),
+    ]

@@ -88,7 +88,7 @@ def test_cib_must_fit_on_the_disk(tmp_path: Path) -> None:
     settings.cib_dir.mkdir()
     for size, expected in ((1000, []), (2**60, [State.PROBLEM])):
         found = host_checks.evaluate(HOST, list(list_storage_requirements(settings, "node1", size)))
-        assert [check.state for check in found] == expected
+        assert [check.state for check in found if not check.examined] == expected
 
 
 def test_requirement_whose_command_cannot_run_is_unknown() -> None:
@@ -99,7 +99,7 @@ def test_requirement_whose_command_cannot_run_is_unknown() -> None:
 @pytest.mark.parametrize(("offset", "count"), [(0, 0), (600, 1), (-600, 1)])
 def test_clock_skew_in_either_direction_is_reported(monkeypatch: pytest.MonkeyPatch, offset: int, count: int) -> None:
     monkeypatch.setattr(host_checks, "time", Mock(time=lambda: time.time() + offset))
-    assert len(list(host_checks.check_clock(HOST, "node1"))) == count
+    assert [c.state for c in host_checks.check_clock(HOST, "node1")] == [State.PROBLEM if count else State.OK]
 
 
 def test_nodes_with_a_different_key_are_named_without_revealing_its_digest() -> None:
@@ -118,7 +118,8 @@ def test_unreachable_node_makes_cluster_wide_checks_unknown(settle: Settle, monk
 
 
 def test_fence_device_passes_if_one_other_node_can_use_it() -> None:
-    device, bad, good = FenceDevice("power", "fence_x"), Check("d", State.PROBLEM, ""), Check("d", State.OK, "")
+    device, bad = FenceDevice("power", "fence_x"), Check("d", State.PROBLEM, "")
+    good = Check("d", State.OK, "", examined=("node1",))
     target = NodeFencing("node1", (device,))
     assert [check.state for check in fence_devices.assess(target, {device: [bad, good]})] == [State.NOTE]
     assert list(fence_devices.assess(target, {device: [bad, bad]})) == [bad, bad]
@@ -184,7 +185,8 @@ def test_read_only_or_full_managed_file_system_is_reported(
         (tmp_path / name).chmod(0o755)
     monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
     wanted = list(list_mount_requirements("data", "node1", {"directory": "/it's here", "options": options}))
-    assert all(word in str(check) for word, check in zip(expected, host_checks.evaluate(HOST, wanted), strict=True))
+    found = [check for check in host_checks.evaluate(HOST, wanted) if check.state is not State.OK]
+    assert all(word in str(check) for word, check in zip(expected, found, strict=True))
 
 
 def test_inspecting_a_resource_or_node_reports_only_its_own_faults(

@@ -13,19 +13,18 @@ from hashell.stack.wire.cib.client import CibClient
 
 
 @pytest.mark.parametrize(
-    ("local", "remote", "is_problem"),
+    ("local", "remote", "fails"),
     [
         pytest.param([5, 5], [5], False, id="equal"),
         pytest.param([5, 7], [6], False, id="commits-during-the-check"),
         pytest.param([5, 5, 5, 5], [4, 5], False, id="repaired"),
-        pytest.param([5, 5], [None], False, id="silent"),
+        pytest.param([5, 5, 5, 5], [None, 5], False, id="slow"),
+        pytest.param([5, 5, 5, 5], [None, None], True, id="silent"),
         pytest.param([5, 5, 5, 5], [4, 4], True, id="older"),
         pytest.param([5, 5, 5, 5], [9, 9], True, id="newer"),
     ],
 )
-def test_only_a_lasting_difference_between_cib_versions_is_a_problem(
-    settle, monkeypatch, local, remote, is_problem
-) -> None:
+def test_only_a_lasting_difference_between_cib_versions_is_a_problem(settle, monkeypatch, local, remote, fails) -> None:
     epochs = {None: iter(local), "node2": iter(remote)}
 
     async def call(_client, _op, *, options, host):
@@ -40,4 +39,4 @@ def test_only_a_lasting_difference_between_cib_versions_is_a_problem(
     context = settle()
     context.is_live = True
     found = [(check.node, check.state) for check in replication.check_replication(context)]
-    assert found == [("node2", State.PROBLEM)] * is_problem
+    assert found == [("node2", State.PROBLEM if remote[-1] else State.UNKNOWN)] * fails

@@ -15,7 +15,7 @@ from hashell.exporter.health_collector import HealthCollector
 from hashell.health import network, node_loss, runner
 from hashell.health.context import Context, Scope
 from hashell.health.requirements import list_storage_requirements
-from hashell.health.results import Check, Report, State
+from hashell.health.results import Check, Report, State, conclude
 from hashell.health.runner import run_checks
 from hashell.lightclass import replace
 from hashell.stack.wire.cib.storage_report import StorageReport
@@ -194,7 +194,7 @@ def test_storage_passes_only_while_writes_succeed(
 ) -> None:
     context = settle()
     context.board = replace(context.board, storage=(StorageReport("node1", error, stalled_seconds=stall),))
-    passed = Check("storage", State.OK, "the CIB can be stored")
+    passed = Check("storage", State.OK, "the CIB can be stored", examined=("node1",))
     monkeypatch.setitem(runner._CHECKS, "hosts", lambda _: [passed])
     assert (passed in run_checks(context)) == passes
 
@@ -226,3 +226,11 @@ def test_remedy_is_tried_before_it_is_given(settle: Settle, monkeypatch: pytest.
     found = [Check("services", State.PROBLEM, "", f"run `{text}`", resource=id) for id, text in commands.items()]
     monkeypatch.setattr(runner, "_CHECKS", {"services": lambda _: found})
     assert [check.command for check in run_checks(context) if check.resource] == ["why web", commands["db"]]
+
+
+def test_check_cannot_pass_without_naming_what_it_examined() -> None:
+    with pytest.raises(ValueError, match="examined"):
+        Check("keys", State.OK, "equal")
+    assert [check.state for check in conclude("keys", [], "equal", [])] == [State.NOTE]
+    (passed,) = conclude("keys", [], "equal", ["node1", "node2"])
+    assert passed.state is State.OK and Check.from_dict(passed.as_dict()).examined == ("node1", "node2")

@@ -71,4 +71,5 @@ def test_health_reports_an_isolated_or_unreadable_daemon(
 ) -> None:
     install(getenforce="echo Enforcing", matchpathcon="echo u:r:cluster_exec_t:s0", pgrep="echo 7", hashelld="true")
     install(**{"ps": "echo system_u:system_r:unconfined_service_t:s0", **programs})
-    assert [check.id for check in evaluate(this_host(), list(list_daemon_requirements("n1", "hashelld")))] == failed
+    results = evaluate(this_host(), list(list_daemon_requirements("n1", "hashelld")))
+    assert [check.id for check in results if check.state != "ok"] == failed

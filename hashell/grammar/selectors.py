@@ -128,12 +128,14 @@ def find_changed_objects(config: Configuration, original: Configuration) -> list
 
 
 def find_indirectly_affected(config: Configuration, original: Configuration) -> list[Element]:
-    """Return the unchanged resources whose group, clone, bundle or constraint was modified or removed."""
+    """Return the unchanged resources whose group, clone, bundle, constraint or operation defaults changed."""
     names: dict[str, None] = {}
     for element in find_changed_objects(original, config):
         names |= dict.fromkeys(object_id(each) for each in element.iter("primitive", "group"))
         names |= dict.fromkeys(element.get(name, "") for name in REFERENCES)
         names |= dict.fromkeys(original.query.set_members(element))
+    if not are_elements_equal(original.configuration.find("op_defaults"), config.configuration.find("op_defaults")):
+        names |= dict.fromkeys(map(object_id, config.query.primitives()))
     if not names:
         return []
     before, now = original.by_name(), config.by_name()

@@ -11,6 +11,7 @@ from hashell.lightclass import dataclass, field, replace
 from hashell.model import ring_timing
 from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.model.dropout_tolerance import read_hold_tolerance
+from hashell.model.operation.timeouts import find_timeout
 from hashell.model.options.self_fencing import parse_option
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import FenceDevice, find_fence_devices, is_fencing_enabled
@@ -19,7 +20,6 @@ from hashell.model.values.durations import milliseconds
 
 #: The fence agents that use sbd disks, and the parameter that names the disks.
 _SBD_AGENTS = (("fence_sbd", "devices"), ("external/sbd", "sbd_device"))
-_DEFAULT_OPERATION_TIMEOUT = 20.0
 
 
 class UnsafeTiming(Diagnostic):
@@ -143,8 +143,7 @@ def _measure_release(query: CibQuery, name: str, *, demote_only: bool) -> float:
         if any(each.get("id") == name for each in family):
             promotable = any(map(query.is_promotable, family))
             actions = ["stop"] if not promotable else ["demote"] if demote_only else ["demote", "stop"]
-            timeouts = (_to_seconds(query.operation_meta(primitive, action).get("timeout")) for action in actions)
-            total += sum(timeout or _DEFAULT_OPERATION_TIMEOUT for timeout in timeouts)
+            total += sum(find_timeout(query, primitive, action).ms for action in actions) / 1000
     return total
 
 

@@ -42,6 +42,10 @@ class Context(ABC):
         """Return the cluster connection, opened on first use. Raises HashellError."""
         return self.connection.cluster()
 
+    def base_environ(self) -> dict[str, str]:
+        """Return the environment without CIB_shadow, so that it selects the cluster itself."""
+        return {name: value for name, value in self.connection.environ().items() if name != "CIB_shadow"}
+
     def cib(self) -> Cib:
         """Return the current CIB. Raises HashellError."""
         return self.connection.cib()

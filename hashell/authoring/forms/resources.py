@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from copy import deepcopy
 
 from lxml import etree
 from lxml.etree import _Element as Element
@@ -19,6 +20,7 @@ from hashell.grammar.editable_cib import object_error, object_id
 from hashell.grammar.syntax_tree import keyword_of
 from hashell.lightclass import replace
 from hashell.model.agent_metadata import Action
+from hashell.model.operation.timeouts import find_timeout
 from hashell.model.options.fencing import FENCE_OPTIONS
 from hashell.model.options.resources import GUEST_OPTIONS, OPERATION_OPTIONS
 from hashell.model.query import Agent, CibQuery
@@ -114,7 +116,7 @@ def _slots(config: Configuration, element: Element, agent: Agent, info: AgentInf
     fence = agent.is_fencing
     return [
         *_parameters(config, element, agent, info, tuple(Choice(name, "node") for name in config.node_names())),
-        *operation_slots(element, info, fence=fence),
+        *operation_slots(config.query, element, info, fence=fence),
         *option_slots(resource_options(config), "meta", "meta_attributes"),
         *(option_slots(GUEST_OPTIONS, "remote", "meta_attributes") if guest else ()),
         description_slot(),
@@ -245,27 +247,52 @@ def _span(text: str, otherwise: str) -> str:
     return f"{text}s" if text.isdecimal() else text or otherwise
 
 
-def operation_slots(element: Element, info: AgentInfo, *, fence: bool = False) -> Iterator[Slot]:
+def operation_slots(query: CibQuery, element: Element, info: AgentInfo, *, fence: bool = False) -> Iterator[Slot]:
     """Yield form fields for a resource's configured operations, and for others that its agent recommends."""
     held = element.findall("operations/op")
     names = [op.get("name", "") for op in held]
     for op, name in zip(held, names):
         which = f" {op.get('role') or op.get('interval', '')}" if names.count(name) > 1 else ""
         role = {"role": op.get("role", "")} if op.get("role") else {}
-        yield from _slots_of_operation(f"op {name}{which}", name, role, op.get("id", ""))
+        timeout = _describe_timeout(query, element, info, name, dict(op.items()))
+        yield from _slots_of_operation(f"op {name}{which}", name, role, timeout, op.get("id", ""))
     if element.find("operations[@id-ref]") is not None or element.get("template"):
         return
     for advised in advised_operations(info, fence=fence):
         name = advised.pop("name")
         if name not in names:
-            yield from _slots_of_operation(f"op {name} {advised.get('role', '')}".rstrip(), name, advised)
+            timeout = _describe_timeout(query, element, info, name, advised)
+            del advised["timeout"]  # filling in another field must not change the timeout that is shown
+            yield from _slots_of_operation(f"op {name} {advised.get('role', '')}".rstrip(), name, advised, timeout)
 
 
-def _slots_of_operation(section: str, name: str, advised: dict[str, str], ident: str = "") -> Iterator[Slot]:
+def _describe_timeout(query: CibQuery, element: Element, info: AgentInfo, name: str, op: dict[str, str]) -> Field:
+    """Return an operation's timeout field, whose default is the timeout that applies while the field is empty."""
+    interval = parse_interval(op.get("interval")) or 0
+    cleared = deepcopy(element)
+    for own in cleared.iterfind("operations/op"):
+        if own.get("id") == op.get("id"):
+            own.attrib.pop("timeout", "")
+    timeout = find_timeout(query, cleared, name, interval)
+    about = f"if empty, {timeout} applies ({timeout.source or 'meta attribute'})"
+    action = info.action(name, op.get("role", ""))
+    if action is not None and action.timeout:
+        about += f"; the agent advises {_span(action.timeout, '')}"
+    field = option_field(_OPTIONS["timeout"], "")
+    return replace(field, default=str(timeout), about=about, text=f"{field.about}; {about}")
+
+
+def _slots_of_operation(
+    section: str, name: str, advised: dict[str, str], timeout: Field, ident: str = ""
+) -> Iterator[Slot]:
     for attribute in ("interval", "timeout", "on-fail") if name == "monitor" else ("timeout", "on-fail"):
         field = option_field(_OPTIONS[attribute], section)
         essential = attribute == "interval"
         if essential:
-            field = replace(field, text=f"{field.about}; without it, failures are not detected")
-        field = replace(field, default=advised.get(attribute, field.default))
+            text = f"{field.about}; without it, failures are not detected"
+            if "interval" in advised:
+                text += f"; the agent advises {advised['interval']}"
+            field = replace(field, text=text)
+        if attribute == "timeout":
+            field = replace(timeout, section=section)
         yield Slot(field, Operation(name, attribute, ident, tuple(advised.items()), essential))

@@ -14,6 +14,7 @@ from lxml import etree
 from hashell.grammar.agent_metadata import AgentDirectory
 from hashell.grammar.checks.objects import check
 from hashell.grammar.checks.schema_rules import find_schema_errors
+from hashell.grammar.checks.timeouts import ShortTimeouts
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import CheckError, WordedFault, diagnose_error_limit
 from hashell.grammar.edit.statements import Mode, apply_statements
@@ -49,6 +50,10 @@ class FileWarning(FileFinding):
 
     code: ClassVar[str] = "H223"
     severity: ClassVar[Severity] = Severity.WARNING
+
+
+class FileAdvice(FileWarning):
+    """A configuration file relies on a default that is unsuitable, which does not fail `check --strict`."""
 
 
 def check_text(
@@ -233,7 +238,7 @@ def _add_location(
     word = next(
         (
             w
-            for text in (*_QUOTED.findall(finding.message), *re.findall(r"for (\w+) is", finding.message))
+            for text in (*_QUOTED.findall(finding.message), *re.findall(r"for (\w+) (?:is|\d)", finding.message))
             if (w := _word_of(statement, text)) is not None
         ),
         None,
@@ -241,6 +246,8 @@ def _add_location(
     if word is None and "resource agent" in finding.message and len(statement.words) > 2:
         word = statement.words[2]
     kind = FileWarning if finding.severity is Severity.WARNING else FileFinding
+    if isinstance(finding, ShortTimeouts) and not finding.is_explicit:
+        kind = FileAdvice
     return _make_finding(kind, statement, word, finding.text(), finding.remedy())
 
 

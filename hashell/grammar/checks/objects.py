@@ -46,6 +46,7 @@ from hashell.grammar.checks.settings import (
 )
 from hashell.grammar.checks.start_alone import check_start_alone
 from hashell.grammar.checks.storage_order import check_storage_order
+from hashell.grammar.checks.timeouts import check_timeouts
 from hashell.grammar.checks.xml_escaping import check_old_pacemaker_values
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import AbsentAgent, CheckError, CheckWarning, UnknownNode, UnusableValue
@@ -59,7 +60,7 @@ from hashell.model.secrets import HIDDEN, is_redacted_value
 from hashell.model.text.node_names import suggest_node
 from hashell.model.text.spelling import closest_match
 from hashell.model.values import regular_expressions
-from hashell.model.values.durations import interval_ms, milliseconds, parse_interval
+from hashell.model.values.durations import interval_ms, parse_interval
 from hashell.model.values.scalars import boolean
 
 META_ATTRIBUTES = frozenset(META)
@@ -104,6 +105,7 @@ def check_objects(config: Configuration, elements: list[Element]) -> list[Diagno
         *check_host_lists(config, elements),
         *check_target_spelling(config, elements),
     ]
+    found += check_timeouts(config.query, config.agents, elements)
     found += _check_monitors(config, elements)
     found += check_remote_conflicts(config, elements)
     found += check_required_addresses(config, elements)
@@ -271,13 +273,6 @@ def _check_operations(element: Element, agent: Agent, info: AgentInfo) -> Iterat
                 f"action '{name}' is not in the metadata of the resource agent",
                 _suggest_name(name, names) or f"supported actions: {', '.join(names)}",
                 fatal=True,
-            )
-            continue
-        given, least = milliseconds(op.get("timeout")), milliseconds(advised.timeout)
-        if given is not None and least is not None and given < least:
-            yield _warning(
-                element,
-                f"specified timeout {op.get('timeout')} for {name} is smaller than the advised {advised.timeout}",
             )
 
 

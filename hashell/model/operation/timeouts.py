@@ -5,7 +5,7 @@ It follows the scheduler's rules: docs/reference/scheduler-model.md 8.3 and 9.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from hashell.model.operation import DEFAULT_TIMEOUT_MS
 from hashell.model.query import CibQuery
@@ -18,6 +18,16 @@ if TYPE_CHECKING:
     from hashell.model.values.dates import DateTime
 
 _PROBE = ("monitor", 0)
+
+
+class Timeout(NamedTuple):
+    """The timeout that applies to an operation."""
+
+    ms: int
+    source: str  #: such as "default" or "op_defaults"; empty if the resource's own operation sets it
+
+    def __str__(self) -> str:
+        return f"{self.ms}ms" if self.ms % 1000 else f"{self.ms // 1000}s"
 
 
 class Timeouts:
@@ -40,20 +50,28 @@ class Timeouts:
         """Return an operation's timeout, falling back to the defaults. The result and `interval` are in ms."""
         key = (id, name, interval)
         if key not in self._known:
-            self._known[key] = min(milliseconds(self._text(id, (name, interval))) or DEFAULT_TIMEOUT_MS, INT_MAX)
+            self._known[key] = find_timeout(self._query, self._primitives.get(id), name, interval).ms
         return self._known[key]
 
-    def _text(self, id: str, operation: tuple[str, int]) -> str | None:
-        query, primitive = self._query, self._primitives.get(id)
-        meta = query.operation_meta(primitive, *operation)
-        timeout = meta.get("timeout")
-        if primitive is None:
-            return timeout
-        if operation == _PROBE and all(each.owner.tag != "op" for each in meta.settings("timeout")):
-            timeout = _most_frequent_monitor_timeout(query.operations(primitive)) or timeout
-        if operation in (_PROBE, ("start", 0)) and query.is_fence_device(primitive):
-            return query.parameters(primitive).get("pcmk_monitor_timeout") or timeout
-        return timeout
+
+def find_timeout(query: CibQuery, resource: _Element | None, name: str, interval: int = 0) -> Timeout:
+    """Return the timeout that applies to a resource's operation, and its source. `interval` is in milliseconds."""
+    settings = query.operation_meta(resource, name, interval).settings("timeout")
+    text = settings[0].value if settings else None
+    source = "op_defaults"
+    if settings and settings[0].owner.tag == "op":
+        holder = next(settings[0].owner.iterancestors("primitive", "template"), settings[0].owner)
+        source = "" if holder is resource else f"from {holder.get('id')}"
+    if resource is not None:
+        inherits = (name, interval) == _PROBE and all(each.owner.tag != "op" for each in settings)
+        if inherits and (inherited := _most_frequent_monitor_timeout(query.operations(resource))):
+            text, source = inherited, "from its monitor"
+        tests_device = (name, interval) in (_PROBE, ("start", 0)) and query.is_fence_device(resource)
+        if tests_device and (parameter := query.parameters(resource).get("pcmk_monitor_timeout")):
+            text, source = parameter, "pcmk_monitor_timeout"
+    if ms := milliseconds(text):
+        return Timeout(min(ms, INT_MAX), source)
+    return Timeout(DEFAULT_TIMEOUT_MS, "default")
 
 
 def _most_frequent_monitor_timeout(ops: list[_Element]) -> str | None:

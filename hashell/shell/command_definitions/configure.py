@@ -10,6 +10,7 @@ from hashell.shell.command_table import Argument, Command, LazyLevel, Level
 
 _SPEC = Argument("SPEC", "specs", optional=True, repeat=True)
 _PLAN = Option("--plan", "show what the cluster would do, and change nothing")
+_RAISE = Option("--raise", "change only the timeouts that are too short")
 _FORCE = Option("-f --force", "delete resources even if they are running")
 
 
@@ -299,8 +300,12 @@ def _changes() -> tuple[Command, ...]:
                 crmsh="better: a command that fails or prints nothing changes nothing"),
         Command("default-timeouts", "configure.working_copy:default_timeouts",
                 "set operation timeouts to the values that the agents advise",
-                (Argument("ID", "primitives", repeat=True),), "default-timeouts ID…", ("default_timeouts",),
-                edits=True, example="default-timeouts web", crmsh="same"),
+                (Argument("ID", "primitives", repeat=True),),
+                "default-timeouts [--raise] ID…\n\nThis also lowers longer timeouts. With --raise, only the timeouts "
+                "that `verify` finds too short are\nchanged: to the advice, or to twice the time that a slow start or "
+                "stop has taken.", ("default_timeouts",),
+                edits=True, example="default-timeouts web", crmsh="better: --raise never lowers a timeout",
+                options=(_RAISE,)),
         Command("erase", "configure.working_copy:erase", "delete the whole configuration except the nodes",
                 (Argument("nodes", "", ("nodes",), optional=True),),
                 "erase [nodes|--force]\n\n`nodes` deletes only the nodes. Deleting running resources requires --force.",

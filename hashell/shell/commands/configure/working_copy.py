@@ -17,6 +17,7 @@ from hashell.model.text.xml_format import pretty
 from hashell.model.values.scalars import is_true
 from hashell.operations.deletions import find_running, refuse_deleting_running
 from hashell.operations.goals import Goal, State
+from hashell.operations.shadows import with_live_status
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands.actions import confirm_commit
 from hashell.shell.commit_preview import preview_if_disruptive, print_plan
@@ -207,8 +208,9 @@ def set_value(session: Session, words: list[str]) -> None:
     _edit(session, lambda cib: operations.set_value(cib, *words))
 
 
-def default_timeouts(session: Session, words: list[str]) -> None:
-    _edit(session, lambda cib: operations.apply_advised_timeouts(cib, words, session.workspace.agents))
+def default_timeouts(session: Session, words: Arguments) -> None:
+    apply = operations.raise_timeouts if words.has("--raise") else operations.apply_advised_timeouts
+    _edit(session, lambda cib: apply(cib, words, session.workspace.agents))
 
 
 def erase(session: Session, words: Arguments) -> None:
@@ -281,7 +283,7 @@ def _plan_only(session: Session, *, replace: bool) -> None:
     from hashell.status.simulation.cleanup import plan_after_cleanup
 
     space = session.workspace
-    cib = space.outcome(replace=replace)
+    cib = with_live_status(session, space.outcome(replace=replace))
     plan = plan_after_cleanup(cib, read_expired_node_ids(session, cib))
     print_plan(session, plan, replace=replace)
     space.mark_planned(plan)

@@ -20,7 +20,7 @@ from hashell.shell.session import Session
 def check(session: Session, words: Arguments) -> ExitCode:
     """Validate configurations and scripts. Errors fail the command; warnings do only with --strict."""
     from hashell.authoring.cluster_agents import ClusterAgents
-    from hashell.grammar.checks.config_file import check_text
+    from hashell.grammar.checks.config_file import FileAdvice, check_text
 
     agents = ClusterAgents(session.connection)
     found: list[Diagnostic] = []
@@ -34,7 +34,8 @@ def check(session: Session, words: Arguments) -> ExitCode:
     if found:
         session.note(summarize_counts(found))
     fatal = (Severity.ERROR, Severity.WARNING) if words.has("--strict") else (Severity.ERROR,)
-    return ExitCode.DATAERR if any(one.severity in fatal for one in found) else ExitCode.OK
+    has_failed = any(one.severity in fatal and not isinstance(one, FileAdvice) for one in found)
+    return ExitCode.DATAERR if has_failed else ExitCode.OK
 
 
 def fmt(session: Session, words: Arguments) -> ExitCode:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import Warned
 from hashell.model.diagnostics import HashellError
+from hashell.operations.shadows import with_live_status
 from hashell.shell.lease_state import read_expired_node_ids, read_lease_state
 from hashell.shell.session import Session
 
@@ -17,17 +18,21 @@ if TYPE_CHECKING:
 
 def show_plan(session: Session) -> None:
     """Print the actions that a commit would cause. Raises HashellError if it conflicts with the current CIB."""
-    plan = _compute_plan(session, session.workspace.outcome())
+    plan = _compute_plan(session, with_live_status(session, session.workspace.outcome()))
     if plan is not None:
         print_plan(session, plan)
 
 
-def show_disruption(session: Session, cib: _Element) -> None:
-    """Print the actions that a proposed CIB would cause, if they interrupt a resource or fence a node."""
-    plan = _compute_plan(session, cib)
-    if plan is not None and (plan.disturbed or plan.fencing):
-        session.out("\n".join(plan.lines()))
-        _note_held_fencing(session, plan)
+def show_disruption(session: Session, before: _Element, after: _Element) -> bool:
+    """Print the actions that a proposed CIB would cause if they interrupt a resource or fence a node.
+
+    Returns whether anything was printed.
+    """
+    plan = _compute_plan(session, after)
+    if plan is None or not (plan.disturbed or plan.fencing):
+        return False
+    _print_effects(session, plan, before, after)
+    return True
 
 
 def preview_if_disruptive(session: Session, *, replace: bool = False) -> bool:
@@ -45,25 +50,29 @@ def preview_if_disruptive(session: Session, *, replace: bool = False) -> bool:
 
 def print_plan(session: Session, plan: Plan, *, replace: bool = False) -> None:
     """Print the actions that a commit would cause, any warnings, and how it would change failover behaviour."""
-    for line in plan.lines():
-        session.out(line)
-    _note_held_fencing(session, plan)
-    workspace = session.workspace
-    if not session.is_file:
-        from hashell.operations.risks import find_address_risks
-
-        risks = find_address_risks(workspace.present(), workspace.outcome(replace=replace), session.cluster().source)
-        session.tell(*(risk.as_diagnostic() for risk in risks))
+    before, after = session.workspace.present(), session.workspace.outcome(replace=replace)
+    _print_effects(session, plan, before, after)
     if plan.stopped and not session.terminal:  # at a terminal, the user is asked instead
         from hashell.status.simulation.outages import describe_disconnect_risk
 
-        if harm := describe_disconnect_risk(workspace.present(), workspace.outcome(replace=replace)):
+        if harm := describe_disconnect_risk(before, after):
             session.tell(Warned(message=harm))
+
+
+def _print_effects(session: Session, plan: Plan, before: _Element, after: _Element) -> None:
+    for line in plan.lines():
+        session.out(line)
+    _note_held_fencing(session, plan)
+    if not session.is_file:
+        from hashell.operations.risks import find_address_risks
+
+        risks = find_address_risks(before, after, session.cluster().source)
+        session.tell(*(risk.as_diagnostic() for risk in risks))
     lease = read_lease_state(session)
     if lease is not None:
         from hashell.status.failover_summary import changed_takeovers
 
-        for line in changed_takeovers(workspace.present(), workspace.outcome(replace=replace), lease):
+        for line in changed_takeovers(before, after, lease):
             session.out(f"  {line}")
 
 

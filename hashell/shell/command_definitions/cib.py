@@ -15,8 +15,8 @@ def cib_level() -> Level:
         Command("new", "cib.shadow:new", "create a shadow CIB and switch to it", (_OPT, _WORDS),
                 "new [NAME] [withstatus] [force] [empty]\n\nCopies the live configuration. `configure` then changes "
                 "only the copy, until `use live`. If you run\n`new` from the login shell, select the copy in later "
-                "commands with `hashell -c NAME configure`.\nwithstatus also copies the status section, so that "
-                "`commit --plan` can predict the actions.",
+                "commands with `hashell -c NAME configure`.\nPlans use the live status, unless withstatus "
+                "stores the present one in the copy.",
                 switches_cib=True, example="new trial withstatus",
                 crmsh=
                     "better: as a single command it explains how to select the copy (-c NAME); unknown arguments "
@@ -24,7 +24,9 @@ def cib_level() -> Level:
         Command("use", "cib.shadow:use", "switch to a shadow CIB, or back to the live CIB", (_OPT, _STATUS),
                 "use [NAME|live] [withstatus]\n\nwithstatus copies the live status section into the shadow CIB.",
                 switches_cib=True, example="use trial", crmsh="same"),
-        Command("commit", "cib.shadow:commit", "apply a shadow CIB to the cluster", (_OPT,), "commit [NAME]",
+        Command("commit", "cib.shadow:commit", "apply a shadow CIB to the cluster", (_OPT,),
+                "commit [NAME]\n\nReplaces the whole live configuration. At a terminal, it asks before it reverts "
+                "changes made since\n`new`, interrupts a resource or commits errors. A script is warned.",
                 changes=True, example="commit trial",
                 crmsh=
                     "better: asks before deleting running resources (use -y in scripts), and never replaces them "

@@ -19,6 +19,7 @@ from hashell.lightclass import replace
 from hashell.model.query import CibQuery
 from hashell.model.text.xml_format import parse, pretty
 from hashell.model.values.scalars import boolean, is_true
+from hashell.operations.shadows import with_live_status
 from hashell.shell.commands.cib.shadow import shadow_path
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
@@ -38,14 +39,17 @@ def _simulated_status(session: Session) -> TrialStatus:
     """Return the session's simulated status, which defaults to the live status."""
     found = session.trial
     if found is None or (found.live and not found.changed):
-        found = session.trial = TrialStatus.of(session.connection.read_cib(), session.cib_name(), live=True)
+        cib = with_live_status(session, session.connection.read_cib())
+        found = session.trial = TrialStatus.of(cib, session.cib_name(), live=True)
     return found
 
 
 def with_trial_status(session: Session, cib: Element) -> Element:
     """Return the CIB with the session's simulated status section, if the user loaded or edited one."""
     trial = session.trial
-    return trial.apply_to(cib) if trial is not None and (trial.changed or not trial.live) else cib
+    if trial is not None and (trial.changed or not trial.live):
+        return trial.apply_to(cib)
+    return with_live_status(session, cib)
 
 
 def _file(session: Session, name: str) -> Path:

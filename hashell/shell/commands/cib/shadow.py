@@ -15,16 +15,19 @@ from lxml import etree
 
 from hashell.atomicfile import write_atomically
 from hashell.authoring.deletion_checks import deleted_resources, resources_of
-from hashell.client.diagnostics import NotConnected, Note, failed
+from hashell.client.diagnostics import NotConnected, Note, Warned, failed
 from hashell.client.factory import connect, fetch_cib
 from hashell.client.sources import FileSource, Source, find_shadow, find_source, list_shadows
 from hashell.grammar.checks.order_cycles import list_order_cycles
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.editable_cib import Cib
 from hashell.model.cib.document import empty_cib
-from hashell.model.diagnostics import HashellError
+from hashell.model.cib.merge import are_elements_equal
+from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.exit_codes import ExitCode
+from hashell.model.secrets import has_secrets
 from hashell.model.text.xml_format import pretty
+from hashell.operations.shadows import base_path, with_later_changes
 from hashell.shell.command_results import run_and_wait
 from hashell.shell.commands.actions import confirm_risks
 from hashell.shell.commit_preview import show_disruption
@@ -83,6 +86,16 @@ def _write(path: Path, cib: etree._Element, with_status: bool) -> None:
         raise failed(f"cannot write {path}: {error.strerror}", reason="cannot-write") from None
 
 
+def _record_base(session: Session, path: Path, live: etree._Element | None) -> None:
+    """Record the live configuration that a shadow CIB is based on or, with None, that it has no base."""
+    try:
+        base_path(path).unlink(missing_ok=True)
+        if live is not None:
+            _write(base_path(path), copy.deepcopy(live), False)
+    except (OSError, HashellError):
+        session.tell(Warned(message=f"cannot update {base_path(path)}, which `cib commit` uses to find later changes"))
+
+
 def new(session: Session, words: list[str]) -> None:
     options = [w for w in words if w in ("withstatus", "force", "empty")]
     names = [w for w in words if w not in options]
@@ -107,6 +120,7 @@ def new(session: Session, words: list[str]) -> None:
             ) from None
         raise
     _write(path, cib, "withstatus" in options)
+    _record_base(session, path, None if "empty" in options else cib)
     _switch(session, name, "created")
 
 
@@ -172,23 +186,77 @@ def commit(session: Session, words: list[str]) -> ExitCode:
         session.confirm(
             f"The shadow CIB {name} omits resources that are running: {names}. Stop and delete these resources"
         )
-    take = _build_replacement(path, session.run(fetch_cib(FileSource(path))))
+    wanted = session.run(fetch_cib(FileSource(path)))
     with session.bypass_shadow():
 
         def send() -> ExitCode:
-            from hashell.operations.risks import find_maintenance_risks
-
-            before = session.cib().root
-            after = Cib(copy.deepcopy(before))
-            take(after)
-            _refuse_new_cycles(Cib(before), after, force=session.options.force)
-            show_disruption(session, after.root)
-            confirm_risks(session, find_maintenance_risks(before, after.root))
-            session.connection.change(take)
+            _replace_configuration(session, path, wanted)
+            _record_base(session, path, wanted)
             session.note(f"committed the shadow CIB {name} to the cluster")
             return ExitCode.OK
 
         return run_and_wait(session, send, always=True)
+
+
+def _replace_configuration(session: Session, path: Path, wanted: etree._Element) -> None:
+    """Commit a shadow CIB with the guards of `configure commit`. Raises HashellError.
+
+    A user at a terminal confirms reverted changes, validation errors and disruptions. A script is only warned.
+    """
+    from hashell.authoring.workspace import Workspace
+    from hashell.client.secrets.delivery import SecretDelivery
+    from hashell.operations.actions import edit_copy
+    from hashell.operations.risks import find_maintenance_risks
+
+    space = Workspace(session.connection, session)
+    before = space.original.root
+    after = space.config.root = edit_copy(before, _build_replacement(path, wanted))
+    _refuse_new_cycles(Cib(before), Cib(after), force=session.options.force)
+    refused, found = space.faults()
+    findings = [*refused, *found]
+    session.tell(*(Warned(message=each.text(), hint=each.remedy()) for each in findings))
+    space.warn_of_unsafe_timing(session.cluster())
+    is_invalid = any(each.severity is Severity.ERROR for each in findings)
+    reverts = _warn_of_reverts(session, path, before, after)
+    disrupts = show_disruption(session, before, after)
+    confirm_risks(session, find_maintenance_risks(before, after))
+    is_typed = session.terminal and (session.interactive or session.one_line)
+    asks = is_typed and not session.has_agreed and (is_invalid or reverts or disrupts)
+    if asks:
+        session.confirm("Do you want to commit this")
+
+    def edit(cib: Cib) -> None:
+        if not are_elements_equal(cib.configuration, Cib(before).configuration):
+            if asks:
+                message = "the live configuration changed while you were asked: nothing was committed"
+                raise failed(message, "repeat the command to see the new effects", reason="plan-changed")
+            _warn_of_reverts(session, path, cib.root, after)
+        _build_replacement(path, after)(cib)
+
+    if not session.is_file and has_secrets(after):
+        delivery = SecretDelivery(session.connection, before, after, session.tell, force=True)
+        delivery.commit(after, lambda: session.connection.change(edit))
+    else:
+        session.connection.change(edit)
+
+
+def _warn_of_reverts(session: Session, path: Path, live: etree._Element, shadow: etree._Element) -> bool:
+    """Warn of the live changes that committing a shadow CIB would revert, and return whether there may be any."""
+    from hashell.operations.plans import list_changes
+    from hashell.status.history.history_files import read_input
+
+    try:
+        kept = with_later_changes(shadow, read_input(base_path(path)), live)
+        effect = "the commit reverts changes made since the shadow CIB was copied"
+    except HashellError:
+        kept = live
+        effect = "the shadow CIB has no record of its origin, so the commit may revert later changes"
+    changes = list_changes(Configuration(kept), Configuration(shadow))
+    if changes:
+        names = ", ".join(f"{each.action}s {each.kind} {each.id}" for each in changes)
+        hint = f"`hashell -c {path.name.removeprefix('shadow.')} cib diff` shows the details before a commit"
+        session.tell(Warned(message=f"{effect}: it {names}", hint=hint))
+    return bool(changes)
 
 
 def _refuse_new_cycles(before: Cib, after: Cib, *, force: bool) -> None:
@@ -253,7 +321,9 @@ def diff(session: Session, words: list[str]) -> None:
 
 def reset(session: Session, words: list[str]) -> None:
     path = _require_shadow(session, words[0])
-    _write(path, _read_origin(session), False)
+    live = _read_origin(session)
+    _write(path, live, False)
+    _record_base(session, path, live)
     session.note(f"copied the configuration of the cluster to the shadow CIB {words[0]}")
 
 
@@ -269,6 +339,7 @@ def delete(session: Session, words: list[str]) -> None:
         path.unlink()
     except OSError as error:
         raise failed(f"cannot delete {path}: {error.strerror}", reason="cannot-delete") from None
+    _record_base(session, path, None)
     session.note(f"{words[0]} shadow CIB deleted")
 
 
@@ -293,3 +364,4 @@ def import_shadow(session: Session, source: Path, name: str) -> None:
     from hashell.status.history.history_files import read_input
 
     _write(shadow_path(session, name), read_input(source), True)
+    _record_base(session, shadow_path(session, name), None)

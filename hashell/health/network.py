@@ -8,6 +8,7 @@ from hashell.client.connection import Connection
 from hashell.client.host import read_local_conf
 from hashell.client.sources import LiveSource
 from hashell.health.context import Context
+from hashell.health.prober import Prober
 from hashell.health.results import Check, State, conclude
 from hashell.model.query.dlm import uses_dlm
 from hashell.model.token_checks import advise_token, check_dlm
@@ -16,9 +17,11 @@ from hashell.stack.cloud import detect_local_cloud
 from hashell.stack.corosyncconf.section_and_value_lookup import is_open
 from hashell.stack.wire.corosync.ipc_clients import CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
-from hashell.status.membership.advice import CANNOT_JOIN
+from hashell.status.membership.advice import CANNOT_JOIN, LinkFault, list_link_faults, list_stalls
 from hashell.status.membership.lease_view import expected_lease
+from hashell.status.membership.peer_views import NOT_INSTALLED, add_peer_views
 from hashell.status.membership.queries import quorum, read_excluded_nodes, read_map, read_membership
+from hashell.status.membership.ring_status import RingView
 from hashell.status.membership.suspended_leases import list_suspended_leases
 
 _CRYPTO = ("totem.transport", "totem.secauth", "totem.crypto_hash", "totem.crypto_cipher")
@@ -30,7 +33,7 @@ _STALE_ADVICE = (
 
 
 def check_network(context: Context) -> Iterator[Check]:
-    """Check that cluster traffic is encrypted, and that this node's links to the other members are up."""
+    """Check that cluster traffic is encrypted, and that the links between the members work."""
     if not context.has_real_hosts:
         return
     yield from _check_encryption(context.connection, context.settings)
@@ -38,14 +41,35 @@ def check_network(context: Context) -> Iterator[Check]:
     if ring is None:
         message = "links and votes were not checked: the membership daemon did not answer"
         yield Check("links", State.UNKNOWN, message, "`corosync status` shows the error")
-    elif links := [link for link in ring.links if link.node in ring.members]:
+    elif len(ring.names) > 1:
+        yield from assess_links(context, add_peer_views(ring, context.settings, 60) if context.scope.peers else ring)
+
+
+def assess_links(context: Context, ring: RingView) -> list[Check]:
+    """Report the faults of the links and the stalls that any node sees, and the members that gave no view."""
+    found = [Check("links", State.NOTE, text, node=node) for node, text in list_stalls(ring).items()]
+    for node, reason in ring.unseen.items():
+        state = State.NOTE if reason == NOT_INSTALLED else State.UNKNOWN
+        found.append(Check("links", state, f"the links of {node} were not checked: {reason}", node=node))
+    faults = [each for each in list_link_faults(ring) if each.kind in ("down", "lossy")]
+    for fault in faults:
+        is_current = fault.kind == "down" or _is_losing(context, fault)
         advice = "check the interface, the cable and the firewall"
-        down = ((link, ring.name(link.node)) for link in links if not link.connected)
-        found = (
-            Check("links", State.PROBLEM, f"link {link.number} to {node} ({link.ends()}) is down", advice, node)
-            for link, node in down
-        )
-        yield from conclude("links", found, "this node's links to the other members are up", [context.local_name])
+        found.append(Check("links", State.PROBLEM if is_current else State.NOTE, fault.text, advice, fault.target))
+    names = sorted(ring.name(each.here) for each in (ring, *ring.peers))
+    # Only knet tests its links.
+    is_proved = ring.transport == "knet" and len(ring.members) > 1 and not faults
+    message = f"the links from {' '.join(names)} to the other members are up, without significant loss"
+    return conclude("links", found, message, names if is_proved else ())
+
+
+def _is_losing(context: Context, fault: LinkFault) -> bool:
+    """Return whether a link still loses packets. The daemon's figure covers minutes, so it outlasts a repair."""
+    if fault.source not in context.hosts:
+        return False
+    answers = Prober("links", context.hosts).ask({fault.source: {"loss": ["measure_loss", fault.link.remote]}})
+    # A firewall that blocks or limits echo requests drops most of them.
+    return bool(0.03 < answers[fault.source].get("loss", 0) < 0.8)
 
 
 def check_token(context: Context) -> Iterator[Check]:

@@ -1,14 +1,19 @@
-"""A standalone script that reports what runs on a node and what the node can reach. It must work with Python 3.6."""
+"""A standalone script that reports what a node runs, has, lacks and can reach. It must work with Python 3.6."""
 
+import grp
+import hashlib
 import json
 import os
+import pwd
 import re
 import socket
+import stat
 import subprocess
 import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from glob import escape, glob
 from typing import Any
 
 #: Through these, a monitor would set promotion scores and attributes. Agents find `true` under their names.
@@ -16,6 +21,11 @@ TOOLS = ("attrd_updater", "cibadmin", "crm_attribute", "crm_master", "crm_resour
 VARIABLES = "(?:OCF_RESOURCE_INSTANCE|HA_RSCTMP)=[^\0]*"
 #: In seconds. No further task starts after the budget.
 COMMAND_TIMEOUT, ANSWER_TIMEOUT, ARP_TIMEOUT, BUDGET = 10, 4, 0.5, 25
+BLOCKED_SECONDS, MAX_FILES, MAX_TEXT, MAX_BYTES, ECHOES = 8, 200, 1 << 16, 1 << 25, 100
+PATH = r"(?<![^\s=\"'])/[\w@+.-][\w@+./-]*"
+UNIT_FILES = "FragmentPath,DropInPaths,ExecStartPre,ExecStart,ExecStop,EnvironmentFiles,WorkingDirectory,User,Group"
+UNIT_LIMITS = "LimitNOFILE,MemoryMax,MemoryHigh,CPUQuotaPerSecUSec,NeedDaemonReload"
+CGROUP_EVENTS = {"oom_kill": "run out of memory", "high": "exceeded MemoryHigh", "nr_throttled": "used up its CPUQuota"}
 
 
 def run(argv: "list[str]", env: Any = None) -> Any:
@@ -101,6 +111,183 @@ def resolve(interface: str, source: str, address: str) -> "list[str]":
         while time.monotonic() < deadline:
             replies.append(link.recv(64))
     return [":".join(f"{b:02x}" for b in each[8:14]) for each in replies if each[7] == 2 and each[14:18] == target]
+
+
+def measure_loss(address: str) -> float:
+    """Return the fraction of ICMP echo requests to an address that get no reply."""
+    family, protocol, kind = (socket.AF_INET6, 58, 128) if ":" in address else (socket.AF_INET, 1, 8)
+    token, replies = os.urandom(4), 0
+    token += bytes(255 - each for each in token)  # with its complement, it does not affect the checksum
+    with socket.socket(family, socket.SOCK_RAW, protocol) as link:
+        link.connect((address, 0))
+        for wait in [0.02] * (ECHOES - 1) + [1]:
+            link.send(bytes([kind, 0, 255 - kind, 255, 0, 0, 0, 0]) + token)
+            time.sleep(wait)
+            with suppress(BlockingIOError):
+                while True:
+                    replies += link.recv(128, socket.MSG_DONTWAIT).endswith(token)
+    return max(0, 1 - replies / ECHOES)
+
+
+def show_unit(unit: str, properties: str) -> "list[tuple[str, str]]":
+    return re.findall(r"(?m)^(\w+)=(.*)", run(["systemctl", "show", "-p", properties, "--", unit])["output"])
+
+
+def list_processes(service: Any) -> "list[str]":
+    """Return the /proc directories of a service's processes, by unit, or else by agent variable or program."""
+    found = []
+    for process in glob("/proc/[0-9]*"):
+        units = re.findall(r"[^/\n]+\.service", read(process + "/cgroup"))
+        if service["unit"] in units:
+            found.append(process)
+        elif not service["unit"] and all(each.startswith(("hashell", "pacemaker", "user@")) for each in units):
+            is_server = read(process + "/comm").strip() in service["programs"]
+            if is_server or service["variable"] in read(process + "/environ").split("\0"):
+                found.append(process)
+    return found
+
+
+def read_settings(path: str) -> Any:
+    """Return the lines of a small configuration file without comments, or None unless every user may read it."""
+    with suppress(OSError):
+        info = os.stat(path)
+        is_public = info.st_mode & 0o5 == 0o4 and all(os.stat(p).st_mode & 1 for p in list_parents(path))
+        if is_public and stat.S_ISREG(info.st_mode) and info.st_size < MAX_TEXT:
+            text = re.sub(r"(?m)(^|[ \t])#.*", "", read(path))
+            if "\0" not in text and "-----BEGIN" not in text:
+                return [" ".join(line.split()) for line in text.splitlines() if line.strip()]
+    return None
+
+
+def list_parents(path: str) -> "list[str]":
+    parts = os.path.realpath(path).split("/")
+    return ["/".join(parts[:count]) for count in range(2, len(parts))]
+
+
+def list_needs(service: Any) -> Any:
+    """Return (kind, name) for the unit, files and accounts that a service names, and the owners of its shared data."""
+    agents = [path for path in service["agents"] if os.path.isfile(path)][:1]
+    defaults = re.findall(r"(?m)^\s*OCF_RESKEY_(\w+)_default=\"?([\w/.-]+)\"?$", "".join(map(read, agents)))
+    values = [*{**dict(defaults), **service["values"]}.items()]
+    values += show_unit(service["unit"], UNIT_FILES) if service["unit"] else []
+    values = [(name.lower(), value) for name, value in values if not re.search("pass|secret|token", name)]
+    needs = {("unit", service["unit"])} if service["unit"] else set()
+    needs |= {("user", value) for name, value in values if re.fullmatch("(run_?)?user|pgdba|system_user|owner", name)}
+    needs |= {("group", value) for name, value in values if name == "group"}
+    for process in list_processes(service):
+        with suppress(KeyError, IndexError):
+            needs.add(("user", pwd.getpwuid(int(re.findall(r"Uid:\s(\d+)", read(process + "/status"))[0])).pw_name))
+    mounts = [os.path.realpath(each) + "/" for each in service["mounts"]]
+    for mount in filter(os.path.ismount, mounts if needs else ()):
+        command = 'find "$0" -xdev -maxdepth 3 -printf "%u\\n" 2>/dev/null | head -n 2000'
+        needs |= {("owner", name) for name in run(["sh", "-c", command, mount])["output"].split()}
+    foreign = (*mounts, "/proc/", "/sys/", "/dev/")
+    paths = [path for _, value in values for path in re.findall(PATH, value)]
+    # By convention, a service also reads the neighbours of its configuration file, and the files with its name.
+    roots = [os.path.dirname(path) for path in paths if re.match(r"/etc/(?!systemd|default|sysconfig|init).+/", path)]
+    roots += [f"/etc/{each}{name}" for name in service["programs"] for each in ("", "default/", "sysconfig/")]
+    for pattern in ("", ".conf", "/*", "/*/*", "/*/*/*"):
+        paths += [path for root in roots for path in sorted(glob(escape(root) + pattern))]
+    paths = [path for path in dict.fromkeys(paths) if not (os.path.realpath(path) + "/").startswith(foreign)]
+    settings = [line for path in paths[:MAX_FILES] if path.startswith("/etc/") for line in read_settings(path) or ()]
+    for path in [*agents, *paths[:MAX_FILES], *re.findall(PATH, " ".join(settings))[:MAX_FILES]]:
+        if not (os.path.realpath(path) + "/").startswith(foreign):
+            needs |= {("file", each) for each in [os.path.normpath(path), *list_parents(path)]}
+    return sorted(needs)
+
+
+def describe_needs(needs: "list[tuple[str, str]]") -> Any:
+    """Return the label of each item of `list_needs`, with its comparable properties, or None if it is missing."""
+    found: Any = {}
+    for kind, name in needs:
+        label = name if kind == "file" else f"{kind} {name}"
+        found[label] = dict(show_unit(name, UNIT_LIMITS)) if kind == "unit" else None
+        with suppress(KeyError, FileNotFoundError, NotADirectoryError):
+            if kind == "file":
+                found[label] = describe_file(name)
+            elif kind == "group":
+                found[label] = {"gid": grp.getgrnam(name).gr_gid}
+            elif kind == "user":
+                user, groups = pwd.getpwnam(name), ",".join(sorted(run(["id", "-Gn", "--", name])["output"].split()))
+                found[label] = {"uid": user.pw_uid, "gid": user.pw_gid, "groups": groups, "shell": user.pw_shell}
+    return list(found.items())
+
+
+def describe_file(path: str) -> Any:
+    """Return a file's owner, mode and mount flags and, unless it holds changing state, its content. Raises OSError."""
+    info, flags = os.stat(path), os.statvfs(path).f_flag
+    found: Any = {"mode": stat.filemode(info.st_mode), "owner": info.st_uid, "group": info.st_gid}
+    found["mount options"] = ("ro" if flags & os.ST_RDONLY else "rw") + (",noexec" if flags & os.ST_NOEXEC else "")
+    with suppress(KeyError):
+        found["group"] = grp.getgrgid(info.st_gid).gr_name
+    with suppress(KeyError):
+        found["owner"] = pwd.getpwuid(info.st_uid).pw_name
+    is_state = re.match(r"/(var|tmp|run(?!/systemd/system))/|.*(log|\.pid)$", path)
+    if stat.S_ISREG(info.st_mode) and not is_state:
+        with open(path, "rb") as file:
+            found.update(checksum=hashlib.sha256(file.read(MAX_BYTES)).hexdigest(), lines=read_settings(path))
+    return found
+
+
+def find_blocked(services: Any) -> Any:
+    """Return (resource, whether it is a problem, text) for threads that stay stopped or wait uninterruptibly."""
+    owners = {process: id for id, service in services.items() for process in list_processes(service)}
+
+    def sample(thread: str) -> "list[str]":
+        return re.findall(r"(?m)^(?:Name|State|\w+_ctxt_switches):\t(.*)", read(thread + "/status"))
+
+    suspects = {}
+    for thread in glob("/proc/[0-9]*/task/*"):
+        owner, state = owners.get(thread.partition("/task")[0], ""), sample(thread)
+        if state and state[1][0] in ("DTt" if owner else "D") and os.path.exists(thread + "/exe"):
+            suspects[thread] = owner, state
+    deadline = time.monotonic() + BLOCKED_SECONDS
+    while suspects and time.monotonic() < deadline:
+        time.sleep(0.2)
+        suspects = {thread: seen for thread, seen in suspects.items() if sample(thread) == seen[1]}
+    found: Any = {}
+    for thread, (owner, (name, status, *_)) in suspects.items():
+        text = f"process {thread.split('/')[2]} ({name}) stays blocked in state {status}, in {read(thread + '/wchan')}"
+        found.setdefault((owner, name), [owner, bool(owner), text])
+    return list(found.values())
+
+
+def find_exhausted(services: Any) -> Any:
+    """Return (resource, whether it is a problem, text) for limits that are nearly reached, and for pressure stalls."""
+    found, table = [], "/proc/sys/net/netfilter/nf_conntrack_"
+    gauges = {("", "tracked connections (nf_conntrack_max)"): (read(table + "count"), read(table + "max"))}
+    for id, process in ((id, each) for id, service in services.items() for each in list_processes(service)):
+        limit = "".join(re.findall(r"Max open files +(\d+)", read(process + "/limits")))
+        gauges[id, f"open files of process {process[6:]} (LimitNOFILE)"] = str(len(glob(process + "/fd/*"))), limit
+        for group in ("/sys/fs/cgroup" + each for each in re.findall(r"(?m)^0::(.*)", read(process + "/cgroup"))):
+            if re.search("max [1-9]", read(group + "/pids.events")):
+                gauges[id, "tasks (TasksMax)"] = read(group + "/pids.current"), read(group + "/pids.max")
+            if "frozen 1" in read(group + "/cgroup.events"):
+                found.append([id, True, f"its control group {os.path.basename(group)} is frozen"])
+            counters = read(group + "/memory.events") + read(group + "/cpu.stat")
+            for name in re.findall(r"(?m)^(oom_kill|high|nr_throttled) [1-9]", counters):
+                found.append([id, False, f"since its start, {os.path.basename(group)} has {CGROUP_EVENTS[name]}"])
+    for (id, name), (used, limit) in gauges.items():
+        with suppress(ValueError):  # there is no limit
+            if int(used) >= 0.9 * int(limit) > 0:
+                found.append([id, int(used) >= int(limit), f"{int(used)} of {int(limit)} {name} are in use"])
+    for name, kind, threshold in (("cpu", "some", 90), ("io", "full", 40), ("memory", "full", 10)):
+        for share in re.findall(kind + r" avg10=(\d+)", read("/proc/pressure/" + name)):
+            if int(share) >= threshold:
+                found.append(["", False, f"{name} pressure: tasks were stalled for {share} % of the last 10 s"])
+    return found
+
+
+def find_full() -> Any:
+    """Return ("", whether it is a problem, text) for writable local file systems with little space or few inodes."""
+    found, writable = [], re.findall(r"(?m)^\S+ (\S+) (?!efivarfs)\S+ rw", read("/proc/mounts"))
+    table = run(["df", "-lk", "--output=used,avail,iused,iavail,target"])["output"]
+    for *counts, path in re.findall(r"(?m)^ *(\d+) +(\d+) +(\d+) +(\d+) (/.*)", table):
+        for unit, used, free in (("KiB", *counts[:2]), ("inodes", *counts[2:])):
+            if path in writable and int(free) < 0.03 * int(used):
+                text = f"the file system {path} is {'nearly ' * (free != '0')}full: {free} {unit} are free"
+                found.append(["", free == "0" and path in ("/", "/run", "/tmp", "/var", "/var/log"), text])
+    return found
 
 
 def main(tasks: "list[Any]") -> None:

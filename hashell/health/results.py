@@ -49,7 +49,7 @@ class Check:
     @property
     def excludes_node(self) -> bool:
         """Return whether this result shows that `node` could not take `resource` over."""
-        return self.state is State.PROBLEM and self.id in ("agents", "tools", "files", "target")
+        return self.state is State.PROBLEM and self.id in ("agents", "tools", "files", "target", "differences")
 
     @property
     def command(self) -> str:

@@ -14,6 +14,8 @@ from hashell.health import (
     cib_checks,
     consistency,
     controllers,
+    differences,
+    distress,
     fence_devices,
     fencing,
     host_checks,
@@ -39,7 +41,9 @@ _CHECKS: Mapping[str, Callable[[Context], Iterable[Check]]] = {
     "start-alone": start_alone.check_start_alone,
     "hosts": host_checks.check_hosts,
     "activity": activity.check_activity,
-    "failover": node_loss.check_failover,  # uses the results of the two checks above
+    "differences": differences.check_differences,
+    "distress": distress.check_distress,
+    "failover": node_loss.check_failover,  # uses the results of the checks above
     "secrets": consistency.check_secrets,
     "fence-devices": fence_devices.check_fence_devices,
     "drill": fencing.report_proofs,

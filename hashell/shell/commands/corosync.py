@@ -96,8 +96,11 @@ def status(session: Session, words: list[str]) -> None:
         raise failed(f"unknown status type '{kind}'", usage, reason="unexpected-argument")
     if kind == "ring":
         from hashell.status.membership import output_formats
+        from hashell.status.membership.peer_views import add_peer_views
 
         view = _view(session, settings)
+        if form == "text":
+            view = add_peer_views(view, settings)
         session.out(
             {"text": output_formats.status_text, "json": output_formats.status_json, "xml": output_formats.status_xml}[
                 form

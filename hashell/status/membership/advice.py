@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import TYPE_CHECKING
+from collections.abc import Callable, Iterator
+from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
     from hashell.status.membership.ring_status import LinkView, RingView
 
 _RECENT = 3600.0
 _LOSSY = 0.02
+_QUERY_SKEW = 5.0
 _SLOW = 0.1  # fraction of the token timeout that one token rotation may take
 _SMALL_MTU = 1000
 _IGNORED = {
@@ -25,6 +26,48 @@ _IGNORED = {
 CANNOT_JOIN = "{} is running but cannot join this node's membership: not all nodes can reach each other"
 
 
+class LinkFault(NamedTuple):
+    """What is or recently was wrong with a link, as the node `source` sees it."""
+
+    kind: str  #: down, lossy, absent (the other node has left), or past
+    source: str
+    target: str
+    link: LinkView
+    text: str
+
+
+def list_link_faults(view: RingView) -> Iterator[LinkFault]:
+    """Yield the links of all known views that are down, lose packets, or failed within the last hour."""
+    views = (view, *view.peers)
+    running = {*view.members, *(each.here for each in views)}
+    for side, link in ((each, link) for each in views for link in each.links):
+        source, target = view.name(side.here), view.name(link.node)
+        when = "" if link.failed_ago is None else f" {link.failed_ago:.0f} s ago"
+        if not link.connected:
+            kind = "down" if link.node in running else "absent"
+            state = "is down" + (when and f", and last answered{when}")
+        elif link.loss is not None and link.loss > _LOSSY:
+            kind, state = "lossy", f"has lately lost {100 * link.loss:.0f} % of its packets"
+        elif link.failed_ago is not None and link.failed_ago < _RECENT:
+            kind, state = "past", f"is up again after outage {link.downs}, which began{when}"
+        else:
+            continue
+        if link.failed_ago is not None and kind == "absent":
+            # Ages are read at slightly different times, and a node's last replies are up to a ping interval apart.
+            later = link.failed_ago - view.token / 2 - _QUERY_SKEW
+            others = ((v, k) for v in views for k in v.links if (k.node, k.number) == (link.node, link.number))
+            if names := [view.name(v.here) for v, k in others if k.failed_ago is not None and k.failed_ago < later]:
+                state += f"; {' '.join(names)} reached {target} for longer, so this link failed first"
+        text = f"link {link.number} from {source} to {target} ({link.ends()}) {state}"
+        yield LinkFault(kind, source, target, link, text)
+
+
+def list_stalls(view: RingView) -> dict[str, str]:
+    """Describe, by node, the recent stalls of the membership daemons."""
+    found = {view.name(side.here): _check_stalls(side) for side in (view, *view.peers)}
+    return {node: text.replace("this node", node) for node, text in found.items() if text}
+
+
 def advice(view: RingView) -> str:
     """Return advice on the most urgent membership or network problem, or a message that there is none."""
     rules: tuple[Callable[[RingView], str], ...] = (
@@ -37,12 +80,15 @@ def advice(view: RingView) -> str:
         _check_packet_loss,
         _check_latency,
         _check_mtu,
+        _check_peers,
         _check_stability,
     )
     for rule in rules:
         words = rule(view)
         if words:
             return words
+    if view.unseen:
+        return f"no fault is visible from here, but the links of {' '.join(view.unseen)} were not checked"
     return f"the ring is healthy: {len(view.members)} of {len(view.names)} nodes, no significant packet loss"
 
 
@@ -90,7 +136,8 @@ def _check_failed_joins(view: RingView) -> str:
             f"{CANNOT_JOIN.format(name)}; {_describe_link(view, down[0])} is down: check the cabling and that "
             "firewalls allow UDP"
         )
-    return f"{CANNOT_JOIN.format(name)}; `hashell corosync status` on each of them shows which link is down"
+    cause = _check_peers(view) or "`hashell corosync status` on each of them shows which link is down"
+    return f"{CANNOT_JOIN.format(name)}; {cause}"
 
 
 def _check_ignored_packets(view: RingView) -> str:
@@ -103,6 +150,8 @@ def _check_ignored_packets(view: RingView) -> str:
 def _check_missing_nodes(view: RingView) -> str:
     gone = [node for node in view.names if node not in view.members]
     if not gone:
+        return ""
+    if any(peer.here in gone for peer in view.peers):  # it is running, so starting it would not help
         return ""
     return (
         f"{', '.join(map(view.name, gone))} {'are' if len(gone) > 1 else 'is'} not in the membership: "
@@ -139,9 +188,16 @@ def _check_mtu(view: RingView) -> str:
     )
 
 
+def _check_peers(view: RingView) -> str:
+    faults = [each.text for each in list_link_faults(view) if each.kind in ("down", "lossy")]
+    return f"{faults[0]}: check the cabling and firewalls" if faults else next(iter(list_stalls(view).values()), "")
+
+
 def _check_stability(view: RingView) -> str:
     if view.gathers_in_a_row > 5:
         return "the nodes cannot agree on a membership: check that UDP is open between all of them in both directions"
+    if view.gathers_in_a_row or any(peer.members != view.members for peer in view.peers):
+        return "the ring is re-forming, so the membership may be about to change: repeat this command"
     if view.tokens_lost > 3:
         return f"the token was lost {view.tokens_lost} times: `hashell corosync tune` suggests a better timeout"
     return ""

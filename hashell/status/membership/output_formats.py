@@ -7,7 +7,7 @@ from dataclasses import asdict
 
 from lxml import etree
 
-from hashell.status.membership.advice import advice
+from hashell.status.membership.advice import advice, list_link_faults
 from hashell.status.membership.ring_status import LinkView, RingView
 from hashell.status.membership.token_proposal import Proposal
 
@@ -20,6 +20,8 @@ def status_text(view: RingView) -> str:
     for node in sorted(view.names):
         lines.append(f"  {view.name(node)} ({node}): {view.state(node)}")
         lines += [f"    {_link_text(link)}" for link in view.links if link.node == node]
+    lines += [each.text for each in list_link_faults(view) if each.link not in view.links or each.link.failed_ago]
+    lines += [f"the links of {node} were not checked: {reason}" for node, reason in view.unseen.items()]
     if view.rotation:
         lines.append(f"token rotation time: {view.rotation * 1000:.1f} ms")
     if view.late:
@@ -61,6 +63,7 @@ def _ago(seconds: float) -> str:
 def status_json(view: RingView) -> str:
     common = {"command": "corosync status", "code": 0, "lines": status_text(view).splitlines()}
     fields = asdict(view)
+    del fields["peers"], fields["unseen"]
     del fields["membership"]["survivor"]  # its form is internal
     return json.dumps({**common, **fields, "advice": advice(view)}, indent=2)
 

@@ -57,6 +57,7 @@ class LinkView:
     latency_usual: float | None = None  # upper bound of the per-minute maximum in nearly all minutes; None for Corosync
     mtu: int = 0
     downs: int = 0
+    failed_ago: float | None = None  # the time since its last outage began; None for Corosync
 
     def ends(self) -> str:
         """Format the link's known addresses as `local -> remote`."""
@@ -125,6 +126,8 @@ class RingView:
     rejecting: tuple[str, ...] | None = None  #: the kinds of `ignored` that still occur; None if that is not reported
     addresses: Mapping[int, str] = field(default_factory=dict)
     facts: Mapping[str, str] = field(default_factory=dict)
+    peers: tuple[RingView, ...] = ()  #: the members, links and stalls that other nodes see, if they were asked
+    unseen: Mapping[str, str] = field(default_factory=dict)  #: by member, why it did not report its view
 
     def name(self, node: int) -> str:
         return self.names.get(node, str(node))
@@ -274,6 +277,7 @@ def _add_link_statistics(link: LinkView, stats: Maps) -> LinkView:
         latency_usual=_number({"v": usual}, "v") / 1e6 if usual is not None else None,
         mtu=_number(stats, prefix + "mtu") or link.mtu,
         downs=_number(stats, prefix + "down_count"),
+        failed_ago=_number(stats, own + "failed_ms") / 1000 if own + "failed_ms" in stats else None,
     )
 
 

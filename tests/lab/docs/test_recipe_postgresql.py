@@ -12,6 +12,7 @@ import pytest
 
 from tests.docs.walkthroughs import Walkthrough
 from tests.lab.docs.plainsite import PlainSite
+from tests.lab.harness.health import read_states
 from tests.lab.harness.peerlab import Host, wait_for
 from tests.lab.harness.website import VISITOR, run
 
@@ -62,6 +63,17 @@ def lose_the_server(site: PlainSite) -> None:
     site.settle()
 
 
+def check_differences(site: PlainSite) -> None:
+    """Check that the recipe's nodes are alike, and that health notices another uid on the idle one."""
+    active = server(site)
+    idle = next(host for host in site.hosts if host != active)
+    assert read_states(active, "differences") == {"ok"}
+    uid = idle.run("id", "-u", "postgres", check=True).stdout.strip()
+    idle.run("usermod", "-u", "777", "postgres", check=True)
+    assert "problem" in read_states(active, "differences")
+    idle.run("usermod", "-u", uid, "postgres", check=True)
+
+
 def _committed() -> set[str]:
     return set(VISITOR.read("/root/committed").split())
 
@@ -73,6 +85,7 @@ def _ask(statement: str) -> str:
 def test_shared_disk_recipe_keeps_committed_rows_after_a_power_loss(site: PlainSite) -> None:
     with site.shared_disk(*DISK, formatted=False):
         site.type(Walkthrough.POSTGRESQL_SHARED)
+        check_differences(site)
         lose_the_server(site)
         run(site.alive(), "-w", "resource", "stop", "db")
         run(site.alive(), "-F", "configure", "delete", "db", "db-disk", "db-server", "db-ip")

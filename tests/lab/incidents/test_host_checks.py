@@ -50,6 +50,7 @@ FAULTS = {
     "firewall-on-target": (IDLE, _DROP, _ALLOW, ("target", "node2", "web-server")),
     "port-taken": (IDLE, _LISTEN, "systemctl stop rival", ("target", "node2", "web-server")),
     "invalid": (IDLE, f"echo 'typo;' >>{CONF}", f"sed -i /typo/d {CONF}", ("target", "node2", "shop-server")),
+    "full": (IDLE, "mount -t tmpfs -o nr_inodes=1 none /var/log", "umount /var/log", ("distress", "node2", "")),
 }  # fmt: skip
 
 
@@ -85,7 +86,8 @@ def test_fault_is_found(site: Website, name: str) -> None:
         found = list_problems()
     finally:
         host.run("sh", "-ec", repair, check=True)
-    assert {each for each in found if each[0] != "failover"} == {expected}
+    blocked = [("distress", "node1", "web-server")] if name == "hung" else []
+    assert {each for each in found if each[0] != "failover"} == {expected, *blocked}
     assert (("failover", "node1") in {each[:2] for each in found}) == (expected[0] == "target")
 
 

@@ -139,6 +139,9 @@ def _hashell_stats(host: RingHost) -> Iterator[tuple[str, CmapValue]]:
         for link in host.transport.links(node):
             if link.remote in rejected:
                 yield f"stats.hashell.node{node}.rejected", text(rejected[link.remote])
+            if link.counters.downs:
+                age = number(U64, max(0, round((host.now() - link.counters.failed_at) * 1000)))
+                yield f"stats.hashell.node{node}.link{link.number}.failed_ms", age
             if link.loss is not None and node != host.node.node_id:
                 loss = number(U32, round(link.loss * 1000))
                 yield f"stats.hashell.node{node}.link{link.number}.loss_permille", loss

@@ -13,6 +13,7 @@ class LinkCounters:
 
     ups: int = 0
     downs: int = 0
+    failed_at: float = 0.0  #: the time of the last reply before the link last went down
     tx: int = 0
     rx: int = 0
     tx_bytes: int = 0

@@ -174,6 +174,7 @@ class Link:
     def down(self) -> None:
         self.connected = False
         self.counters.downs += 1
+        self.counters.failed_at = self.last_pong
         self.pongs = 0
         self.pong_seen = False
         self.backoff = _BACKOFF

@@ -19,17 +19,15 @@ from hashell.analysis.replay import compare_input, prepare_cib
 from hashell.analysis.timeline import Timeline
 from hashell.health.results import Check, State
 from hashell.model.release import HASHELL_MARKER
-from hashell.model.secrets import HIDDEN, is_secret
+from hashell.model.secrets import is_secret
 from hashell.model.text.control_characters import strip_controls
 from hashell.model.values.scalars import clamp_epoch, integer
-from hashell.ra.redaction import redact_assignments
+from hashell.ra.redaction import redact_log_line
 from hashell.status.history.report_layout import Report, read_property
 from hashell.status.time_formats import format_span
 
 Document = dict[str, Any]
 _MOST_EVENTS = 40  # of one incident
-_SHORTEST_SECRET = 4
-_SECRET_OPTION = re.compile(r"(?i)(--?(?:pass(?:word|wd)?|secret|token) +)\S+")
 _EVENTS = {
     Kind.LOST: "{node} was lost",
     Kind.SCHEDULED: "the scheduler required fencing",
@@ -111,8 +109,8 @@ def analyze(timeline: Timeline, scratch: Path, request: Request, progress: Calla
     }
     cibs = [each for place in report.places for each in place.cibs] + ([] if cib is None else [cib])
     pairs = (pair for each in cibs for pair in each.iter("nvpair"))
-    secrets = {pair.get("value", "") for pair in pairs if is_secret(pair.get("name", ""))} - {"true", "false"}
-    cleaned: Document = _clean(document, sorted((s for s in secrets if len(s.strip("*")) >= _SHORTEST_SECRET), key=len))
+    secrets = {pair.get("value", "") for pair in pairs if is_secret(pair.get("name", ""))}
+    cleaned: Document = _clean(document, secrets)
     return cleaned
 
 
@@ -122,7 +120,7 @@ def describe_check(check: Check, shell: str) -> dict[str, str]:
     return {"id": check.id, "state": str(check.state), "message": check.message, "advice": advice}
 
 
-def _clean(value: Any, secrets: list[str], key: str = "") -> Any:
+def _clean(value: Any, secrets: set[str], key: str = "") -> Any:
     if isinstance(value, dict):
         return {name: _clean(each, secrets, name) for name, each in value.items()}
     if isinstance(value, list):
@@ -130,9 +128,7 @@ def _clean(value: Any, secrets: list[str], key: str = "") -> Any:
     if not isinstance(value, str) or key in ("time", "start", "end", "kind", "certainty", "state"):
         return value
     value = strip_controls(value.encode(errors="replace").decode()).replace("\n", " ")
-    for secret in reversed(secrets):
-        value = re.sub(rf"(?<![\w-]){re.escape(secret)}(?![\w-])", HIDDEN, value) if secret in value else value
-    return _SECRET_OPTION.sub(rf"\g<1>{HIDDEN}", redact_assignments(value))
+    return redact_log_line(value, secrets)
 
 
 def _format_time(timeline: Timeline, when: float) -> str:

@@ -12,6 +12,7 @@ from hashell.operations.context import Context
 from hashell.operations.fencing import ask_fencing_history
 from hashell.status.dashboard.acl_filter import is_partial
 from hashell.status.dashboard.fencing_problems import STARTING
+from hashell.status.history.live_records import hosts_with_records
 from hashell.status.history.replay import replay_of
 from hashell.status.membership.absent_nodes import Membership
 from hashell.status.membership.advice import CANNOT_JOIN
@@ -23,6 +24,7 @@ from hashell.status.why import build_explanation
 from hashell.status.why.dc_waits import add_waits
 from hashell.status.why.explanation import Explanation
 from hashell.status.why.failover import HostFindings
+from hashell.status.why.logs import add_evidence, mark_loss
 from hashell.status.why.nodes import explain_node, explain_voter, is_node
 
 
@@ -51,7 +53,7 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
         explanation = explain_node(
             cib, names[0], context.board().fencing, records=records, waits=waits, excluded=excluded
         )
-        return add_waits(explanation, cib, waits)
+        return _add_logs(context, mark_loss(add_waits(explanation, cib, waits), context.board().fencing))
     if len(names) == 1 and all(each.get("id") != names[0] for each in cib.iterfind("configuration/resources//*")):
         voters = context.run(voters_of(source))
         if names[0] in voters:
@@ -64,7 +66,21 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
     lease = context.run(expected_lease(source if is_live else None))
     if lease is not None and lease.is_expired:
         context.tell(Warned(message=lease.text()))
-    return build_explanation(cib, *names, lease=lease, fencing=fencing, waits=waits, excluded=excluded, hosts=hosts)
+    found = build_explanation(cib, *names, lease=lease, fencing=fencing, waits=waits, excluded=excluded, hosts=hosts)
+    return _add_logs(context, found)
+
+
+def _add_logs(context: Context, explanation: Explanation) -> Explanation:
+    """Quote what was logged during the failures in an explanation.
+
+    A process that acts for another user reads no log, because it may have access that this user lacks.
+    """
+    if context.is_file or not any(answer.occasion for answer in explanation.answers):
+        return explanation
+    connection = context.connection
+    is_delegated = connection.user or connection.is_local
+    hosts = [] if is_delegated else hosts_with_records(context.cluster().source, connection.environ)
+    return add_evidence(explanation, context.cib().root, hosts)
 
 
 def _inspect_hosts(context: Context, subject: str) -> HostFindings:

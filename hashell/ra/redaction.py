@@ -12,6 +12,7 @@ from hashell.model.values.scalars import boolean
 
 #: Shorter values are redacted only as whole words: they also occur inside ordinary ones.
 _DISTINCTIVE_LENGTH = 4
+_SECRET_ARGUMENT = r"(?i)(--?(?:pass(?:word|wd)?|secret|token) +|(?:password|identified by) (?='))(?:'[^']*'|\S+)"
 
 
 def redact_values(text: str, params: Mapping[str, str], stored: Iterable[str]) -> str:
@@ -44,3 +45,11 @@ def extract_evidence(op: Operation, private: Iterable[str], *, remote: bool) -> 
 def redact_assignments(line: str) -> str:
     """Redact anything in a line of output that looks like a secret: `password=VALUE`, or a password in a URL."""
     return redact_named_values(line, SECRET_PARAMETERS, "=") if "=" in line or "@" in line else line
+
+
+def redact_log_line(line: str, secrets: Iterable[str]) -> str:
+    """Redact known secrets, and whatever looks like one in an assignment, a command's option or an SQL statement."""
+    for secret in sorted(secrets, key=len, reverse=True):
+        if secret in line and len(secret.strip("*")) >= _DISTINCTIVE_LENGTH and boolean(secret) is None:
+            line = re.sub(rf"(?:(?<![\w-])|(?<= -\w)){re.escape(secret)}(?![\w-])", HIDDEN, line)
+    return re.sub(_SECRET_ARGUMENT, rf"\g<1>{HIDDEN}", redact_assignments(line))

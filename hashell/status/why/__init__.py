@@ -76,6 +76,7 @@ def render_explanation(explanation: Explanation, form: str) -> list[str]:
         from hashell.status.xml_output import json_to_xml
 
         names = {"answers": "answer", "causes": "cause", "because": "cause", "output": "line"}
+        names |= {"evidence": "quote", "unread": "log"}
         return json_to_xml("explanation", explanation.as_json(), names).split("\n")
     if form == "json":
         return json.dumps(explanation.as_json(), indent=2, ensure_ascii=False).split("\n")

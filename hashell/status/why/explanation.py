@@ -3,13 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from hashell.lightclass import dataclass, field, replace
 from hashell.model.hints import translate_commands
+from hashell.model.values.dates import format_local_time
 from hashell.stack.pengine import INF
 from hashell.stack.pengine.decision_log import Kind
 
+if TYPE_CHECKING:
+    from hashell.client.fencing.history import FencingEvent
+
+_BEFORE_FENCING = 60.0  # seconds in which the reason for a fencing usually arose
 # The cause kind for a node that is avoided because a negatively colocated resource prefers it.
 AVOIDED = "avoided"
 #: The question of an answer that reports a failed operation.
@@ -77,6 +82,29 @@ class Goal(NamedTuple):
     node: str = ""
 
 
+class Occasion(NamedTuple):
+    """The nodes and the period whose logs may explain a failure of `resource`, or else a node's loss."""
+
+    nodes: tuple[str, ...]
+    start: float
+    end: float
+    resource: str = ""
+
+    @classmethod
+    def of_fencing(cls, event: FencingEvent) -> Occasion:
+        nodes = dict.fromkeys(filter(None, (event.target, event.delegate or event.origin)))
+        return cls(tuple(nodes), event.when - _BEFORE_FENCING, event.when + 1)
+
+
+class Quote(NamedTuple):
+    """A line that a node logged. `source` is a path, `journal`, or `output` for the excerpt in the CIB."""
+
+    time: float
+    node: str
+    source: str
+    text: str
+
+
 @dataclass(frozen=True, kw_only=True)
 class Answer:
     """One finding of the `why` command, such as that a resource is stopped, together with its causes."""
@@ -87,10 +115,15 @@ class Answer:
     node: str = ""  # for a clone, the node on which an instance stays or is missing
     output: tuple[str, ...] = ()  #: lines that a failed agent or unit printed
     goal: Goal | None = None  #: None if the answer describes no problem, and so needs no remedy
+    occasion: Occasion | None = None
+    evidence: tuple[Quote, ...] = ()  #: the best lines of that occasion, from `output` and the logs
+    unread: tuple[str, ...] = ()  #: the logs that could not be searched, each with the reason
 
     def as_json(self) -> dict[str, Any]:
         data = {"question": self.question, "text": self.text, "causes": [cause.as_json() for cause in self.causes]}
-        return {**data, "output": list(self.output)} if self.output else data
+        evidence = [quote._asdict() for quote in self.evidence]
+        optional = {"output": list(self.output), "evidence": evidence, "unread": list(self.unread)}
+        return {**data, **{name: value for name, value in optional.items() if value}}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -125,18 +158,26 @@ class Explanation:
         for answer in self.answers:
             # An incident ends in quoted output, to which punctuation would seem to belong.
             found.append(answer.text + ("" if answer.question == INCIDENT else ":" if answer.causes else "."))
-            found += [f"    | {line}" for line in answer.output]
+            quotes = [f"{format_local_time(q.time)[-8:]} {q.node} {q.source}: {q.text}" for q in answer.evidence]
+            found += [f"    | {line}" for line in quotes or answer.output]
+            if answer.unread:
+                _append_once(found, f"    not searched: {'; '.join(answer.unread)}")
             for cause in answer.causes:
                 _write(cause, "  ", found, called)
         return found
+
+
+def _append_once(found: list[str], line: str) -> None:
+    if line.strip() not in map(str.strip, found):
+        found.append(line)
 
 
 def _write(cause: Cause, indent: str, found: list[str], called: Callable[[str], str]) -> None:
     id = f"  [{cause.id}]" if cause.id else ""
     found.append(f"{indent}- {cause.text}{id}{':' if cause.because else ''}")
     if cause.first:
-        found.append(f"{indent}    first: {translate_commands(cause.first, called)}")
-    if cause.remedy:
+        _append_once(found, f"{indent}    first: {translate_commands(cause.first, called)}")
+    if cause.remedy and not any(line.endswith(f": {called(cause.remedy)}") for line in found):
         purpose = next(
             (words for start, words in _PURPOSES.items() if cause.remedy.startswith(start)), "to change this"
         )

@@ -7,14 +7,17 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
 from hashell.model.events import Event
+from hashell.model.operation.failure_records import read_failure
+from hashell.model.operation.history import is_failure
 from hashell.model.query.agent import is_fence_agent
 from hashell.model.text.excerpts import find_further_lines
 from hashell.model.values.dates import format_local_time
 from hashell.model.values.ids import base_name
+from hashell.model.values.scalars import integer
 from hashell.status.dashboard.board import Board, FailureView, failure_text
 from hashell.status.dashboard.recent_fencing import describe_failure, find_causes
 from hashell.status.simulation.cleanup import members
-from hashell.status.why.explanation import INCIDENT, Answer, Cause, Explanation, walk
+from hashell.status.why.explanation import INCIDENT, Answer, Cause, Explanation, Occasion, walk
 from hashell.status.why.fencing import headline
 
 if TYPE_CHECKING:
@@ -23,6 +26,7 @@ if TYPE_CHECKING:
     from hashell.client.fencing.history import FencingEvent
 
 _MOST = 3
+_HISTORY = "status/node_state[@uname=$node]//lrm_resource[@id=$resource]/lrm_rsc_op[@last-rc-change=$when]"
 #: Some fence agents print nothing when a login fails.
 _CHECK_DEVICE = "fix the fence device: check its address and credentials"
 _SHARED_POWER = (
@@ -57,7 +61,10 @@ def lead_with_failures(explanation: Explanation, cib: _Element, board: Board) ->
         if explanation.node in ("", failure.node) and _is_relevant(failure, own, cited, is_down=is_down)
     ]
     awaited = {cause.node for cause in causes} | {node for name in own for node in board.places(name)}
-    incidents = [*_explain_failures(relevant, board), *_explain_failed_fencing(awaited, board), *incidents]
+    incidents = [*_explain_failures(relevant, cib, board), *_explain_failed_fencing(awaited, board), *incidents]
+    if incidents:  # the current one needs the space
+        fencings = (answer.causes[0].text for answer in resolved if answer.causes)
+        resolved = [Answer(question="fencing", text=f"earlier, {text}") for text in fencings]
     present = [answer for answer in explanation.answers if answer.question != "rule" or not incidents]
     return replace(explanation, answers=(*incidents, *present, *resolved))
 
@@ -69,7 +76,7 @@ def _is_relevant(failure: FailureView, own: Collection[str], cited: Collection[s
     return (name in own or name in cited) and not (failure.over or failure.refused)
 
 
-def _explain_failures(failures: Sequence[FailureView], board: Board) -> Iterator[Answer]:
+def _explain_failures(failures: Sequence[FailureView], cib: _Element, board: Board) -> Iterator[Answer]:
     """Yield an explanation of each failed operation, merging identical failures on different nodes.
 
     The consequences and the remedy are given once per resource, after its last listed failure.
@@ -83,6 +90,9 @@ def _explain_failures(failures: Sequence[FailureView], board: Board) -> Iterator
         newest, nodes = group[0], sorted({failure.node for failure in group})
         text = failure_text(action, name, " ".join(nodes), result, reason)
         answer = Answer(question=INCIDENT, text=text, output=find_further_lines(reason, newest.output))
+        for entry in cib.xpath(_HISTORY, node=newest.node, resource=newest.resource, when=newest.when):
+            if is_failure(entry) and entry.get("operation") == action:
+                answer = replace(answer, occasion=_find_occasion(read_failure(entry, newest.node)))
         if any(later[0] == name for later, _ in shown[index + 1 :]):
             yield answer
             continue
@@ -96,6 +106,13 @@ def _explain_failures(failures: Sequence[FailureView], board: Board) -> Iterator
         step = Cause(kind="next", text=_TEST_DEVICE if is_device else f"fix the cause{log}", remedy=remedy)
         chain += [_locate(name, board), "" if unclean or is_device else _describe_manual_run(newest, board)]
         yield replace(answer, causes=(*_to_causes(*chain), step))
+
+
+def _find_occasion(failure: Event) -> Occasion:
+    """Return the period from an operation's start, or from the previous run of a monitor, to its result."""
+    start = failure.when - (integer(failure["interval_ms"]) + integer(failure["duration_ms"])) / 1000 - 1
+    end = failure.when + 1.5  # the CIB has whole seconds
+    return Occasion((failure["node"],), start, end, base_name(failure["resource"]))
 
 
 def _describe_manual_run(failure: FailureView, board: Board) -> str:
@@ -118,15 +135,19 @@ def _explain_failed_fencing(nodes: Collection[str], board: Board) -> Iterator[An
             steps = [Cause(kind="next", text=_CHECK_DEVICE, remedy=f"node fence {name}")]
             if board.have_quorum:
                 steps += _to_causes(_SHARED_POWER.format(name))
-            yield Answer(
-                question=INCIDENT, text=headline(last) + f": {last.reason}" * bool(last.reason), causes=(*chain, *steps)
-            )
+            text = headline(last) + f": {last.reason}" * bool(last.reason)
+            yield Answer(question=INCIDENT, text=text, causes=(*chain, *steps), occasion=Occasion.of_fencing(last))
 
 
 def explain_fencing(failures: Sequence[Event], fencing: FencingEvent, board: Board) -> list[Answer]:
     """Explain the failures for which a node was fenced, the earliest first."""
     answers = [
-        Answer(question=INCIDENT, text=text, output=find_further_lines(text, failure["output"]))
+        Answer(
+            question=INCIDENT,
+            text=text,
+            output=find_further_lines(text, failure["output"]),
+            occasion=_find_occasion(failure),
+        )
         for failure, text in zip(failures, map(describe_failure, failures))
     ]
     name, action = base_name(failures[-1].subject), failures[-1]["action"]

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from unittest.mock import Mock
-
 import pytest
 from lxml import etree
 
 from hashell.client.fencing.history import FencingEvent
+from hashell.model.events import EventId
 from hashell.model.values.dates import from_epoch
 from hashell.status.why import build_explanation, explain, failure_summary
 from hashell.status.why.explanation import INCIDENT, walk
@@ -66,7 +65,7 @@ def test_fencing_goes_last_once_the_node_has_rejoined(has_rejoined: bool, monkey
     fenced = state(2) if has_rejoined else '<node_state id="2" uname="n2" in_ccm="false" crmd="offline"/>'
     root = etree.XML(cib(primitive("web"), states=state(1, ran("web")) + fenced))
     fencing = FencingEvent("n2", "reboot", "success", "", "n1", "crmd.1", NOW - 60)
-    stop = Mock(subject="web", __getitem__=lambda _, field: {"action": "stop", "output": ""}[field])
+    stop = EventId.OPERATION_FAILED.create(resource="web", action="stop")
     monkeypatch.setattr(failure_summary, "find_causes", lambda *_: [stop])
     monkeypatch.setattr(failure_summary, "describe_failure", lambda _: "stop of web failed on n2")
     answers = build_explanation(root, "web", now=from_epoch(NOW), fencing=[fencing]).answers

@@ -10,6 +10,7 @@ from hashell.model.diagnostics import HashellError
 __all__ = [
     "ACTIONS",
     "Answer",
+    "Quote",
     "Cause",
     "Change",
     "Check",
@@ -54,6 +55,7 @@ if TYPE_CHECKING:
         Node,
         Plan,
         Problem,
+        Quote,
         Resource,
         Result,
         Status,

@@ -120,7 +120,11 @@ def convert_explanation(explanation: Explanation, warnings: Iterable[Diagnostic]
     """
     answers = tuple(
         results.Answer(
-            each.question, mask_text(each.text), _convert_causes(each.causes), tuple(map(mask_text, each.output))
+            each.question,
+            mask_text(each.text),
+            _convert_causes(each.causes),
+            tuple(map(mask_text, each.output)),
+            tuple(results.Quote(*quote) for quote in each.evidence),
         )
         for each in explanation.answers
     )

@@ -126,6 +126,16 @@ class Cause:
 
 
 @dataclass(frozen=True)
+class Quote:
+    """A line that was logged at the time of a failure."""
+
+    time: float  #: epoch seconds
+    node: str
+    source: str  #: a path, `journal`, or `output` for the agent's or unit's output that the CIB records
+    text: str
+
+
+@dataclass(frozen=True)
 class Answer:
     """The answer to one question about a resource's or node's state, with its causes."""
 
@@ -133,6 +143,7 @@ class Answer:
     text: str
     causes: tuple[Cause, ...]
     output: tuple[str, ...]  #: of a failed agent
+    evidence: tuple[Quote, ...] = ()  #: the lines that best explain a failure, in order of time
 
 
 @dataclass(frozen=True)

@@ -8,6 +8,7 @@ from hashell.client.dc_waits import read_waits
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.fencing.history import FencingEvent
 from hashell.client.sources import LiveSource
+from hashell.lightclass import replace
 from hashell.operations.context import Context
 from hashell.operations.fencing import ask_fencing_history
 from hashell.status.dashboard.acl_filter import is_partial
@@ -22,7 +23,7 @@ from hashell.status.membership.queries import read_excluded_nodes, read_membersh
 from hashell.status.membership.start_alone import assess_start_alone
 from hashell.status.why import build_explanation
 from hashell.status.why.dc_waits import add_waits
-from hashell.status.why.explanation import Explanation
+from hashell.status.why.explanation import Answer, Cause, Explanation
 from hashell.status.why.failover import HostFindings
 from hashell.status.why.logs import add_evidence, mark_loss
 from hashell.status.why.nodes import explain_node, explain_voter, is_node
@@ -43,7 +44,7 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
         raise failed(STARTING, "try again when `status` shows a DC", reason="cluster-starting")
     excluded = _warn_of_absences(context, names, thorough) if is_live else ()
     has_hosts = isinstance(source, LiveSource) and not source.settings.embedded
-    hosts = _inspect_hosts(context, names[0].partition("@")[0]) if thorough and has_hosts else None
+    hosts, signs = _inspect_hosts(context, names[0].partition("@")[0]) if thorough and has_hosts else (None, ())
     # The controller's waits and the saved inputs bypass ACLs, and could name hidden resources.
     sees_all = is_live and not context.connection.user
     waits = context.run(read_waits(source)) if sees_all else ()
@@ -53,11 +54,12 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
         explanation = explain_node(
             cib, names[0], context.board().fencing, records=records, waits=waits, excluded=excluded
         )
-        return _add_logs(context, mark_loss(add_waits(explanation, cib, waits), context.board().fencing))
+        explanation = mark_loss(add_waits(explanation, cib, waits), context.board().fencing)
+        return _add_signs(_add_logs(context, explanation), signs)
     if len(names) == 1 and all(each.get("id") != names[0] for each in cib.iterfind("configuration/resources//*")):
         voters = context.run(voters_of(source))
         if names[0] in voters:
-            return explain_voter(names[0], here=voters[names[0]], is_excluded=names[0] in excluded)
+            return _add_signs(explain_voter(names[0], here=voters[names[0]], is_excluded=names[0] in excluded), signs)
     fencing: Sequence[FencingEvent] = ()
     if sees_all:
         fencing = context.run(ask_fencing_history(context.cluster()))
@@ -67,7 +69,13 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
     if lease is not None and lease.is_expired:
         context.tell(Warned(message=lease.text()))
     found = build_explanation(cib, *names, lease=lease, fencing=fencing, waits=waits, excluded=excluded, hosts=hosts)
-    return _add_logs(context, found)
+    return _add_signs(_add_logs(context, found), signs)
+
+
+def _add_signs(explanation: Explanation, signs: tuple[Cause, ...]) -> Explanation:
+    """Append what the hosts show. It comes last, because it is evidence and need not be the cause."""
+    answer = Answer(question="hosts", text="seen on the hosts", causes=signs)
+    return replace(explanation, answers=(*explanation.answers, answer)) if signs else explanation
 
 
 def _add_logs(context: Context, explanation: Explanation) -> Explanation:
@@ -83,8 +91,8 @@ def _add_logs(context: Context, explanation: Explanation) -> Explanation:
     return add_evidence(explanation, context.cib().root, hosts)
 
 
-def _inspect_hosts(context: Context, subject: str) -> HostFindings:
-    """Warn about the faults that the hosts have for a node or resource, and return what limits its failover."""
+def _inspect_hosts(context: Context, subject: str) -> tuple[HostFindings, tuple[Cause, ...]]:
+    """Warn about the hosts' faults for a node or resource. Return what limits its failover, and the other findings."""
     from hashell.health.quick_checks import find_latent_faults
     from hashell.health.results import State
 
@@ -92,7 +100,8 @@ def _inspect_hosts(context: Context, subject: str) -> HostFindings:
     context.tell(*(Warned(message=each.text) for each in checks if each.state is State.PROBLEM))
     faults = (each for each in checks if each.excludes_node and each.node not in context.board().places(each.resource))
     inspected = {each.node for each in checks if each.state is State.OK}
-    return HostFindings(inspected, {(each.resource, each.node): each.message for each in faults})
+    signs = tuple(Cause(kind="host", text=each.message) for each in checks if each.state in (State.NOTE, State.UNKNOWN))
+    return HostFindings(inspected, {(each.resource, each.node): each.message for each in faults}), signs
 
 
 def _warn_of_absences(context: Context, names: list[str], thorough: bool) -> set[str]:

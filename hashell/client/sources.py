@@ -23,6 +23,7 @@ class FileSource:
 
     path: Path
     when: float = 0.0  #: for a CIB from a report, the epoch time to treat as the present
+    is_scratch: bool = False  #: a temporary copy, whose changes are not recorded for rollback
 
     def __str__(self) -> str:
         return f"file {self.path}"

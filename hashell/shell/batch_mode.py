@@ -141,8 +141,10 @@ class ScriptRun:
         return code is ExitCode.OK
 
     def _summarize(self, ending: str = "") -> None:
+        if self._session.output.has_json_errors:
+            return  # each error has its place, and each result has `changed`
         failures = f"failed at {_join(self._failures)}" if self._failures else ""
-        commits = f"changes were committed at {_join(self._commits)}" if self._commits else "nothing was committed"
+        commits = f"changes were committed at {_join(self._commits)}" if self._commits else "no change was committed"
         subject = f"dry run of {self._file} on a copy" if self._session.options.dry_run else self._file
         summary = "; ".join(filter(None, (failures, ending, commits)))
         self._session.output.tell(Note(message=f"{subject}: {summary}"), stderr=True)

@@ -72,6 +72,7 @@ class Output:
     stdout: TextIO = field(default_factory=lambda: sys.stdout)
     stderr: TextIO = field(default_factory=lambda: sys.stderr)
     collecting: bool = False  # output is being captured for a JSON or XML document, so notes go to stderr
+    has_json_errors: bool = False  #: a diagnostic was printed as JSON, so a program may be parsing stderr
     fields: dict[str, object] = field(default_factory=dict)  #: structured results to add to the next JSON document
 
     def uses_colour(self, stream: TextIO) -> bool:
@@ -135,6 +136,7 @@ class Output:
         if self.form == "json":
             import json
 
+            self.has_json_errors = True
             self._write(stream, json.dumps(diagnostic.as_json(), default=str))
             return
         text, remedy = str(diagnostic), printable(diagnostic.remedy())

@@ -49,7 +49,7 @@ class PreviewSession(Session):
         cib = origin.workspace.original.root
         write_atomically(path, pretty(cib))
         # The origin's environment selects the directories of the agents.
-        self.connection = Connection(origin.environ, self.tell, lambda: FileSource(path))
+        self.connection = Connection(origin.environ, self.tell, lambda: FileSource(path, is_scratch=True))
         self.is_live = origin.connection.opened is not None and not origin.is_file
         self._expired = read_expired_node_ids(origin, cib) if self.is_live else frozenset()
         self._copied = origin.environ().get("CIB_shadow") or "live"

@@ -109,7 +109,8 @@ def test_fmt_keeps_the_bytes_of_legacy_comments(hashell: Hashell) -> None:
 def test_unrelated_file_is_refused_after_a_limited_number_of_errors(
     hashell: Hashell, cib_file: Path, command: str
 ) -> None:
-    Path("log").write_text(f"configure\n{DUMMY}\n" + "Jan 1 00:00:00 node1 kernel: link up\n" * 5000)
+    start = "" if "load" in command else "configure\n"  # `load` refuses a script with a single error
+    Path("log").write_text(f"{start}{DUMMY}\n" + "Jan 1 00:00:00 node1 kernel: link up\n" * 5000)
     result = hashell(*command.split(), "log")
     assert result.code and result.err.count("error:") == MAX_ERRORS + 1 and cib_file.read_text() == CIB
 

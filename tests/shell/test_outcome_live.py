@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import difflib
 import json
 from pathlib import Path
 
@@ -108,3 +109,18 @@ def test_commands_on_hosts_report_whether_they_changed_anything() -> None:
         assert (result.code, document["code"], document["changed"]) == (code, code, changed), line
     ring = json.loads(run("--output-as=json", "corosync", "status").out)
     assert (ring["command"], ring["code"]) == ("corosync status", 0) and ring["lines"] and ring["links"]
+
+
+def test_dry_run_predicts_each_step_of_a_script() -> None:
+    script = (
+        "configure rsc_defaults resource-stickiness=500\nresource move p node1\nresource stop p\nconfigure rename p q\n"
+    )
+    before = succeed("configure show")
+    predicted = json.loads(succeed("--dry-run --output-as=json", script + "node standby node1 reboot"))
+    assert succeed("configure show") == before and "standby" not in succeed("node show")
+    assert [each["line"] for each in predicted["not_simulated"]] == [5]
+    steps = [(plan["line"], step.split()[0]) for plan in predicted["plans"] for step in plan["steps"]]
+    assert steps == [(2, "move"), (3, "stop")]
+    succeed("--strict", script)
+    after = succeed("configure show")
+    assert predicted["diff"] == list(difflib.unified_diff(before.splitlines(), after.splitlines(), lineterm=""))[2:]

@@ -70,6 +70,7 @@ class Record:
     def __init__(self, source: Source, environ: Mapping[str, str] | None = None) -> None:
         self._environ = os.environ if environ is None else environ
         self.path = record_directory(self._environ) / record_name(source)
+        self._is_scratch = isinstance(source, FileSource) and source.is_scratch
         self.problem = ""  # why the last change could not be recorded
         self.has_noted = False  # the last change was recorded and can be reverted; false if it was empty
         self._began: tuple[Change, Element, Element] | None = None
@@ -104,6 +105,8 @@ class Record:
         `self.problem` instead of being raised.
         """
         self.problem, self.has_noted = "", False
+        if self._is_scratch:
+            return
         ident, before, after = f"{time.time_ns():x}", old, new
         earlier = self._began
         if earlier is not None and earlier[0].command == command:

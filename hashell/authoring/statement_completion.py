@@ -53,7 +53,7 @@ def complete_statement(source: Source, words: list[str], current: str) -> list[C
         if "=" in current and (found := _complete_value(source, keyword, given, current.partition("=")[0])):
             return found
         if keyword in ("primitive", "resource", "rsc_template"):
-            return _complete_primitive(source, given)
+            return _complete_primitive(source, given, current)
         if keyword in ("group", "clone"):
             return _complete_container(source, keyword, given)
         if keyword == "location":
@@ -113,11 +113,20 @@ def _agent(source: Source, spec: str) -> AgentInfo | None:
     return agents.info(*source.config.query.agent(template))
 
 
-def _complete_primitive(source: Source, given: list[str]) -> list[Candidate]:
+def _complete_agent(source: Source, current: str) -> list[Candidate]:
+    """Return the agents' full names or, if none matches the typed word, the short names such as `IPaddr2`."""
+    found = source.values("agents")
+    if any(each.text.startswith(current) for each in found):
+        return found
+    names = dict.fromkeys(each.text.rpartition(":")[2] for each in found if each.text.startswith("ocf:"))
+    return [Candidate(name, "agent") for name in names]
+
+
+def _complete_primitive(source: Source, given: list[str], current: str) -> list[Candidate]:
     if not given:
         return []
     if len(given) == 1:
-        return source.values("agents")
+        return _complete_agent(source, current)
     section, after = _section(given[2:])
     keywords = [Candidate(name, about) for name, about in _RESOURCE_KEYWORDS if name != section or after]
     info = _agent(source, given[1])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import importlib
 from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
 
 from hashell.authoring.candidates import Candidate, Source
 from hashell.authoring.partial_input import split_partial
@@ -20,7 +21,10 @@ from hashell.shell.command_options import (
 from hashell.shell.command_table import Argument, Command, Level
 from hashell.shell.completion_values import SessionValues
 from hashell.shell.global_options import GLOBAL_OPTIONS
-from hashell.shell.programs import PROGRAMS
+from hashell.shell.programs import PROGRAMS, build_program_parsers
+
+if TYPE_CHECKING:
+    from argparse import ArgumentParser
 
 _COMMON = (
     ("help", "show help for a command"),
@@ -80,11 +84,19 @@ def _complete_children(level: Level) -> list[Candidate]:
     return [Candidate(name, level.summary_of(name)) for name in level.children()]
 
 
-def argument_at(command: Command, position: int) -> Argument | None:
-    """Return the declared argument at a zero-based position, or None if there is none."""
-    if position < len(command.args):
-        return command.args[position]
-    return command.args[-1] if command.args and command.args[-1].repeat else None
+def _find_next_arguments(declared: Sequence[Argument], typed: Sequence[str]) -> list[Argument]:
+    """Return the declared arguments that may follow the typed ones, which may have skipped optional arguments."""
+
+    def list_reachable(start: int) -> range:
+        required = (index for index in range(start, len(declared)) if not declared[index].optional)
+        return range(start, next(required, len(declared) - 1) + 1)
+
+    position = 0
+    for word in typed:
+        position = next((index for index in list_reachable(position) if word in declared[index].words), position)
+        if position < len(declared) and not declared[position].repeat:
+            position += 1
+    return [declared[index] for index in list_reachable(position)]
 
 
 def _complete_arguments(source: Source, command: Command, words: list[str], current: str) -> list[Candidate]:
@@ -96,16 +108,10 @@ def _complete_arguments(source: Source, command: Command, words: list[str], curr
     if (of_option := _complete_option(source, options, words, current)) is not None:
         return of_option
     found: list[Candidate] = []
-    position = len(_parse_partial(options, words[1:], strict=command.strict))
-    while True:
-        argument = argument_at(command, position)
-        if argument is None:
-            return found
+    for argument in _find_next_arguments(command.args, _parse_partial(options, words[1:], strict=command.strict)):
         found += [Candidate(word) for word in argument.words]
         found += source.values(argument.completer, current) if argument.completer else []
-        position += 1
-        if not argument.optional or argument.repeat:
-            return found
+    return found
 
 
 def _parse_partial(options: Sequence[Option], words: list[str], *, strict: bool = True) -> Arguments:
@@ -117,12 +123,14 @@ def _parse_partial(options: Sequence[Option], words: list[str], *, strict: bool 
 
 
 def _list_options(command: Command) -> list[Option]:
-    own = _read_parser(command.parser) if command.parser else list(command.all_options())
+    own = list(command.all_options())
+    if command.parser:
+        own = _read_parser(importlib.import_module(command.parser).build_parser())
     return own if command.is_program else [*own, FORM]
 
 
-def _read_parser(module: str) -> list[Option]:
-    """Return a subcommand's options for tab completion, taken from its module's argparse parser."""
+def _read_parser(parser: ArgumentParser) -> list[Option]:
+    """Return a subcommand's options for tab completion, taken from its argparse parser."""
     import argparse
 
     return [
@@ -134,7 +142,7 @@ def _read_parser(module: str) -> list[Option]:
             words=tuple(map(str, action.choices or ())),
             hidden=action.help == argparse.SUPPRESS,
         )
-        for action in importlib.import_module(module).build_parser()._actions  # argparse has no public listing
+        for action in parser._actions  # argparse has no public listing
         if action.option_strings
     ]
 
@@ -157,6 +165,15 @@ def _complete_option(
     return [Candidate(name, option.about) for option in options if not option.hidden for name in option.names]
 
 
+def _complete_program(source: Source, words: list[str], current: str) -> list[Candidate]:
+    """Return the options or subcommands of a program outside the command table, such as `serve token`."""
+    parsers = build_program_parsers(words[0])
+    deepest = max((path for path in parsers if list(path) == words[: len(path)]), key=len)
+    if (of_option := _complete_option(source, _read_parser(parsers[deepest]), words, current)) is not None:
+        return of_option
+    return [Candidate(path[-1], each.description or "") for path, each in parsers.items() if list(path[:-1]) == words]
+
+
 def print_candidates(arguments: list[str]) -> int:
     """Print `candidate<TAB>description` lines for the command line in `arguments[0]`, for the completion scripts."""
     from hashell.shell.session import Options, Session
@@ -171,9 +188,14 @@ def print_candidates(arguments: list[str]) -> int:
         if not words:
             found = _complete_option(source, GLOBAL_OPTIONS, typed, current)
         elif words[0] in PROGRAMS and session.root.command(words[0]) is None:
-            found = _complete_option(source, _read_parser(PROGRAMS[words[0]]), words, current)
+            found = _complete_program(source, words, current)
         if found is None:
             found = _find_candidates(source, session.level, session.root, words, current)
+            if not words:
+                found += [
+                    Candidate("serve", "run the HTTP API and web console"),
+                    Candidate("exporter", "export metrics"),
+                ]
         for candidate in _select(found, current):
             print(f"{candidate.text}\t{candidate.about}")
     finally:

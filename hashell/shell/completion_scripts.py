@@ -11,6 +11,7 @@ _hashell() {
     COMPREPLY=()
     for word in $(hashell _complete "$line" 2>/dev/null); do
         COMPREPLY+=("${word%%$'\\t'*}")
+        [[ "$word" == *$'\\t'file ]] && compopt -o filenames 2>/dev/null
     done
     # bash splits words at : and =, and takes only what follows the last of them.
     word="${line##*[[:space:]]}"
@@ -26,23 +27,31 @@ complete -o default -F _hashell hashell
 
 _ZSH = """
 _hashell() {
-    local -a entries
-    local line
-    for line in "${(@f)$(hashell _complete "$BUFFER[1,CURSOR]" 2>/dev/null)}"; do
-        [[ -n "$line" ]] && entries+=("${${line%%$'\\t'*}//:/\\\\:}:${line#*$'\\t'}")
+    local -a finished unfinished
+    local line word
+    for line in ${(f)"$(hashell _complete "${words[1,CURRENT-1]} $PREFIX" 2>/dev/null)"}; do
+        word="${line%%$'\\t'*}"
+        line="${word//:/\\\\:}:${line#*$'\\t'}"
+        if [[ "$word" == *[=:/] ]]; then unfinished+=("$line"); else finished+=("$line"); fi
     done
-    if (( ${#entries} )); then
-        _describe hashell entries -S ''
+    if [[ "$PREFIX" != '~'* ]] && (( ${#finished} + ${#unfinished} )); then
+        _describe hashell finished -- unfinished -S ''
     else
         _files
     fi
 }
 
-compdef _hashell hashell
+# When zsh loads this file from $fpath, it is already completing a word.
+if [[ "$funcstack[1]" == _hashell ]]; then _hashell "$@"; else compdef _hashell hashell; fi
 """
 
 _FISH = """
-complete -c hashell -f -a '(hashell _complete (commandline -cp) 2>/dev/null)'
+function __hashell_complete
+    hashell _complete (commandline -cp | string collect) 2>/dev/null | string match '*'
+    or __fish_complete_path (commandline -ct)
+end
+
+complete -c hashell -f -a '(__hashell_complete)'
 """
 
 

@@ -150,6 +150,7 @@ def test_command_output_is_wrapped_in_a_json_or_xml_document(hashell: Hashell) -
 
     hashell("configure", "primitive", "p", "Dummy")
     shown = json.loads(hashell("--output-as=json", "resource", "locate", "p").out)
+    assert shown.pop("resources") == [{"id": "p", "nodes": [], "promoted": [], "lost": False}]
     assert shown == {"command": "resource locate", "code": 0, "lines": ["resource p is NOT running"]}
     root = ElementTree.fromstring(hashell("configure", "show", "p", "--output-as=xml").out)
     assert root.get("command") == "configure show" and [line.text for line in root] == ["primitive p Dummy"]

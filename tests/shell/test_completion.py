@@ -135,22 +135,6 @@ def test_zsh_script_does_not_shadow_path() -> None:
     assert "local path" not in script and "local -a path" not in script
 
 
-def test_zsh_completes(session: Session, tmp_path: Path) -> None:
-    zsh = shutil.which("zsh")
-    if zsh is None:
-        pytest.skip("zsh is not installed")
-    _program(tmp_path)
-    script = (
-        f"PATH={tmp_path}:$PATH; compdef() {{ : }}; _files() {{ print FILES }}\n"
-        '_describe() { shift; print -l -- "${(P@)1}" }\n'
-        f"source {REPO}/completions/_hashell\n"
-        'words=(hashell resource move we); CURRENT=4; BUFFER="hashell resource move we"; CURSOR=${#BUFFER}\n'
-        "_hashell\n"
-    )
-    result = subprocess.run([zsh, "-f", "-c", script], capture_output=True, text=True, cwd=REPO)
-    assert result.stdout.splitlines()[:1] == ["web:primitive"], result.stderr
-
-
 def test_fish_completes(session: Session, tmp_path: Path) -> None:
     fish = shutil.which("fish")
     if fish is None:

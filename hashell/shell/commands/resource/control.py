@@ -80,25 +80,31 @@ def refresh(session: Session, words: list[str]) -> None:
 
 def status(session: Session, words: list[str]) -> None:
     """Print all resources with their states, or the locations of the named ones."""
-    for word in words:
-        locate(session, [word])
-    if not words:
-        from hashell.status.crm_mon.report import list_of_resources
+    if words:
+        locate(session, words)
+        return
+    from hashell.status.crm_mon.report import list_of_resources
 
-        session.out(list_of_resources(session.cib().root))
+    session.out(list_of_resources(session.cib().root))
 
 
 def locate(session: Session, words: list[str]) -> None:
     """Print where the named resources run, by default all resources."""
     cib = session.cib()
+    board = session.board()
+    resources: list[dict[str, object]] = []
+    session.output.fields["resources"] = resources
     for name in words or [e.get("id", "") for e in cib.section("resources") if e.tag in RESOURCES]:
-        board = session.board()
         found = board.places(name)
-        if any(view.id == name and view.lost for view in board.resources):
+        if not found:
+            cib.resource(name)
+        is_lost = any(view.id == name and view.lost for view in board.resources)
+        primaries = [node for node, promoted in found.items() if promoted]
+        resources.append({"id": name, "nodes": list(found), "promoted": primaries, "lost": is_lost})
+        if is_lost:
             session.out(f"resource {name} was on: {' '.join(found)}, which is lost; it may still be running there")
             continue
         if not found:
-            cib.resource(name)
             session.out(f"resource {name} is NOT running")
         for node, promoted in found.items():
             session.out(f"resource {name} is running on: {node}{' Promoted' if promoted else ''}")

@@ -10,6 +10,7 @@ from lxml import etree
 
 from hashell.authoring.forms.bindings import Members
 from hashell.authoring.forms.collectives import sort_by_start_order
+from hashell.authoring.forms.constraints.sentence import Sentence, load_sentence, new_sentence
 from hashell.authoring.forms.factory import form_of
 from hashell.client.device_probe import probe_device_in_cluster
 from hashell.client.sources import LiveSource
@@ -20,7 +21,6 @@ from hashell.grammar.parse.parser import CrmParser
 from hashell.model.diagnostics import HashellError
 from hashell.tui.config_editor.add_dialog import AddDialog, agents_of
 from hashell.tui.config_editor.constraint_editor import ConstraintEditor
-from hashell.tui.config_editor.constraint_forms.sentence import Sentence, load_sentence, new_sentence
 from hashell.tui.config_editor.fencing_page import FencingPage
 from hashell.tui.config_editor.form_builder import build_form
 from hashell.tui.config_editor.form_view import FormView

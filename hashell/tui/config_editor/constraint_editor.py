@@ -11,9 +11,9 @@ from textual.message import Message
 from textual.widgets import OptionList, Static
 from textual.widgets.option_list import Option
 
+from hashell.authoring.forms.constraints.sentence import MORE, Sentence
 from hashell.authoring.forms.field import Choice, Field
 from hashell.model.diagnostics import HashellError
-from hashell.tui.config_editor.constraint_forms.sentence import MORE, Sentence
 from hashell.tui.config_editor.object_editor import Editor
 from hashell.tui.themes import palette
 

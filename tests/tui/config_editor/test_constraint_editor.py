@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 from textual.widgets import OptionList, Static
 
+from hashell.authoring.forms.constraints.sentence import MORE, load_sentence, new_sentence
 from hashell.grammar.configuration import Configuration
 from hashell.tui.config_editor.constraint_editor import ConstraintEditor
-from hashell.tui.config_editor.constraint_forms.sentence import MORE, load_sentence, new_sentence
 from hashell.tui.config_editor.object_editor import Editor
 from tests.grammar.constraint_text.constraints import configured
 from tests.tui.config_editor.alone import alone

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
+from hashell.authoring.forms.constraints.sentence import MORE, Sentence, load_sentence, new_sentence
 from hashell.authoring.forms.field import Field
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.constraint_text.descriptions import sentence
 from hashell.model.diagnostics import HashellError
-from hashell.tui.config_editor.constraint_forms.sentence import MORE, Sentence, load_sentence, new_sentence
 from tests.grammar.constraint_text.constraints import configured, recorded
 
 TEXT = """\

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 
+from hashell.authoring.forms.constraints.edits import KEYWORDS
 from hashell.authoring.forms.field import Choice, Field
 from hashell.authoring.forms.option_fields import resource_options
 from hashell.grammar.configuration import Configuration
@@ -15,7 +16,6 @@ from hashell.grammar.editable_cib import object_id
 from hashell.grammar.syntax_tree import keyword_of
 from hashell.lightclass import dataclass
 from hashell.model.values.scores import add_scores, score, score_text
-from hashell.tui.config_editor.constraint_forms.edits import KEYWORDS
 
 Pairs = Iterable[tuple[str, str]]
 

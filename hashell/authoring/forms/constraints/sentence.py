@@ -5,6 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
+from hashell.authoring.forms.constraints import edits
+from hashell.authoring.forms.constraints.fields import slot_field
 from hashell.authoring.forms.element_form import free_id
 from hashell.authoring.forms.field import Choice, Field
 from hashell.grammar.configuration import Configuration
@@ -19,8 +21,6 @@ from hashell.grammar.syntax_tree import CONSTRAINTS, CONTAINERS
 from hashell.lightclass import dataclass, field, replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.query.agent import is_fence_agent
-from hashell.tui.config_editor.constraint_forms import edits
-from hashell.tui.config_editor.constraint_forms.fields import slot_field
 
 # The final slot, which adds optional clauses.
 MORE = "more"

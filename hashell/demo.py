@@ -180,7 +180,7 @@ class Demo:
         return process.returncode, output.decode(errors="replace")
 
     async def start_web_console(self, node: str) -> str:
-        """Run `hashell serve` for a node on a free loopback port. Return how to log in, or why it did not start."""
+        """Run the HTTP server for a node on a free loopback port. Return how to log in, or why it did not start."""
         command = [*python_command("hashell.cli"), "serve"]
         directory = self._base / _WEB_CONSOLE_DIR
         options = ["--node", node, "--tokens", str(directory / "tokens.json")]
@@ -194,8 +194,10 @@ class Demo:
                 stderr=log,
                 preexec_fn=exit_with_parent,
             )
-            token, _ = await (await spawn(*command, "token", "create", "demo", "--write", *options)).communicate()
-            self._server = await spawn(*command, "--port", "0", "--allow-changes", *options)
+            token, _ = await (await spawn(*command, "token", "create", "demo", "--fence", *options)).communicate()
+            self._server = await spawn(
+                *python_command("hashell.demo"), self._url, "--port", "0", "--allow-changes", *options
+            )
         assert self._server.stdout is not None
         with contextlib.suppress(TimeoutError):
             if token and (line := await asyncio.wait_for(self._server.stdout.readline(), _WEB_CONSOLE_SECONDS)):
@@ -518,3 +520,15 @@ def main(argv: list[str]) -> int:
         with contextlib.suppress(OSError):
             print("demo: stopped", file=sys.stderr)
         return 130
+
+
+def serve_console(url: str, options: list[str]) -> int:
+    """Run `hashell serve` with power switches for the embedded nodes, whose web site is at `url`."""
+    from hashell.server.demo_site import DemoSite
+    from hashell.server.main import main as serve
+
+    return serve(options, DemoSite(EmbeddedCluster(), url, partial(fetch_node, url)))
+
+
+if __name__ == "__main__":  # the process that `Demo.start_web_console` starts
+    sys.exit(serve_console(sys.argv[1], sys.argv[2:]))

@@ -14,6 +14,7 @@ from hashell.client.sources import LiveSource
 from hashell.server.access_tokens import TokenStore
 from hashell.server.app import create_app, create_checks_app
 from hashell.server.authentication import Authenticator
+from hashell.server.demo_site import DemoSite
 from hashell.server.listener import listen
 from hashell.server.request_context import Services
 from hashell.server.role_gate import RoleGate
@@ -21,7 +22,9 @@ from hashell.server.role_polling import monitor_roles
 from hashell.server.watcher import Watcher
 
 
-async def serve(options: argparse.Namespace, source: LiveSource, store: TokenStore) -> None:
+async def serve(
+    options: argparse.Namespace, source: LiveSource, store: TokenStore, demo: DemoSite | None = None
+) -> None:
     """Run the HTTP server until SIGTERM or SIGINT. Raises HashellError if the server cannot start.
 
     The server also exits on an unexpected error in a task that tracks the cluster's state. Otherwise it would keep
@@ -30,7 +33,7 @@ async def serve(options: argparse.Namespace, source: LiveSource, store: TokenSto
     tls, has_tokens = _load_tls(options), bool(store.load())
     watcher, gate = Watcher(source), RoleGate(options.max_age)
     authenticator = Authenticator(store, revoked=watcher.revoked_tokens)
-    services = Services(source, authenticator, watcher, gate, options.allow_changes, options.behind_proxy)
+    services = Services(source, authenticator, watcher, gate, options.allow_changes, options.behind_proxy, demo)
     stop = asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
         asyncio.get_running_loop().add_signal_handler(number, stop.set)

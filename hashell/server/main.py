@@ -16,6 +16,7 @@ from hashell.client.sources import LiveSource, find_source
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.server.access_tokens import Token, TokenStore, default_token_file
+from hashell.server.demo_site import DemoSite
 from hashell.server.parsers import build_parser, build_token_parsers
 from hashell.stack.launcher import install_command
 
@@ -23,7 +24,7 @@ _LIBRARIES = ("aiohttp", "prometheus_client")
 _SWITCH_SECONDS = 0.0005
 
 
-def main(argv: list[str]) -> int:
+def main(argv: list[str], demo: DemoSite | None = None) -> int:
     """Run the HTTP API server, or its `token` subcommand for managing access tokens, and return the exit code."""
     is_token_command = argv[:1] == ["token"]
     try:
@@ -39,7 +40,9 @@ def main(argv: list[str]) -> int:
                 reason="live-cluster-required",
             )
         store = TokenStore(options.tokens or default_token_file(source.settings))
-        return _run_token_command(options, source, store) if is_token_command else _run_server(options, source, store)
+        if is_token_command:
+            return _run_token_command(options, source, store)
+        return _run_server(options, source, store, demo)
     except HashellError as error:
         print(error, file=sys.stderr)
         return int(error.exit_code)
@@ -55,7 +58,7 @@ def _parse_server_options(argv: list[str]) -> argparse.Namespace:
     return options
 
 
-def _run_server(options: argparse.Namespace, source: LiveSource, store: TokenStore) -> int:
+def _run_server(options: argparse.Namespace, source: LiveSource, store: TokenStore, demo: DemoSite | None) -> int:
     if missing := [name for name in _LIBRARIES if importlib.util.find_spec(name) is None]:
         commands = " && ".join(map(install_command, missing))
         print(f"error: the server needs {' and '.join(missing)}; install with: {commands}", file=sys.stderr)
@@ -66,7 +69,7 @@ def _run_server(options: argparse.Namespace, source: LiveSource, store: TokenSto
     logging.getLogger("hashell.server").setLevel(logging.INFO)
     # The event loop waits this long for each busy worker after every system call, and role checks expire meanwhile.
     sys.setswitchinterval(_SWITCH_SECONDS)
-    asyncio.run(serve(options, source, store))
+    asyncio.run(serve(options, source, store, demo))
     return 0
 
 

@@ -95,18 +95,34 @@ class ActionRequest(ActionPlanRequest):
 
 
 @dataclass(frozen=True)
-class FormRequest:
-    """The body of the console's request to plan or save the changed fields of a resource form.
+class FormEdit:
+    """The entries in one of the console's forms, for the existing object `subject` or a new one of a `kind`.
 
-    It has the `resource` to edit, or the `agent` of a new one.
+    `values` holds the changed fields as (key, value), in the order of entry. `revision` came with the form.
     """
 
-    values: dict[str, str]
-    revision: str
-    resource: str = ""
-    agent: str = ""
+    values: tuple[tuple[str, str], ...] = ()
+    subject: str = ""
+    kind: str = ""
+    revision: str = ""
+    delete: bool = False
+
+
+@dataclass(frozen=True)
+class DraftRequest:
+    """The body of the console's request to plan or apply a draft, or to get the form of its last edit."""
+
+    edits: tuple[FormEdit, ...]
     allow: tuple[str, ...] = field(default=(), metadata=_DISRUPTIONS)
     expect: str = ""
+
+
+@dataclass(frozen=True)
+class PowerRequest:
+    """The body of the console's request to switch a node of the demo on or off."""
+
+    node: str
+    on: bool
 
 
 def refuse_request(message: str) -> HttpError:
@@ -140,13 +156,17 @@ async def read_body(request: web.Request, kind: type[T]) -> T:
         raise HttpError(408, "timeout", f"the body did not arrive within {request_limits.CLIENT_SECONDS:g} s") from None
     except (ValueError, RecursionError, ConnectionError, web.RequestPayloadError) as error:
         raise refuse_request(f"the body is not valid JSON: {error}") from None
+    return _check_object("the body", kind, document)
+
+
+def _check_object(title: str, kind: type[T], document: object) -> T:
     if not isinstance(document, dict):
-        raise refuse_request("the body must be a JSON object")
+        raise refuse_request(f"{title} must be a JSON object")
     known = {each.name: each for each in fields(kind)}  # type: ignore[arg-type]
     if unknown := sorted(document.keys() - known.keys()):
         raise refuse_request(f"unknown key {unknown[0][:40]!a}: expected {', '.join(known)}")
     if missing := [name for name, each in known.items() if each.default is MISSING and name not in document]:
-        raise refuse_request(f"the body lacks {', '.join(missing)}")
+        raise refuse_request(f"{title} lacks {', '.join(missing)}")
     return kind(**{name: _check_value(known[name], value) for name, value in document.items()})
 
 
@@ -161,12 +181,16 @@ def _check_value(key: Field[Any], value: object) -> object:
         if type(value) is not int or not 0 <= value <= request_limits.WAIT_SECONDS:
             raise refuse_request(f"{key.name} must be a whole number from 0 to {request_limits.WAIT_SECONDS}")
         return value
-    if key.type == "dict[str, str]":
-        if not isinstance(value, dict):
-            raise refuse_request(f"{key.name} must be an object")
-        return {check_text(key.name, name): check_text(name, item) for name, item in value.items()}
     if not isinstance(value, list):
         raise refuse_request(f"{key.name} must be a list")
+    if key.type == "tuple[FormEdit, ...]":
+        if not 1 <= len(value) <= request_limits.DRAFT_EDITS:
+            raise refuse_request(f"a draft must have from 1 to {request_limits.DRAFT_EDITS} edits")
+        return tuple(_check_object("an edit", FormEdit, item) for item in value)
+    if key.type == "tuple[tuple[str, str], ...]":
+        if not all(isinstance(item, list) and len(item) == 2 for item in value):
+            raise refuse_request(f"{key.name} must be a list of pairs")
+        return tuple((check_text(key.name, name), check_text(name, text)) for name, text in value)
     return tuple(_check_choice(key, item) for item in value)
 
 

@@ -25,6 +25,7 @@ from hashell.server import request_limits
 from hashell.server.access_tokens import FENCE, WRITE
 from hashell.server.authentication import Authenticator, Caller, is_same_secret, require_login
 from hashell.server.change_history import Authors
+from hashell.server.demo_site import DemoSite
 from hashell.server.responses import HttpError, convert_error
 from hashell.server.role_gate import RoleGate
 from hashell.server.views import View, refuse_without_acls
@@ -48,6 +49,7 @@ class Services:
     gate: RoleGate
     allows_changes: bool = False
     is_behind_proxy: bool = False
+    demo: DemoSite | None = None
     is_stopping: bool = False
     authors: Authors = field(default_factory=Authors)
     # Separate from the default executor, so that slow requests cannot make the role monitor wait for a thread.
@@ -158,7 +160,9 @@ async def call_api(request: web.Request, call: Callable[[ServedCluster], T], *, 
     await services.watcher.view(user)  # fails at once where a hung daemon would occupy a worker
 
     def work() -> T:
-        context = operations.Caller(dict(os.environ), services.source, user=user, read_only=read_only, local=True)
+        context = operations.Caller(
+            dict(os.environ), services.watcher.source, user=user, read_only=read_only, local=True
+        )
         with ServedCluster(context) as cluster:
             if user and not cluster.has_acls():
                 raise refuse_without_acls(user)

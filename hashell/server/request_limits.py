@@ -1,6 +1,7 @@
 """The server's limits on requests and clients."""
 
 BODY_BYTES = 1024 * 1024
+DRAFT_EDITS = 100
 #: Open connections on each port.
 CONNECTIONS = 400
 EVENT_STREAMS = 200

@@ -8,7 +8,8 @@ import time
 from collections.abc import Iterator
 
 from hashell.client.live_cluster import LiveCluster
-from hashell.client.sources import LiveSource
+from hashell.client.reconnection import running_peers
+from hashell.client.sources import LiveSource, is_running
 from hashell.model.cib.revoked_tokens import read_revoked
 from hashell.server.monotonic_clock import read_clock
 from hashell.server.responses import HttpError
@@ -30,7 +31,8 @@ class Watcher:
     """The status of a live cluster, kept current while `run` is active."""
 
     def __init__(self, source: LiveSource) -> None:
-        self._source = source
+        #: The node that is being followed. Only on an embedded cluster can it differ from the server's own.
+        self.source = source
         self._state: ClusterState | None = None
         self._daemons = DaemonState()
         self._error = "the server is connecting to the cluster"
@@ -95,10 +97,19 @@ class Watcher:
                 error = errors.exceptions[0]
                 diagnostics = getattr(error, "diagnostics", ())
                 self._error = diagnostics[0].text() if diagnostics else str(error) or "a cluster daemon timed out"
-            await asyncio.sleep(_PULSE_SECONDS)
+            survivor = await asyncio.to_thread(self._find_survivor)
+            if survivor is None:
+                await asyncio.sleep(_PULSE_SECONDS)
+            else:
+                self.source = survivor
+
+    def _find_survivor(self) -> LiveSource | None:
+        """Return another running node if the followed one is down and belongs to an embedded cluster."""
+        settings = self.source.settings
+        return None if is_running(settings) else next(iter(running_peers(settings)), None)
 
     async def _follow(self) -> None:
-        cluster = await LiveCluster.open(self._source)
+        cluster = await LiveCluster.open(self.source)
         try:
             self._daemons = DaemonState()
             cluster.on_change(self._outdated.set)
@@ -110,7 +121,7 @@ class Watcher:
             await cluster.close()
 
     async def _check_liveness(self, cluster: LiveCluster) -> None:
-        async with connected(VotequorumClient(self._source.settings)) as votes:
+        async with connected(VotequorumClient(self.source.settings)) as votes:
             while True:
                 started = read_clock()
                 await votes.info(0)

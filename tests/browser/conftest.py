@@ -39,8 +39,7 @@ def site(tmp_path_factory):
 
 
 @pytest.fixture(scope="session")
-def page(site):
-    """Start after the cluster and stop before it, because Playwright occupies this thread's event loop."""
+def page():
     program = shutil.which("chromium") or shutil.which("chromium-browser")
     if program is None:
         pytest.fail("chromium is not in PATH; install it with: apt-get install chromium", pytrace=False)

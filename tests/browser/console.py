@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import sys
 from pathlib import Path
 
@@ -49,6 +50,26 @@ class Console:
         if not button.count():
             self.button("More").click()
         button.click()
+
+    def open_form(self, name: str) -> None:
+        self.button("Add…").click()
+        self.form.get_by_label("Search").fill(name)
+        self.form.get_by_role("button", name=name, exact=True).click()
+
+    def field(self, label: str) -> Locator:
+        return self.form.get_by_label(re.compile(rf"^{label}( \(required\))?$"))
+
+    def fill(self, values: dict[str, str]) -> None:
+        for label, value in values.items():
+            field = self.field(label)
+            if field.evaluate("(control) => control.tagName") == "SELECT":
+                field.select_option(value)
+            else:
+                field.fill(value)
+
+    def save_form(self) -> None:
+        self.form.get_by_role("button", name="draft").click()
+        expect(self.form).to_be_hidden()
 
     def expand(self, name: str) -> None:
         self.button(f"Members of {name}").click()

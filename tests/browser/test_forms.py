@@ -1,49 +1,66 @@
-"""Resource details, and the form that adds or edits a resource."""
+"""Resource details, and the forms that add or edit an object."""
 
 from playwright.sync_api import expect
+
+from tests.browser.console import Console
 
 MARKUP = "<img src=x>"
 
 
-def test_an_edit_keeps_the_masked_secret_and_never_overwrites_another_change(site, console):
-    def review(description):
-        console.button("Edit mail").click()
-        console.form.get_by_text("more", exact=True).click()
-        console.form.get_by_label("description", exact=True).fill(description)
-        console.button("Review…").click()
-        expect(console.plan.locator(".diff")).to_contain_text(description)
-
+def test_an_edit_keeps_the_masked_secret(site, console):
     console.button("mail").click()
     expect(console.details).to_contain_text("interval=60s")
-    review(MARKUP)
+    console.button("Edit mail").click()
+    console.form.get_by_text("more", exact=True).click()
+    console.fill({"description": MARKUP})
+    console.button("Review…").click()
+    expect(console.plan.locator(".diff")).to_contain_text(MARKUP)
     assert "hunter2" not in console.page.content()
     console.confirm()
+    console.button("mail").click()
     expect(console.details).to_contain_text(MARKUP)
     expect(console.page.locator("img[src=x]")).to_have_count(0)
     console.button("More").click()
     console.audit("resource")
+    assert "hunter2" in site.shell("configure", "show", "xml", "mail")
 
-    review("draft")
-    site.shell("resource", "meta", "mail", "set", "priority", "1")
-    console.press("Save mail")
-    expect(console.plan).to_contain_text("changed elsewhere")
-    console.plan.get_by_role("button", name="Cancel").click()
-    expect(console.form.get_by_label("description", exact=True)).to_have_value("draft")
-    stored = site.shell("configure", "show", "xml", "mail")
-    assert "hunter2" in stored and "draft" not in stored
+
+def test_a_conflicting_edit_from_a_second_browser_is_refused_and_keeps_its_input(site, console):
+    with console.page.context.browser.new_context() as context:
+        other = Console(context.new_page())
+        other.page.goto(console.page.url)
+        other.log_in(site.fence_token)
+        for each, score in ((console, "200"), (other, "300")):
+            each.button("mail").click()
+            each.button("Edit mail-on-node1").click()
+            each.fill({"score": score})
+            each.button("Review…").click()
+            expect(each.plan.locator(".diff")).to_contain_text(score)
+        console.confirm()
+        other.press("Apply the draft")
+        expect(other.plan).to_contain_text("changed elsewhere")
+        assert "200:" in site.shell("configure", "show", "mail-on-node1")
+
+        other.plan.get_by_role("button", name="Cancel").click()
+        other.button("Change mail-on-node1").click()
+        expect(other.form.locator("pre")).to_contain_text("200:")
+        expect(other.field("score")).to_have_value("300")
+        other.audit("conflict")
+        other.button("Review…").click()
+        other.confirm()
+    assert "300:" in site.shell("configure", "show", "mail-on-node1")
 
 
 def test_a_new_resource_is_validated_planned_and_started(site, console):
-    console.button("Add a resource").click()
-    console.form.get_by_label("Agent").fill("dummy")
-    expect(console.button("ocf:pacemaker:Dummy")).to_be_visible()
-    console.audit("agents")
+    console.button("Add…").click()
+    expect(console.button("website")).to_be_visible()
+    console.audit("additions")
+    console.fill({"Search": "dummy"})
     console.button("ocf:pacemaker:Dummy").click()
     name = console.form.get_by_label("id", exact=True)
     name.fill("mail")
     name.press("Enter")
-    expect(console.plan).to_contain_text("already exists")
-    console.plan.get_by_role("button", name="Cancel").click()
+    expect(console.form).to_contain_text("already exists")
     name.fill("cache")
     console.form.get_by_label("passwd", exact=True).fill("swordfish")
     console.audit("form")

@@ -2,7 +2,6 @@
 
 import re
 import signal
-from concurrent.futures import ThreadPoolExecutor
 
 from playwright.sync_api import expect
 
@@ -49,6 +48,20 @@ def test_150_resources_in_groups_fit_in_two_screens_and_problems_stay_visible(si
     expect(console.row("shop1-1")).to_have_count(0)
 
 
+def test_problems_are_never_folded_and_do_not_repeat_themselves(site, console):
+    page = console.page
+    overview = site.serve("node1").get("/v1/console/overview", site.admin_token).json
+    tones = ["warn"] * 6 + ["info"] * 2
+    problems = [{"key": n, "tone": tone, "text": f"stop {n} failed", "advice": ""} for n, tone in enumerate(tones)]
+    problems[0]["explain"] = "mail"
+    answer = {"text": "stop 0 failed", "causes": [{"text": "the disk is full", "because": []}]}
+    overview.update(problems=problems, problem_count=6)
+    page.route("**/why/mail", lambda route: route.fulfill(json={"answers": [answer]}))
+    page.route("**/console/overview", lambda route: route.fulfill(json=overview))
+    expect(page.locator("#problems li")).to_have_count(6)
+    expect(page.locator("#problems li p").first).to_have_text("the disk is full")
+
+
 def test_a_frozen_server_makes_the_data_stale_and_disables_actions(site, console):
     page, server = console.page, site.serve("node1").process
     server.send_signal(signal.SIGSTOP)
@@ -68,8 +81,7 @@ def test_a_node_loss_appears_as_a_problem_and_in_the_timeline(site, console):
     """This test and the next come last, because they leave nodes down."""
     page = console.page
     expect(console.row("queue")).to_contain_text("node3")
-    with ThreadPoolExecutor() as pool:  # Playwright occupies this thread's event loop
-        pool.submit(site.kill_node, "node3").result()
+    site.kill_node("node3")
     expect(console.row("node3")).to_contain_text("Offline")
     expect(console.row("queue")).to_contain_text(re.compile(r"Started\s*node[12]"))
     expect(page.locator("#problems")).to_contain_text("node3")
@@ -107,8 +119,7 @@ def test_fencing_and_confirming_need_fence_access_and_the_typed_name(site, conso
     confirm_by_name("node3")
     expect(console.page.get_by_role("status").filter(has_text="Fence node3: done")).to_be_visible()
 
-    with ThreadPoolExecutor() as pool:  # without quorum, node1 cannot fence node2
-        pool.submit(site.kill_node, "node2").result()
+    site.kill_node("node2")  # without quorum, node1 cannot fence it
     expect(console.row("node2")).to_contain_text("Unclean")
     expect(console.row("node1")).to_contain_text("0 resources")  # a stop under way would change the plan
     console.plan_action("node2", "Confirm down")

@@ -11,6 +11,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -102,11 +103,11 @@ class Site:
         self.reader_token = self.tokens.create("reader")
         self.servers: dict[tuple[str, ...], Server] = {}
 
-    def serve(self, node: str = "node1", *flags: str) -> Server:
+    def serve(self, node: str = "node1", *flags: str, program=(*HASHELL, "serve")) -> Server:
         """Return a node's server, starting it on first use."""
         key = (node, *flags)
         if key not in self.servers or self.servers[key].process.poll() is not None:
-            command = [*HASHELL, "serve", "-N", node, "--port", "0", "--allow-changes", *flags]
+            command = [*program, "-N", node, "--port", "0", "--allow-changes", *flags]
             log = self.directory / f"serve-{len(self.servers)}.log"
             with log.open("a") as file:
                 process = subprocess.Popen(
@@ -134,7 +135,8 @@ class Site:
         self.shell("cluster", "wait_for_startup", f"{_TIMEOUT:.0f}")
 
     def kill_node(self, name: str) -> None:
-        asyncio.run(self.cluster.kill_node(name))
+        with ThreadPoolExecutor() as pool:  # Playwright may occupy this thread's event loop
+            pool.submit(asyncio.run, self.cluster.kill_node(name)).result()
 
 
 @contextlib.contextmanager

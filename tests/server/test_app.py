@@ -85,16 +85,22 @@ async def test_fencing_needs_more_than_write_access(client, store, services, act
 
 async def test_forms_need_plan_access_and_saving_needs_write_access(client, store):
     async def list_refused(token):
-        routes = [("GET", "agents"), ("GET", "form"), ("POST", "form/plan"), ("POST", "form/apply")]
+        routes = [("GET", "additions"), ("POST", "form"), ("POST", "draft/plan"), ("POST", "draft/apply")]
         return [
             path
             for method, path in routes
             if (await client.request(method, f"/v1/console/{path}", json={}, headers=bearer(token))).status == 403
         ]
 
-    assert await list_refused(store.create("r")) == ["agents", "form", "form/plan", "form/apply"]
-    assert await list_refused(store.create("p", plan=True)) == ["form/apply"]
+    assert await list_refused(store.create("r")) == ["additions", "form", "draft/plan", "draft/apply"]
+    assert await list_refused(store.create("p", plan=True)) == ["draft/apply"]
     assert await list_refused(store.create("w", write=True)) == []
+
+
+@pytest.mark.parametrize("edits", [[], [1], [{"values": {"a": "b"}}], [{"values": [["a", 1]]}], [{}] * 101])
+async def test_a_malformed_draft_is_refused(client, store, edits):
+    headers = bearer(store.create("w", write=True))
+    assert (await client.post("/v1/console/form", json={"edits": edits}, headers=headers)).status == 400
 
 
 async def test_a_cib_user_cannot_restart_because_that_waits(client, store):

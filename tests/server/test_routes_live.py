@@ -112,10 +112,12 @@ def test_an_edit_keeps_secrets_and_needs_the_current_revision(site, server):
 
 def test_a_form_keeps_secrets_detects_a_conflict_and_names_its_author(site, server):
     def save(values):
-        body = {"resource": "vault", "revision": form.json["revision"], "values": values, "allow": ["restart"]}
-        return server.request("POST", "/v1/console/form/apply", body, site.admin_token)
+        edit = {"subject": "vault", "revision": form.json["revision"], "values": list(values.items())}
+        return server.request(
+            "POST", "/v1/console/draft/apply", {"edits": [edit], "allow": ["restart"]}, site.admin_token
+        )
 
-    form = server.get("/v1/console/form?resource=vault", site.admin_token)
+    form = server.request("POST", "/v1/console/form", {"edits": [{"subject": "vault"}]}, site.admin_token)
     shown = {field["key"]: field["value"] for section in form.json["sections"] for field in section["fields"]}
     assert SECRET not in form.text and shown["passwd"] == "******"
     assert save({"fake": shown["fake"].replace("@db", "@db2")}).status == 422  # the mask no longer matches
@@ -128,6 +130,11 @@ def test_a_form_keeps_secrets_detects_a_conflict_and_names_its_author(site, serv
         lambda: "by token admin" in server.get("/v1/console/timeline", site.reader_token).text, interval=0.1, timeout=90
     )
     assert SECRET not in server.get("/v1/console/timeline", site.reader_token).text
+
+
+def test_only_the_demo_has_power_switches(site, server):
+    body = {"node": "node1", "on": False}
+    assert server.request("POST", "/v1/console/demo/power", body, site.fence_token).status == 404
 
 
 def test_events_resume_without_gaps_and_end_on_revocation(site, server):
@@ -177,8 +184,9 @@ def test_acls_hide_a_resource_on_every_route(site, server):
     hidden, absent = (server.get(f"/v1/why/{name}", token) for name in (HIDDEN, "absent"))
     assert hidden.text == absent.text.replace("absent", HIDDEN)
     assert server.get("/v1/health", token).status == 403
-    assert server.get(f"/v1/console/resources/{HIDDEN}", token).json == {"definitions": []}
-    assert server.get(f"/v1/console/form?resource={HIDDEN}", token).status == 404
+    assert server.get(f"/v1/console/resources/{HIDDEN}", token).json == {"definitions": [], "constraints": []}
+    assert HIDDEN not in server.get("/v1/console/resources/web", token).text
+    assert server.request("POST", "/v1/console/form", {"edits": [{"subject": HIDDEN}]}, token).status == 404
     assert act(server, token, "fence", "node1", "plan").status == 403
     assert act(server, token, "stop", "vault").status == 403
 

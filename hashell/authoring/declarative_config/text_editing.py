@@ -21,12 +21,14 @@ from hashell.model.secrets import HIDDEN
 
 
 def render_editable(config: Configuration) -> str:
-    """Render the configuration as crm text for editing, with secrets masked.
+    """Render the configuration as crm text for editing, with secrets masked."""
+    return build_editable_copy(config).show(reveal=True) + "\n"
 
-    Values that the cluster updates by itself, such as promotion scores, are omitted.
-    """
+
+def build_editable_copy(config: Configuration) -> Configuration:
+    """Return a masked copy of the configuration, without values that the cluster updates, such as promotion scores."""
     volatile = {pair.get("id") for pair in list_volatile_pairs(config.root)}
-    return build_masked_copy(config, volatile).show(reveal=True) + "\n"
+    return build_masked_copy(config, volatile)
 
 
 def compute_revision(text: str) -> str:

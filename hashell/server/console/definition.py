@@ -1,4 +1,4 @@
-"""The JSON data for a resource's details: its description, parameters, operations and meta attributes."""
+"""The JSON data for a resource's details: its description, parameters, operations, meta attributes and constraints."""
 
 from __future__ import annotations
 
@@ -8,14 +8,16 @@ from typing import Any
 from lxml.etree import _Element as Element
 
 from hashell.authoring.declarative_config.secret_masking import mask_attribute, mask_text
-from hashell.grammar.syntax_tree import RESOURCES, attributes
+from hashell.grammar.constraint_text.descriptions import sentence
+from hashell.grammar.edit.constraint_references import list_references
+from hashell.grammar.syntax_tree import CONSTRAINTS, RESOURCES, attributes
 from hashell.model.query import CibQuery
 from hashell.model.query.attributes import Attributes
 from hashell.model.secrets import HIDDEN, PLACEHOLDER, is_secret
 
 
 def build_definitions(cib: Element, name: str) -> dict[str, Any]:
-    """Describe a resource's configuration with secrets masked. The list is empty if the CIB has no such resource.
+    """Describe a resource's configuration with secrets masked. The lists are empty if the CIB has no such resource.
 
     A clone or bundle is followed by its members, because they have no details of their own.
     """
@@ -23,7 +25,13 @@ def build_definitions(cib: Element, name: str) -> dict[str, Any]:
     resources = (each for section in cib.iterfind("configuration/resources") for each in section.iter(*RESOURCES))
     found = next((each for each in resources if each.get("id") == name), None)
     elements = [] if found is None else [found] if found.tag == "group" else list(found.iter(*RESOURCES))
-    return {"definitions": [_describe(query, element) for element in elements]}
+    names = {element.get("id") for element in elements}
+    constraints = [
+        {"id": each.get("id", ""), "text": mask_text(sentence(each))}
+        for each in cib.iterfind("configuration/constraints/*")
+        if each.tag in CONSTRAINTS and names.intersection(list_references(each))
+    ]
+    return {"definitions": [_describe(query, element) for element in elements], "constraints": constraints}
 
 
 def _describe(query: CibQuery, resource: Element) -> dict[str, Any]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import hashlib
 import json
 from collections.abc import Callable
@@ -11,17 +12,19 @@ from pathlib import Path
 from aiohttp import web
 
 from hashell.lightclass import replace
-from hashell.server.access_tokens import PLAN, WRITE
+from hashell.model.diagnostics import HashellError
+from hashell.server.access_tokens import FENCE, PLAN, WRITE
 from hashell.server.change_history import Authors
 from hashell.server.console.definition import build_definitions
 from hashell.server.console.dependency_graph import build_graph
+from hashell.server.console.draft import Draft, list_additions
 from hashell.server.console.overview import build_overview
-from hashell.server.console.resource_form import ResourceForm, list_agents
 from hashell.server.console.timeline import build_timeline
+from hashell.server.demo_site import DemoSite
 from hashell.server.handlers.changes import make_change, send_plan
-from hashell.server.request_bodies import FormRequest, check_text, read_body
+from hashell.server.request_bodies import DraftRequest, PowerRequest, read_body
 from hashell.server.request_context import SERVICES, ServedCluster, call_api, current_view, require_access, run_blocking
-from hashell.server.responses import json_response
+from hashell.server.responses import convert_error, json_response
 from hashell.server.views import View
 
 _STATIC = Path(__file__).with_name("static")
@@ -40,10 +43,13 @@ def add_routes(app: web.Application) -> None:
     app.router.add_get("/v1/console/graph", _Document(lambda view: build_graph(view.snapshot.cib)).handle)
     app.router.add_get("/v1/console/timeline", _Document(partial(_build_timeline, app[SERVICES].authors)).handle)
     app.router.add_get("/v1/console/resources/{id}", _get_definitions)
-    app.router.add_get("/v1/console/agents", _get_agents)
-    app.router.add_get("/v1/console/form", _get_form)
-    app.router.add_post("/v1/console/form/plan", _plan_form)
-    app.router.add_post("/v1/console/form/apply", _apply_form)
+    app.router.add_get("/v1/console/additions", _get_additions)
+    app.router.add_post("/v1/console/form", _describe_form)
+    app.router.add_post("/v1/console/draft/plan", _plan_draft)
+    app.router.add_post("/v1/console/draft/apply", _apply_draft)
+    if (demo := app[SERVICES].demo) is not None:
+        app.router.add_get("/v1/console/demo", partial(_get_demo, demo))
+        app.router.add_post("/v1/console/demo/power", partial(_switch_power, demo))
 
 
 def _build_overview(view: View) -> object:
@@ -68,39 +74,54 @@ async def _get_definitions(request: web.Request) -> web.Response:
     return json_response(await run_blocking(request, build))
 
 
-async def _get_agents(request: web.Request) -> web.Response:
+async def _get_additions(request: web.Request) -> web.Response:
     require_access(request, PLAN)
     return json_response(
-        await call_api(request, lambda cluster: list_agents(cluster.read_configuration(), cluster.agents))
+        await call_api(request, lambda cluster: list_additions(cluster.read_configuration(), cluster.agents))
     )
 
 
-async def _get_form(request: web.Request) -> web.Response:
+async def _describe_form(request: web.Request) -> web.Response:
     require_access(request, PLAN)  # building a form runs the agent that the client names
-    name, agent = (check_text(key, request.query.get(key, "")) for key in ("resource", "agent"))
-    return json_response(
-        await call_api(request, lambda cluster: ResourceForm(cluster.read_configuration(), name, agent).describe())
-    )
+    body = await read_body(request, DraftRequest)
+    form = await call_api(request, lambda cluster: Draft(cluster.read_configuration()).describe_form(body.edits))
+    return json_response(form)
 
 
-async def _plan_form(request: web.Request) -> web.Response:
+async def _plan_draft(request: web.Request) -> web.Response:
     require_access(request, PLAN)
-    body = await read_body(request, FormRequest)
-    return await send_plan(request, lambda cluster: cluster.plan_edit(*_build_edit(cluster, body)))
+    body = await read_body(request, DraftRequest)
+    return await send_plan(request, lambda cluster: cluster.plan_edit(*_build_text(cluster, body)))
 
 
-async def _apply_form(request: web.Request) -> web.Response:
+async def _apply_draft(request: web.Request) -> web.Response:
     require_access(request, WRITE)
-    body = await read_body(request, FormRequest)
+    body = await read_body(request, DraftRequest)
     return await make_change(
         request,
-        f"edit {body.resource}" if body.resource else f"add {body.agent}",
-        lambda cluster: cluster.edit(*_build_edit(cluster, body), allow=body.allow, expect=body.expect),
+        ", ".join(f"add {edit.kind}" if edit.kind else f"edit {edit.subject}" for edit in body.edits),
+        lambda cluster: cluster.edit(*_build_text(cluster, body), allow=body.allow, expect=body.expect),
     )
 
 
-def _build_edit(cluster: ServedCluster, body: FormRequest) -> tuple[str, str]:
-    return ResourceForm(cluster.read_configuration(), body.resource, body.agent).build_edit(body.values, body.revision)
+def _build_text(cluster: ServedCluster, body: DraftRequest) -> tuple[str, str]:
+    return Draft(cluster.read_configuration()).build_text(body.edits)
+
+
+async def _get_demo(demo: DemoSite, request: web.Request) -> web.Response:
+    require_access(request, FENCE)
+    return json_response(await run_blocking(request, demo.describe))
+
+
+async def _switch_power(demo: DemoSite, request: web.Request) -> web.Response:
+    require_access(request, FENCE)
+    body = await read_body(request, PowerRequest)
+    switch = demo.nodes.start_node if body.on else demo.nodes.kill_node
+    try:
+        await asyncio.shield(switch(body.node))
+    except HashellError as error:
+        raise convert_error(error) from None
+    return web.Response(status=204)
 
 
 class _Document:

@@ -31,6 +31,14 @@ _RARE = {
     "symmetrical": "whether the order holds both ways",
 }
 _MAY_BE_PROMOTED = (".role", "role")
+_LABELS = {"resources": "resource", "points": "score", "where": "node", "only-role": "role"}
+_SIDES = {
+    ("colocation", "1"): "",
+    ("colocation", "2"): "with",
+    ("order", "1"): "first",
+    ("order", "2"): "then",
+    ("rsc_ticket", "1"): "",
+}
 
 
 @dataclass(frozen=True)
@@ -56,7 +64,9 @@ class Sentence:
 
     @property
     def about(self) -> str:
-        return join_pieces(build_sentence_fragments(self.values))
+        """The sentence as plain text, with an ellipsis for each field that is still empty."""
+        pieces = build_sentence_fragments(self.values)
+        return join_pieces(piece._replace(text=piece.text or "…") if piece.slot else piece for piece in pieces)
 
     @property
     def pieces(self) -> tuple[Piece, ...]:
@@ -81,6 +91,14 @@ class Sentence:
         if slot == MORE:
             return Field(MORE, "add an optional clause", "", kind="choice", choices=self._additions())
         return slot_field(self.config, self.values, slot)
+
+    def label(self, field: Field) -> str:
+        """Return a name that identifies a field outside the sentence, such as `with role` or `first action`."""
+        name = _LABELS.get(field.name, field.name)
+        if not field.section.isdigit():
+            return f"{field.section.replace('if', 'condition ')} {name}".strip()
+        side = _SIDES.get((self.values["keyword"], field.section), f"set {field.section}")
+        return f"{side} {name}".strip()
 
     def offered(self, slot: str) -> tuple[Choice, ...]:
         """Return the values that the user may pick for one field in the constraint editor.

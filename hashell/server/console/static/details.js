@@ -66,6 +66,7 @@ export class DetailsDialog {
         || (why.data?.answers.map(answerSection) ?? muted("Finding the reasons…")),
       callout("warn", configuration?.error && `Cannot read the configuration: ${configuration.error}`)
         || configuration?.data?.definitions.map((definition) => this.#definition(definition)),
+      configuration?.data?.definitions.length > 0 && this.#constraints(configuration.data.constraints),
     ];
     const body = content ?? muted(`This ${kind} no longer exists.`);
     render(this.#dialog, dialogFrame(this.#dialog, name, body, entry && this.#buttons(entry)));
@@ -91,12 +92,28 @@ export class DetailsDialog {
     const { app } = this;
     const lists = { Parameters: parameters, Operations: operations, "Meta attributes": meta };
     const parts = [description && h("p", {}, description), Object.entries(lists).map(valueList)];
-    const edit = { disabled: app.isStale, "aria-label": `Edit ${id}`, onclick: () => app.form.edit(id) };
-    return (agent || parts.flat().some(Boolean)) && h("section", { key: id, class: "definition stack" },
+    return (agent || app.mayConfigure || parts.flat().some(Boolean)) && h("section", { key: id, class: "definition stack" },
       h("div", { class: "toolbar" },
         h("h3", {}, id === this.#subject.name ? "Configuration" : [id, " ", h("span", { class: "muted" }, agent)]),
-        agent && app.mayConfigure && h("button", edit, "Edit…")),
+        this.#editButton(id)),
       parts);
+  }
+
+  #constraints(constraints) {
+    const { app } = this;
+    const onclick = () => app.form.create("location", [["resources", this.#subject.name]]);
+    return (app.mayConfigure || constraints.length > 0) && h("section", { class: "definition stack" },
+      h("div", { class: "toolbar" },
+        h("h3", {}, "Constraints"),
+        app.mayConfigure && h("button", { disabled: app.isStale, onclick }, "Add constraint…")),
+      constraints.length > 0 && h("ul", { class: "card rows" }, constraints.map(({ id, text }) =>
+        h("li", { key: id }, h("div", { class: "text" }, text, muted(id)), this.#editButton(id)))));
+  }
+
+  #editButton(id) {
+    const { app } = this;
+    const attributes = { disabled: app.isStale, "aria-label": `Edit ${id}`, onclick: () => app.form.edit(id) };
+    return app.mayConfigure && h("button", attributes, "Edit…");
   }
 }
 

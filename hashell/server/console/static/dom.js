@@ -6,7 +6,10 @@ const RENDERED = Symbol("the description that a DOM node shows");
 
 export const byId = (id) => document.getElementById(id);
 
-/** Describe an element. `key` identifies it among its siblings. Children that are false, null or "" are omitted. */
+/**
+ * Describe an element. `key` identifies it among its siblings, and `current` is the value of a form control.
+ * Children that are false, null or "" are omitted.
+ */
 export function h(tag, { key, ...attributes } = {}, ...children) {
   return { tag, key, attributes, children };
 }
@@ -44,6 +47,9 @@ function updateChildren(parent, children) {
     if (child.tag) {
       updateAttributes(node, node[RENDERED]?.attributes ?? {}, child.attributes);
       updateChildren(node, child.children);
+      // The `value` attribute has no effect once the user has touched a control.
+      const { current } = child.attributes;
+      if (current !== undefined && node.value !== current) node.value = current;
     } else if (node.data !== String(child)) {
       node.data = child;
     }
@@ -61,7 +67,7 @@ function createNode(parent, tag) {
 function updateAttributes(element, before, after) {
   for (const name of Object.keys({ ...before, ...after })) {
     const value = after[name] ?? false;
-    if (value === before[name]) continue;
+    if (value === before[name] || name === "current") continue;
     if (name.startsWith("on")) element[name] = value || null;
     // The content security policy forbids the style attribute, but not the style object.
     else if (name === "style") element.style.cssText = value || "";

@@ -16,6 +16,7 @@ export class EditorPage {
     this.latest = this.#createQuery();
     this.#field.oninput = () => this.draw();
     this.#field.onscroll = () => byId("line-numbers").scrollTo(0, this.#field.scrollTop);
+    byId("properties").onclick = () => app.form.create("property");
     byId("review").onclick = () => this.#review();
     byId("discard").onclick = () => {
       if (this.confirmDiscard()) this.discard();
@@ -48,6 +49,7 @@ export class EditorPage {
     const warning = error ? `Cannot read the configuration: ${error}` : hasConflict && CONFLICT;
     this.#field.readOnly = !this.app.mayWrite || !this.#base;
     byId("editor-buttons").hidden = !this.app.mayWrite;
+    byId("properties").disabled = !this.app.mayConfigure || this.app.isStale;
     byId("discard").disabled = !this.#isEdited;
     byId("review").disabled = !this.#isEdited || hasConflict || this.app.isStale;
     byId("editor-state").className = warning ? "callout warn" : "muted";

@@ -11,13 +11,13 @@ export function queryExplanation(client, name, onChange) {
   return new Query(() => client.call("GET", `why/${encodeURIComponent(name)}`), onChange, PAUSE_MS);
 }
 
-/** Return the first answer and its chain of decisive causes on one line. */
-export function summarize({ answers: [answer] }) {
+/** Return the first answer and its chain of decisive causes on one line, without what `headline` already says. */
+export function summarize({ answers: [answer] }, headline) {
   const parts = answer ? [answer.text] : [];
   // An incident or a fencing is a complete sentence: what follows it are details and consequences.
   const first = ["incident", "fencing"].includes(answer?.question) ? null : answer?.causes[0];
   for (let cause = first; cause; cause = cause.because[0]) parts.push(cause.text);
-  return parts.join(": ");
+  return parts.filter((part) => !headline.includes(part)).join(": ");
 }
 
 export function answerSection({ text, output, causes }) {

@@ -1,8 +1,10 @@
 // The application: login, navigation and the frame around the pages.
 
 import { Client } from "./client.js";
+import { DemoPanel } from "./demo.js";
 import { DetailsDialog } from "./details.js";
 import { byId, render } from "./dom.js";
+import { Draft } from "./draft.js";
 import { EditorPage } from "./editor.js";
 import { Feed } from "./feed.js";
 import { FormDialog } from "./form.js";
@@ -22,6 +24,8 @@ class App {
   details = new DetailsDialog(this);
   form = new FormDialog(this);
   plan = new PlanDialog(this);
+  draft = new Draft(this);
+  #demo = new DemoPanel(this);
   #pages = {
     overview: new OverviewPage(this),
     health: new HealthPage(this),
@@ -40,7 +44,7 @@ class App {
 
   /** Whether the user can save a form, which needs a plan of the whole configuration. */
   get mayConfigure() {
-    return this.mayWrite && !this.feed.overview.restricted;
+    return this.mayWrite && !this.feed.overview?.restricted;
   }
 
   get isStale() {
@@ -78,7 +82,7 @@ class App {
 
   async #logOut() {
     const editor = this.#pages.configuration;
-    if (!editor.confirmDiscard()) return;
+    if (!editor.confirmDiscard() || !this.draft.confirmDiscard()) return;
     try {
       await this.client.call("DELETE", "session");
     } catch (error) {
@@ -90,6 +94,7 @@ class App {
   /** Drop everything that the last user could see. */
   #reload() {
     this.#pages.configuration.discard();
+    this.draft.discard();
     location.reload();
   }
 
@@ -134,12 +139,13 @@ class App {
   #update() {
     if (!this.client.session) return;
     const { overview, warning } = this.feed;
+    this.#demo.refresh();
     if (overview && !warning) for (const part of [this.#page, this.details]) part.refresh();
     const inputs = [this.#page, overview, warning];
     if (inputs.every((input, index) => input === this.#drawn[index])) return;
     this.#drawn = inputs;
     this.#drawFrame(overview, warning);
-    if (overview) for (const part of [this.#page, this.details, this.form, this.plan]) part.draw();
+    if (overview) for (const part of [this.#page, this.details, this.draft, this.form, this.plan]) part.draw();
   }
 
   #drawFrame(overview, warning) {

@@ -33,7 +33,9 @@ export class OverviewPage {
   draw() {
     const { overview } = this.app.feed;
     render(byId("summary"), this.#summary(overview));
-    const [problems, moreProblems] = this.#folds.apply("problems", overview.problems, SHOWN_PROBLEMS);
+    // The server lists the problems first, and only notices are folded.
+    const limit = Math.max(SHOWN_PROBLEMS, overview.problem_count);
+    const [problems, moreProblems] = this.#folds.apply("problems", overview.problems, limit);
     render(byId("problems"), problems.length > 0 && h("div", { class: "card" },
       h("ul", { class: "rows" }, problems.map((problem) => this.#problem(problem))), moreProblems));
     const [nodes, moreNodes] = this.#folds.apply("nodes", overview.nodes, SHOWN_NODES);
@@ -57,12 +59,13 @@ export class OverviewPage {
   #problem({ key, tone, text, advice, explain, kind, subject, since, last, action }) {
     const { details } = this.app;
     const why = this.#explanations.get(explain);
+    const cause = why?.data && !why.error && summarize(why.data, text);
     const times = [since && `since ${formatTime(since)}`, last && `last at ${formatTime(last)}`].filter(Boolean);
     return h("li", { key, class: "problem" },
       symbol(tone, SEVERITIES[tone]),
       h("div", { class: "text" },
         h("strong", {}, withCommands(text)), " ", h("span", { class: "muted" }, times.join(", ")),
-        why?.data && !why.error && h("p", {}, withCommands(summarize(why.data))),
+        cause && h("p", {}, withCommands(cause)),
         muted(withCommands(advice))),
       h("div", { class: "buttons" },
         details.find(kind, subject) && h("button", { onclick: () => details.open(kind, subject) }, "Details"),

@@ -63,6 +63,11 @@ class Context(ABC):
         return self.connection.result_of(read_with_daemon_state(self.cluster()))
 
     @property
+    def checks_risks(self) -> bool:
+        """Whether changes are checked for risks to running services, which a CIB file does not have."""
+        return not self.is_file
+
+    @property
     def is_file(self) -> bool:
         """Whether this session works on a CIB file rather than on a live cluster."""
         return not self.cluster().live

@@ -84,7 +84,7 @@ class Runner:
 
     def find_risks(self) -> list[Risk]:
         """Return the risks that the user must see first. Changing a CIB file has none."""
-        if self._context.is_file or not self.actions:
+        if not self._context.checks_risks or not self.actions:
             return []
         from hashell.operations.risks import Harm, Risk
 

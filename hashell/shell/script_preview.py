@@ -19,8 +19,11 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import pretty
 from hashell.operations.actions import prepare_move
 from hashell.operations.move import Move
+from hashell.operations.runner import Runner
+from hashell.operations.shadows import with_live_status
 from hashell.shell.command_options import Arguments
 from hashell.shell.command_table import Command
+from hashell.shell.commands.actions import confirm_risks
 from hashell.shell.commands.resource.relocation import parse_placement
 from hashell.shell.lease_state import read_expired_node_ids
 from hashell.shell.session import Session
@@ -45,7 +48,7 @@ class PreviewSession(Session):
         self.one_line, self.hides_notes = origin.one_line, True
         self.skipped: list[dict[str, Any]] = []
         self.plans: list[dict[str, Any]] = []
-        self._path = path
+        self._origin, self._path = origin, path
         cib = origin.workspace.original.root
         write_atomically(path, pretty(cib))
         # The origin's environment selects the directories of the agents.
@@ -58,6 +61,16 @@ class PreviewSession(Session):
 
     def _environ(self) -> dict[str, str]:
         return {**super()._environ(), "CIB_file": str(self._path)}
+
+    @property
+    def checks_risks(self) -> bool:
+        return self.is_live
+
+    def confirm(self, question: str, *, yes: bool = False) -> None:
+        if self._origin.terminal and not (yes or self.has_agreed or self.options.decline):
+            self.tell(Warned(message=f"a real run would ask: {question}?", place=self.place))
+        else:
+            super().confirm(question, yes=yes)
 
     def invoke(self, command: Command, arguments: list[Any]) -> object:
         if command.switches_cib:
@@ -93,6 +106,7 @@ class PreviewSession(Session):
         if not request.is_temporary:
             super().invoke(command, arguments)
             return
+        confirm_risks(self, Runner(self, request.action).find_risks())
         move = Move(self.cluster(), request.action.subject, request.edit, request.action.argument, request.origins)
         self.run(move.begin())
         self.run_transition()
@@ -113,7 +127,7 @@ class PreviewSession(Session):
         if self._planned_count == self.connection.change_count:
             return
         self._planned_count = self.connection.change_count
-        cib = self.cib().root
+        cib = with_live_status(self._origin, self.cib().root)
         if cib.find("status/node_state") is None:
             self.tell(Warned(message="cannot compute a plan: this CIB has no node states"))
             return
@@ -141,7 +155,7 @@ def preview(session: Session, run: Callable[[Session], ExitCode]) -> ExitCode:
         finally:
             session.drop_workspace()
             copy.close()
-    lines = list(_format_report(copy, diff))
+    lines = list(_format_report(copy, diff, code))
     if session.output.form == "text":
         session.out("\n".join(lines))
     else:
@@ -150,8 +164,10 @@ def preview(session: Session, run: Callable[[Session], ExitCode]) -> ExitCode:
     return code
 
 
-def _format_report(copy: PreviewSession, diff: list[str]) -> Iterator[str]:
-    yield from diff or ["no difference in the configuration"]
+def _format_report(copy: PreviewSession, diff: list[str], code: ExitCode) -> Iterator[str]:
+    yield from diff
+    if not diff and code is ExitCode.OK:
+        yield "no difference in the configuration"
     for plan in copy.plans:
         where = f" after line {plan['line']}" if plan["line"] else ""
         yield f"plan{where}: {plan['summary']}"

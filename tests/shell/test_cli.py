@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 import pytest
@@ -106,7 +107,6 @@ def test_crash_leaves_a_file_and_one_line(
 
 
 def test_diagnostics_are_available_as_json(hashell: Hashell) -> None:
-    import json
 
     result = hashell("--output-as=json", "configure", "show", "nosuch")
     assert json.loads(result.err)["code"] == "H211"
@@ -145,7 +145,6 @@ def test_damaged_options_file_gives_only_a_warning(hashell: Hashell, tmp_path: P
 
 
 def test_command_output_is_wrapped_in_a_json_or_xml_document(hashell: Hashell) -> None:
-    import json
     from xml.etree import ElementTree
 
     hashell("configure", "primitive", "p", "Dummy")
@@ -207,3 +206,22 @@ def test_the_top_level_help_names_every_program(hashell: Hashell) -> None:
 def test_help_of_a_program_inside_the_shell_lists_its_options(hashell: Hashell, program: str, option: str) -> None:
     result = hashell(stdin=f"{program} --help\n")
     assert result.code == 0 and option in result.out and "for the options" not in result.out
+
+
+def test_node_show_has_fields_in_json(hashell: Hashell) -> None:
+    hashell("node", "attribute", "node2", "set", "rack", "7")
+    nodes = json.loads(hashell("--output-as=json", "node", "show", "node2").out)["nodes"]
+    assert nodes == [{"name": "node2", "id": "2", "state": None, "attributes": {"rack": "7"}, "utilization": {}}]
+
+
+def test_caret_allows_for_wide_characters(hashell: Hashell) -> None:
+    source, caret = hashell("check", "-", stdin="primitive p Dummy description=数据库 'x").err.splitlines()[1:3]
+    assert caret.index("^") == source.index("'") + 3
+
+
+@pytest.mark.parametrize(
+    ("script", "command"),
+    [("property resource-stickiness=100", "rsc_defaults"), ("primitive p Dummy\nprimitive p Stateful", "`undo`")],
+)
+def test_common_mistake_names_its_remedy(hashell: Hashell, script: str, command: str) -> None:
+    assert command in hashell("configure", stdin=script).err

@@ -5,9 +5,10 @@ from __future__ import annotations
 import os
 import re
 import shutil
+import sys
 import threading
 from collections.abc import Callable, Iterator
-from contextlib import redirect_stdout
+from contextlib import closing, redirect_stdout
 from pathlib import Path
 
 import pytest
@@ -97,3 +98,11 @@ def test_arguments_are_completed(press: Press) -> None:
         "true; hashell node stan\tnode2\tX": "node|standby|node2|X",
     }
     assert {keys: press(keys) for keys in cases} == cases
+
+
+def test_own_prompt_shows_a_pasted_tab_as_spaces(cib_file: Path) -> None:
+    with closing(Terminal([sys.executable, "-m", "hashell.cli"], os.environ, cib_file.parent)) as terminal:
+        terminal.expect("#")
+        terminal.line("\x1b[200~node\tshow\x1b[201~")
+        terminal.expect("node3(3)")
+        assert "^I" not in terminal.screen()

@@ -124,3 +124,10 @@ def test_dry_run_predicts_each_step_of_a_script() -> None:
     succeed("--strict", script)
     after = succeed("configure show")
     assert predicted["diff"] == list(difflib.unified_diff(before.splitlines(), after.splitlines(), lineterm=""))[2:]
+
+
+def test_dry_run_predicts_a_refusal() -> None:
+    script = "resource ban p node1\nresource ban p node2\n"
+    for option in ("--dry-run", "-w"):
+        error = json.loads(run(option, "--output-as=json", stdin=script).err.splitlines()[-1])
+        assert (error["code"], error["place"]["line"]) == ("H114", 2)

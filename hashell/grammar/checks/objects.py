@@ -464,7 +464,10 @@ def _check_options(element: Element, keyword: str) -> Iterator[Diagnostic]:
     }[keyword]
     for pair in element.findall("nvpair"):
         name, value = pair.get("name") or "", pair.get("value")
-        if name and name not in known:
+        if keyword == "property" and name in META_ATTRIBUTES and name not in known:
+            hint = f"it is a meta attribute; set it for all resources with `configure rsc_defaults {name}=VALUE`"
+            yield _warning(element, f"unknown attribute '{name}'", hint)
+        elif name and name not in known:
             yield _warning(
                 element, f"unknown attribute '{name}'", _suggest_name(name, known) or "the cluster ignores it"
             )

@@ -63,7 +63,7 @@ def apply_edit(session: Session, edit: Edit, *, outage: bool = False, in_scripts
 
 def confirm_edit(session: Session, edit: Edit, *, outage: bool = False, in_scripts: bool = True) -> None:
     """Confirm the risks of a CIB edit. With `outage`, it is also a risk that a resource is left without a node."""
-    if not session.is_file:
+    if session.checks_risks:
         from hashell.operations.risks import find_risks
 
         before = session.cib().root

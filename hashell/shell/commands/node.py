@@ -57,16 +57,19 @@ def show(session: Session, words: list[str]) -> None:
     states = {}
     if session.connection.opened is not None and not session.is_file:
         states = {n.name: n.state for n in session.board().nodes}
+    nodes: list[dict[str, object]] = []
+    session.output.fields["nodes"] = nodes
     for name in names:
         node = cib.node(name)
         state = f", {states[name]}" if name in states else ""
         remote = cib.remote_node(name)
         kind = remote.words if remote is not None else node.get("type", "member")
         session.out(f"{node.get('uname')}({node.get('id')}): {kind}{state}")
-        pairs = [
-            pair for tag in ("instance_attributes", "utilization") for pair in cib.query.attributes(node, tag).items()
-        ]
-        if pairs:
+        attributes = dict(cib.query.attributes(node, "instance_attributes").items())
+        utilization = dict(cib.query.attributes(node, "utilization").items())
+        identity = {"name": node.get("uname"), "id": node.get("id"), "state": states.get(name)}
+        nodes.append({**identity, "attributes": attributes, "utilization": utilization})
+        if pairs := [*attributes.items(), *utilization.items()]:
             session.out("\t" + "\n\t".join(f"{k}={v}" for k, v in pairs))
 
 

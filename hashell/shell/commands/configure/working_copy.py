@@ -171,7 +171,7 @@ def delete(session: Session, words: Arguments) -> None:
             missing += error.diagnostics
     names = [name for name in names if session.workspace.config.find(name) is not None]
     if names:
-        if not (force or session.is_file):
+        if not force and session.checks_risks:
             refuse_deleting_active_nodes(session.workspace.present(), names)
         _edit(
             session,

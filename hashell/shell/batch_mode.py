@@ -17,7 +17,7 @@ from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.input_limits import MAX_ERRORS
 from hashell.shell.command_results import Work, report_change, run_and_wait
-from hashell.shell.command_table import Command, Level
+from hashell.shell.command_table import Command, Level, load_handler
 from hashell.shell.dispatch import HELP, change_level, leave_all, match_child, return_to, run_line, run_reporting_errors
 from hashell.shell.session import Session
 
@@ -53,12 +53,10 @@ def run_file(session: Session, path: str) -> ExitCode:
 
 def _load_configuration(session: Session, text: str, file: str) -> ExitCode:
     """Load and commit statements as `configure load update` does."""
-    from hashell.shell.commands.configure.load_command import load_text
-
     session.connection.purpose = "configure load update"
     change_level(session, "configure")
     try:
-        load_text(session, text, file, "update")
+        load_handler("configure.load_command:load_text")(session, text, file, "update")
     finally:
         return_to(session, [session.root])
     return ExitCode.OK
@@ -80,7 +78,9 @@ class ScriptRun:
         try:
             if self._run_lines():
                 self._record("the end of the script", partial(finish, session))
-                if self._failures:
+                # If the only event is an error in the last line, a summary would just repeat it.
+                only_last = session.place is not None and self._failures == [f"line {session.place.line}"]
+                if self._failures and (self._commits or not only_last):
                     self._summarize()
             else:
                 discarded = ", and the pending changes were not committed" if session.pending else ""

@@ -15,6 +15,7 @@ from hashell.model.text.input_limits import MAX_ERRORS
 from hashell.shell.command_table import Command, Level
 from hashell.shell.dispatch import HELP, change_level, is_navigation, match_child, run_line
 from hashell.shell.session import Options, Session
+from hashell.shell.statements import normalize_statement
 
 
 class Kind(Enum):
@@ -92,8 +93,6 @@ class _CheckSession(Session):
         self.found += [self.locate(each) for each in diagnostics if each.severity is not Severity.NOTE]
 
     def invoke(self, command: Command, arguments: list[Any]) -> None:
-        from hashell.shell.commands.configure.object_creation import normalize_statement
-
         if command.statement:
             may_define_node = len(arguments) < 3 or arguments[2].text in ("attributes", "utilization")
             if words := normalize_statement(self.root, arguments, lambda _: may_define_node):

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from hashell.authoring.workspace import Workspace
+from hashell.grammar.checks.timeouts import ShortTimeouts
 from hashell.health.context import Context
 from hashell.health.results import CIB, Check, State, conclude
 from hashell.lightclass import replace
@@ -58,6 +59,7 @@ def check_configuration(context: Context) -> Iterator[Check]:
         yield Check("configuration", State.OK, "the configuration is valid", examined=CIB)
     # A warning that was overlooked at the commit often explains a problem below.
     warnings = [each for each in found if each.severity is Severity.WARNING]
+    warnings.sort(key=lambda each: not isinstance(each, ShortTimeouts))  # these can get a node fenced
     for each in warnings[:_MAX_WARNINGS]:
         yield Check("configuration-warning", State.NOTE, each.text(), each.remedy())
     if (rest := len(warnings) - _MAX_WARNINGS) > 0:

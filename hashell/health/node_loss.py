@@ -15,7 +15,7 @@ from hashell.model.values.ids import base_name
 from hashell.stack.pengine import Resource, Variant
 from hashell.status.dashboard.inactive_resources import LATE_SCORING_AGENTS
 from hashell.status.dashboard.problem import abbreviate_names
-from hashell.status.simulation.fault_tolerance import PROMOTED, FaultSimulator, Outcome, with_bans
+from hashell.status.simulation.fault_tolerance import PROMOTED, SELF_FENCING, FaultSimulator, Outcome, with_bans
 
 _ID = "failover"
 #: Seconds after which no further node is simulated.
@@ -65,6 +65,8 @@ def _assess(context: Context, survival: FaultSimulator, outcome: Outcome, unfit:
     (node,) = outcome.loss.nodes
     if not outcome.quorum:
         message = f"the loss of {node} would leave the cluster without quorum"
+        if outcome.is_fatal:
+            message += f": {SELF_FENCING}"
         yield Check(_ID, State.PROBLEM, message, "`corosync status quorum` shows the votes", node)
         return
     tops = {base_name(part.id): top for top in context.working_set.resources for part in top.walk()}

@@ -8,9 +8,12 @@ from hashell.client.dc_waits import read_waits
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.fencing.history import FencingEvent
 from hashell.client.sources import LiveSource
+from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import replace
 from hashell.operations.context import Context
 from hashell.operations.fencing import ask_fencing_history
+from hashell.operations.node_loss import read_votes
+from hashell.operations.shadows import with_live_status
 from hashell.status.dashboard.acl_filter import is_partial
 from hashell.status.dashboard.fencing_problems import STARTING
 from hashell.status.history.live_records import hosts_with_records
@@ -36,6 +39,7 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
     inspected for problems, which can take seconds. Raises HashellError.
     """
     cib, source, is_live = context.cib().root, context.cluster().source, not context.is_file
+    cib = with_live_status(context, cib)
     if is_live and not is_partial(cib) and cib.find("status/node_state[@in_ccm]") is None:
         membership = context.run(read_membership(source))
         if membership.waits_for_all:
@@ -55,6 +59,7 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
             cib, names[0], context.board().fencing, records=records, waits=waits, excluded=excluded
         )
         explanation = mark_loss(add_waits(explanation, cib, waits), context.board().fencing)
+        _warn_of_timeouts(context, Cib(cib), names[0], explanation)
         return _add_signs(_add_logs(context, explanation), signs)
     if len(names) == 1 and all(each.get("id") != names[0] for each in cib.iterfind("configuration/resources//*")):
         voters = context.run(voters_of(source))
@@ -68,8 +73,28 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
     lease = context.run(expected_lease(source if is_live else None))
     if lease is not None and lease.is_expired:
         context.tell(Warned(message=lease.text()))
-    found = build_explanation(cib, *names, lease=lease, fencing=fencing, waits=waits, excluded=excluded, hosts=hosts)
+    ring = read_votes(context) if lease is not None else None
+    found = build_explanation(
+        cib, *names, lease=lease, fencing=fencing, waits=waits, excluded=excluded, hosts=hosts, ring=ring
+    )
+    _warn_of_timeouts(context, Cib(cib), names[0].partition("@")[0], found)
     return _add_signs(_add_logs(context, found), signs)
+
+
+def _warn_of_timeouts(context: Context, cib: Cib, subject: str, explanation: Explanation) -> None:
+    """Warn of the short timeouts of a resource, and of the resources whose failures an explanation names."""
+    from hashell.authoring.cluster_agents import ClusterAgents
+    from hashell.grammar.checks.timeouts import check_timeouts
+
+    if is_partial(cib.root):  # ACLs may hide the defaults
+        return
+    names = {subject, *(answer.occasion.resource for answer in explanation.answers if answer.occasion)}
+    resources = [
+        primitive
+        for primitive in cib.query.primitives()
+        if any(each.get("id") in names for each in (primitive, *primitive.iterancestors()))
+    ]
+    context.tell(*check_timeouts(cib.query, ClusterAgents(context.connection), resources))
 
 
 def _add_signs(explanation: Explanation, signs: tuple[Cause, ...]) -> Explanation:

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from pathlib import Path
 
 from lxml.etree import _Element as Element
 
 from hashell.client.diagnostics import Warned
 from hashell.client.factory import fetch_cib
-from hashell.client.sources import find_source
+from hashell.client.sources import FileSource, find_shadow, find_source
 from hashell.model.cib.merge import merge
 from hashell.model.diagnostics import HashellError
 from hashell.operations.context import Context
@@ -33,9 +34,7 @@ def with_live_status(context: Context, cib: Element) -> Element:
 
     The scheduler would otherwise consider every node lost.
     """
-    environ = context.connection.environ()
-    is_shadow = environ.get("CIB_shadow") and not environ.get("CIB_file")
-    if not is_shadow or cib.find("status/node_state") is not None or not context.is_file:
+    if not _find_shadow_name(context) or cib.find("status/node_state") is not None:
         return cib
     from hashell.status.simulation.recorder import as_if_up
     from hashell.status.simulation.trial_status import TrialStatus
@@ -49,3 +48,18 @@ def with_live_status(context: Context, cib: Element) -> Element:
     message = "the shadow CIB has no status, and no live status is available"
     context.tell(Warned(message=f"{message}: assuming that all nodes are online and nothing is running"))
     return as_if_up(cib)[0]
+
+
+def warn_of_missing_status(context: Context) -> None:
+    """Warn if a shadow CIB without status is in use, for commands that show it as Pacemaker's tools do."""
+    with suppress(HashellError):  # the command itself reports an unreadable CIB
+        if (name := _find_shadow_name(context)) and context.cib().root.find("status/node_state") is None:
+            message = f"the shadow CIB {name} has no status, so its nodes appear to be down"
+            context.tell(Warned(message=message, hint=f"`cib use {name} withstatus` copies the live status"))
+
+
+def _find_shadow_name(context: Context) -> str:
+    """Return the name of the shadow CIB in use, or ""."""
+    environ = context.connection.environ()
+    name = environ.get("CIB_shadow", "")
+    return name if name and context.connection.place() == FileSource(find_shadow(environ, name)) else ""

@@ -77,6 +77,7 @@ def test_every_example_passes_check() -> None:
         _, _, complaints = run("check", str(path))
         # A unit or agent that this machine lacks is no fault of the example.
         faults = [line for line in complaints.splitlines() if ": error: " in line and "installed here" not in line]
+        assert "default-timeouts" not in complaints, complaints
         assert not faults and "Traceback" not in complaints and "internal error" not in complaints, complaints
 
 

@@ -119,3 +119,8 @@ def test_a_plan_without_any_status_states_its_assumption(hashell: Hashell, cib_f
     cib_file.write_text(CIB)
     result = hashell("-c", "trial", "configure", "commit", "--plan")
     assert "no status" in result.err and "fence" not in result.out.lower()
+
+
+def test_why_uses_the_live_status_and_status_names_what_is_missing(hashell: Hashell) -> None:
+    assert "fenced" not in hashell("-c", "trial", "why", "n1").out
+    assert "withstatus" in hashell("-c", "trial", "status").err

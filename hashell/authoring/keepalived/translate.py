@@ -184,7 +184,8 @@ class ScriptWriter:
             seconds = min(int(interval) for name, interval in tracked if name == service)
             name = self._allocate_id(service)
             self._clones[service] = self._allocate_id(f"{name}-everywhere")
-            yield f"primitive {name} systemd:{service} op monitor interval={seconds}s timeout=100s"
+            operations = f"op monitor interval={seconds}s timeout=100s op start timeout=100s op stop timeout=100s"
+            yield f"primitive {name} systemd:{service} {operations}"
             yield f"clone {self._clones[service]} {name} meta interleave=true"
         for unit in units:
             name = self._allocate_id(next((one.sync_group for one in unit if one.sync_group), unit[0].name))

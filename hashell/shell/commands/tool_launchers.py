@@ -34,6 +34,9 @@ def monitor(session: Session, words: list[str]) -> ExitCode:
 
 
 def simulate(session: Session, words: list[str]) -> ExitCode:
+    from hashell.operations.shadows import warn_of_missing_status
+
+    warn_of_missing_status(session)
     return _run(session, "simulate", words)
 
 

@@ -16,6 +16,7 @@ from hashell.model.operation.history import is_failure
 from hashell.model.wait_reasons import Wait
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.daemon_state import DaemonState
+from hashell.status.membership.ring_status import RingView
 from hashell.status.why.dc_waits import add_waits
 from hashell.status.why.explanation import INCIDENT, Explanation
 from hashell.status.why.failover import HostFindings, takeover_answers
@@ -46,12 +47,14 @@ def build_explanation(
     waits: Sequence[Wait] = (),
     excluded: Collection[str] = (),
     hosts: HostFindings | None = None,
+    ring: RingView | None = None,
 ) -> Explanation:
     """Explain why a resource is in its current state, optionally with respect to one node.
 
     `words` are the user's arguments, in the form RESOURCE [NODE] or RESOURCE@NODE. If the fencing lease state is given
     as `lease`, the explanation also covers how the resource would fail over. `fencing` is the fencing history.
-    `excluded` names the nodes that are running but cannot join the cluster. `hosts` limits the failover targets.
+    `excluded` names the nodes that are running but cannot join the cluster. `hosts` limits the failover targets,
+    and `ring` has the votes.
 
     Raises HashellError for an unknown resource or node, or an unusable CIB.
     """
@@ -66,7 +69,8 @@ def build_explanation(
     # During an outage, a remark about the loss of a node would read like the cause.
     is_well = not any(answer.question in (INCIDENT, "stopped") for answer in explanation.answers)
     if lease is not None and not node and is_well:
-        explanation = replace(explanation, answers=(*explanation.answers, *takeover_answers(cib, name, lease, hosts)))
+        failover = takeover_answers(cib, name, lease, hosts, ring)
+        explanation = replace(explanation, answers=(*explanation.answers, *failover))
     return explanation
 
 

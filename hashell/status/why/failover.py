@@ -5,8 +5,16 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import TYPE_CHECKING, NamedTuple
 
+from hashell.lightclass import replace
 from hashell.status.failover_summary import takeovers
-from hashell.status.simulation.fault_tolerance import FaultSimulator, Loss, current_or_planned_node, with_bans
+from hashell.status.simulation.fault_tolerance import (
+    SELF_FENCING,
+    FaultSimulator,
+    Loss,
+    current_or_planned_node,
+    with_bans,
+)
+from hashell.status.simulation.outages import fences_without_quorum
 from hashell.status.time_formats import host_now
 from hashell.status.why.explanation import Answer, Cause
 
@@ -15,6 +23,7 @@ if TYPE_CHECKING:
 
     from hashell.stack.pengine import Resource
     from hashell.status.membership.lease_view import LeaseView
+    from hashell.status.membership.ring_status import RingView
 
 
 class HostFindings(NamedTuple):
@@ -24,7 +33,9 @@ class HostFindings(NamedTuple):
     unfit: Mapping[tuple[str, str], str]
 
 
-def takeover_answers(cib: _Element, name: str, lease: LeaseView, hosts: HostFindings | None = None) -> list[Answer]:
+def takeover_answers(
+    cib: _Element, name: str, lease: LeaseView, hosts: HostFindings | None, ring: RingView | None
+) -> list[Answer]:
     """Explain how the resource would fail over if its node were lost, what that assumes, and how to make it faster.
 
     The list has at most one item, and is empty if quorum or the resource's node is already lost.
@@ -35,12 +46,16 @@ def takeover_answers(cib: _Element, name: str, lease: LeaseView, hosts: HostFind
     takeover = next((found[id] for id in (name, *above) if id in found), None)
     if takeover is None or (cib.get("have-quorum") == "0" and not lease.under(cib).spare):
         return []
-    survival = FaultSimulator(with_bans(cib, unfit), 0, host_now())
+    survival = FaultSimulator(with_bans(cib, unfit), 0, host_now(), ring)
     top = next((top for top in survival.usual.resources if top.id == takeover.resource), None)
     if top is None or _awaits_recovery(top):
         return []
-    text, causes = takeover.text(lease.under(cib)), [Cause(kind="clone", text=takeover.advice())]
     nodes = {node for leaf in top.leaves() if (node := current_or_planned_node(leaf))}
+    if ring is not None and len(nodes) == 1 and (spare := ring.is_quorate_without(nodes)) is not None:
+        lease = replace(lease, spare=spare)  # the votes of this node count, not those of the heaviest
+    text, causes = takeover.text(lease.under(cib)), [Cause(kind="clone", text=takeover.advice())]
+    if not lease.spare and fences_without_quorum(cib):
+        causes.insert(0, Cause(kind="consequence", text=SELF_FENCING))
     if len(nodes) == 1 and not any(leaf.managed for leaf in top.leaves()):
         text, causes = "is not started elsewhere when its node is lost, as long as it is unmanaged", []
     elif len(nodes) == 1 and lease.spare:

@@ -69,6 +69,7 @@ def test_a_stop_that_used_most_of_its_timeout_is_reported(
     next(root.iter("lrm_rsc_op")).set("exec-time", str(took))
     cib_file.write_text(pretty(root))
     assert (REMEDY in hashell("configure", "verify").err) is (raised != "20s")
+    assert (REMEDY in hashell("why", "web").err) is (raised != "20s")
     hashell("configure", *REMEDY.split())
     assert timeout_of(cib_file, "stop") == raised
 

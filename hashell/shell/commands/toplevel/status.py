@@ -49,6 +49,10 @@ def status(session: Session, words: list[str]) -> None:
         if known is not None:
             session.out(full_report(last_known_facts(known, display, request), form, session.adapt_hint))
         raise
+    if form == "text" and session.is_file:
+        from hashell.operations.shadows import warn_of_missing_status
+
+        warn_of_missing_status(session)
     if form == "text" and facts.beside.membership.absent:  # programs that poll the status must not wait for SSH
         from hashell.status.membership.peer_diagnosis import inspect_absent_nodes
 

@@ -6,6 +6,7 @@
 | `replay` | hashell's scheduler on the report's inputs, compared with what Pacemaker logged |
 | `incidents` | which events belong together, and how long resources were down |
 | `causes`, `remedies` | why each incident happened, and what to do |
+| `triggers`, `doubts` | why a resource was interrupted without a failure, and what remains unexplained |
 | `risks` | the health checks on the last state |
 | `document`, `text`, `page` | the result as JSON, text and HTML |
 

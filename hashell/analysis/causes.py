@@ -16,13 +16,19 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.events import EventId
 from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.model.survivor_record import START_ALONE_CLIENT
+from hashell.status.history.evidence import Severity, Window, read_message
 from hashell.status.history.log_clues import Reason, Sign, classify_reason
+from hashell.status.history.log_parser import LogLine
+from hashell.status.history.membership_changes import read_joined
 from hashell.status.why import build_explanation
-from hashell.status.why.explanation import walk
+from hashell.status.why.explanation import LAST_RESORT, walk
 
 _SLACK = 3.0  # seconds by which the order of two nodes' lines is uncertain
 _UNKNOWN_TIMEOUT = 60.0  # assumed for the token or an operation, if the report does not reveal it
 _BEFORE_RESTART = 900.0  # seconds before a boot in which a log's last words are evidence
+_FASTEST_BOOT = 15.0  # seconds
+#: The remedies that neither fence, delete nor overrule anything, and so are safe long after the incident.
+_SAFE_REMEDIES = ("resource cleanup", "resource refresh", "resource clear", "node online", "cluster start", "why ")
 _CONTROLLERS = ("crmd", "pacemaker-controld", "hashell")
 _MOST_EXPLAINED = 20  # resources in one incident
 #: Host evidence, the most specific first: what it means for a node, and what to check.
@@ -45,7 +51,16 @@ _DEFAULT_TOKEN = 3.0  # seconds; the longest default of Corosync 2 and 3
 _STALL_THRESHOLD = 0.8  # the part of the token timeout above which Corosync reports a stall
 _CLUSTER_PROGRAM = re.compile(r"corosync|pacemaker|crmd")
 #: The kinds of reason from `why` that are the resource's own failure, rather than an obstacle to its recovery.
-_OWN_FAILURES = ("failures", "failed", "failure-ban", "fatal-failure", "failed-stop", "consequence", "next")
+_OWN_FAILURES = (
+    "failures",
+    "failed",
+    "failure-ban",
+    "fatal-failure",
+    "failed-stop",
+    "consequence",
+    "next",
+    LAST_RESORT,
+)
 _INTENDED = ("target-role", "stopped", "stop-all", "orphan")
 _NODE_STATES = ("unclean", "offline", "fencing", "joining", "shutdown")
 
@@ -114,7 +129,7 @@ class Investigation:
         reason = classify_reason(scheduled.detail) if scheduled else None
         if scheduled and reason is Reason.REQUEST:
             text = f"the fencing of {node} was requested through its node attribute terminate"
-            advice = "find who set the attribute, for example with `crm node fence`"
+            advice = "look in the shell histories and sudo logs for who requested it"
             return Cause(Certainty.CONFIRMED, "requested-fencing", text, (scheduled.evidence,), advice)
         if scheduled and reason is Reason.UNSEEN:
             text = f"{node} had not joined when the cluster started, so its state was unknown (startup-fencing)"
@@ -184,6 +199,7 @@ class Investigation:
             text = f"the network between {node} and {lost.evidence.node} failed: both kept running and lost each other"
             advice = "check the cluster network and firewalls at that time; a second Corosync link would bridge this"
             return Cause(Certainty.LIKELY, "partition", text, (view, *reported), advice)
+        lines = self._timeline.search({node, anchor.evidence.node}, Window(start, min(end, abs(began))))
         hints = {each.sign: each for each in faults}.values()
         candidates = [_describe_fault(each)[0] for each in hints]
         clients = (each.detail for each in self._incident.select(Kind.FENCED, Kind.REQUESTED, node=node))
@@ -191,15 +207,22 @@ class Investigation:
         candidates += [f"fencing that {client} requested" for client in sorted(outsiders)]
         reason = classify_reason(scheduled.detail) if scheduled else None
         if scheduled and reason is Reason.OTHER:
-            text = f"the scheduler required the fencing of {node} ({scheduled.detail}), but no log says why"
+            text = f"the scheduler required the fencing of {node} ({scheduled.detail})"
         elif reason is Reason.CONTROLLER and not lost:
-            text = f"Pacemaker on {node} stopped responding, and no log says why"
+            text = f"Pacemaker on {node} stopped responding"
             candidates += ["a crash of Pacemaker", "Corosync was stopped before Pacemaker"]
+        elif lost and (back := self._find_return(lost)):
+            text = f"{node} lost contact and was back after {back.when - lost.when:.0f} s"
+            text += ", but was fenced anyway" if self._incident.first(Kind.FENCED, node=node) else ""
+            candidates += ["a brief network failure", "a stall of either host"]
+            advice = "check the network and the hosts' load at that time; a longer token timeout would bridge this"
+            evidence = (*map(Evidence.of, (*lines, back)), *reported)
+            return Cause(Certainty.UNKNOWN, "node-loss", text, evidence, advice, tuple(candidates))
         else:
             text = {
-                Kind.RESTARTED: f"{node}'s log shows no shutdown and no reason for the restart",
-                Kind.LOST: f"{node} stopped responding, and no log says why",
-            }.get(Kind.LOST if scheduled else anchor.kind, f"no log says why {node} had to be fenced")
+                Kind.RESTARTED: f"{node} restarted without a shutdown",
+                Kind.LOST: f"{node} stopped responding",
+            }.get(Kind.LOST if scheduled else anchor.kind, f"{node} had to be fenced")
             candidates += ["power loss or reset", "a hang", "a network failure", "a crash of Corosync"]
             candidates += [] if lost or scheduled else ["a failed stop", "fencing on request"]
         if anchor.kind is Kind.RESTARTED or not (lost or scheduled):
@@ -208,8 +231,17 @@ class Investigation:
             advice = f"a reset discards a log's last lines: check {node}'s BMC or hypervisor log, and its crash dumps"
         else:
             advice = f"add {node}'s system log for that time"
-        evidence = (*reported, *(Evidence.of(each.line) for each in hints))
+        evidence = (*map(Evidence.of, lines), *reported, *(Evidence.of(each.line) for each in hints))
         return Cause(Certainty.UNKNOWN, "node-loss", text, evidence, advice, tuple(candidates))
+
+    def _find_return(self, lost: Trigger) -> LogLine | None:
+        """Return the line in which a lost node rejoined before its fencing, and too soon to have rebooted."""
+        fenced = self._incident.first(Kind.FENCED, node=lost.node)
+        lines = self._timeline.lines_between(
+            lost.when, min(lost.when + _FASTEST_BOOT, fenced.when if fenced else math.inf)
+        )
+        own = (line for line in lines if line.node == lost.evidence.node)
+        return next((line for line in own if lost.node in self._timeline.names.of_ids(read_joined(line))), None)
 
     def _find_fencing_start(self, node: str, lost: Trigger | None) -> float:
         """Return the time from which a node's troubles may result from its fencing: never, if it was lost first."""
@@ -261,13 +293,18 @@ class Investigation:
                 or (fenced and fenced.when < failed.when)
             ):
                 continue
-            errors = self._timeline.find(failed.when - _UNKNOWN_TIMEOUT, failed.when + 1, Sign.FENCE_AGENT_ERROR)[-1:]
-            reason = errors[0].fields["text"] if errors else failed.detail
+            window = Window(failed.when - _UNKNOWN_TIMEOUT, failed.when + 1)
+            errors = self._timeline.search(self._timeline.periods.keys() - {node}, window, 4)
+            errors = [line for line in errors if read_message(line.text).origin != "stack"]  # those concern the loss
+            messages = (read_message(line.text) for line in errors)
+            reason = next((each.body for each in messages if each.origin == "fence-agent"), failed.detail)
             text = f"the fencing of {node} failed{' at first' if fenced else ''} ({reason or 'no reason was logged'})"
             text += "" if fenced else ", so its resources could not be recovered"
             advice = "repair the fence device"
-            advice += "" if fenced else f"; if {node} is certainly off, run `node clearstate {node}`"
-            evidence = (*(Evidence.of(each.line) for each in errors), failed.evidence)
+            advice += (
+                "" if fenced else f"; if {node} is still unclean, power it off and then confirm its fencing manually"
+            )
+            evidence = (*map(Evidence.of, errors), failed.evidence)
             yield Cause(Certainty.CONFIRMED, "failed-fencing", text, evidence, self._advise(advice))
 
     def _explain_quorum(self) -> Iterator[Cause]:
@@ -282,11 +319,14 @@ class Investigation:
 
     # -- resources -----------------------------------------------------------------------------------------
 
-    def _find_agent_errors(self, failure: Operation) -> list[Observation]:
-        start = failure.when - (failure.seconds or 10.0) - 1
-        errors = self._timeline.find(start, failure.when + 1, Sign.AGENT_ERROR, node=failure.node)
-        own = (each for each in errors if each.fields["resource"].partition(":")[0] == failure.resource)
-        return [each for each in own if each.fields.get("action", failure.action) in (failure.action, "monitor")]
+    def _search(self, failure: Operation) -> list[LogLine]:
+        """Return the best lines from the time of an operation, or since the previous run of a monitor."""
+        is_timed = failure.seconds and failure.action != "monitor"
+        start = failure.when - failure.seconds - (_SLACK if is_timed else _UNKNOWN_TIMEOUT)
+        own = [each for each in self._incident.failures if each.resource == failure.resource]
+        start = max((start, *(each.when for each in own if each.when < failure.when)))
+        end = min((failure.when + 1, *(failure.when for each in own if 0 < each.when - failure.when <= 1)))
+        return self._timeline.search([failure.node], Window(start, end, failure.resource), 4)
 
     def _describe(self, failure: Operation) -> str:
         what = f"the {failure.action} of {failure.resource}"
@@ -297,8 +337,8 @@ class Investigation:
     def _explain_failure(self, failure: Operation) -> Cause:
         node, resource, text = failure.node, failure.resource, self._describe(failure)
         reasons = {each.reason for each in self._incident.failures} - {""}  # each is quoted with its own operation
-        errors = [each for each in self._find_agent_errors(failure) if each.fields["text"] not in reasons][-2:]
-        evidence = (*(Evidence.of(each.line) for each in errors), failure.evidence)
+        lines = [line for line in self._search(failure) if read_message(line.text).body not in reasons]
+        evidence = (*map(Evidence.of, lines), failure.evidence)
         cleanup = f"then run `resource cleanup {resource}`"
         start = failure.when - (failure.seconds if failure.status == ExecStatus.TIMEOUT else 0) - _SLACK
         if failure.status == ExecStatus.TIMEOUT:
@@ -306,6 +346,8 @@ class Investigation:
             faults = self._timeline.find(start, failure.when, Sign.IO_ERROR, Sign.LOCKUP, Sign.OUT_OF_MEMORY, node=node)
             if faults := faults or self._find_stalls(start, failure.when, node):
                 return self._cite_host(faults[0], evidence, text)
+            load = self._timeline.find(start - _UNKNOWN_TIMEOUT, failure.when, Sign.HIGH_LOAD, node=node)
+            evidence += tuple(Evidence.of(each.line) for each in load[-1:])
             advice = f"find why {resource} or {node} was slow at that time; raise the timeout if such delays are normal"
             return Cause(Certainty.CONFIRMED, "timeout", text, evidence, advice)
         if failure.rc == OcfCode.NOT_INSTALLED or failure.status == ExecStatus.NOT_INSTALLED:
@@ -318,14 +360,15 @@ class Investigation:
         kills = self._timeline.find(failure.when - _UNKNOWN_TIMEOUT, failure.when, Sign.OUT_OF_MEMORY, node=node)
         if kills and failure.action == "monitor":
             return self._cite_host(kills[-1], evidence, text)
-        if errors and failure.rc != OcfCode.NOT_RUNNING:
-            text += f"; its agent logged: {errors[-1].fields['text']}"
-            return Cause(Certainty.LIKELY, "agent-error", text, evidence, advice)
-        is_gone = failure.rc == OcfCode.NOT_RUNNING
+        is_gone = failure.rc == OcfCode.NOT_RUNNING and failure.action == "monitor"
+        # An agent that finds its service gone reports the effect, not the cause.
+        for message in (read_message(line.text) for line in lines[: not is_gone]):
+            if message.severity >= Severity.ERROR and (message.resource == resource or message.origin == "fence-agent"):
+                return Cause(
+                    Certainty.LIKELY, "agent-error", f"{text}; its agent logged: {message.body}", evidence, advice
+                )
         candidates = ("it crashed", "it was stopped outside the cluster") if is_gone else ()
-        return Cause(
-            Certainty.UNKNOWN, "resource-failure", f"{text}, and no log says why", evidence, advice, candidates
-        )
+        return Cause(Certainty.UNKNOWN, "resource-failure", text, evidence, advice, candidates)
 
     def _explain_stranded(self, *, has_obstacle: bool) -> Iterator[Cause]:
         """Yield what kept resources from running elsewhere, according to the incident's last scheduler input."""
@@ -364,9 +407,13 @@ class Investigation:
                     f"{resource} could not {'run' if is_planned else 'be recovered'}: {reason.text}"
                     + f" [{reason.id}]" * bool(reason.id)
                 )
-                command = translate_command(reason.remedy, self._shell) if reason.remedy else ""
+                command = (
+                    translate_command(reason.remedy, self._shell) if reason.remedy.startswith(_SAFE_REMEDIES) else ""
+                )
                 advice = f"run `{command}`" if command else f"review {reason.id}" * bool(reason.id)
-                evidence = Evidence(saved.node, saved.file, 0, f"the scheduler finds no node for {resource}")
+                evidence = Evidence(
+                    saved.node, saved.file, 0, f"the scheduler finds no node for {resource}", saved.when
+                )
                 cause = Cause(Certainty.CONFIRMED, reason.kind, text, (evidence,), advice)
                 found[reason.text] = replace(cause, kind="ban") if is_ban else cause
         yield from found.values()

@@ -13,21 +13,27 @@ from typing import Any
 
 from hashell.analysis import remedies, risks
 from hashell.analysis.causes import Cause, Certainty, Investigation
-from hashell.analysis.doubts import list_doubts
+from hashell.analysis.doubts import Leftover, find_leftovers, list_doubts
 from hashell.analysis.incidents import Incident, Kind, Trigger, find_incidents
 from hashell.analysis.replay import compare_input, prepare_cib
-from hashell.analysis.timeline import Timeline
+from hashell.analysis.timeline import Evidence, Timeline
+from hashell.analysis.triggers import find_triggers
 from hashell.health.results import Check, State
 from hashell.model.release import HASHELL_MARKER
 from hashell.model.secrets import is_secret
 from hashell.model.text.control_characters import strip_controls
 from hashell.model.values.scalars import clamp_epoch, integer
 from hashell.ra.redaction import redact_log_line
+from hashell.status.history.evidence import Severity
+from hashell.status.history.log_clues import Sign
+from hashell.status.history.log_parser import LogLine
 from hashell.status.history.report_layout import Report, read_property
 from hashell.status.time_formats import format_span
 
 Document = dict[str, Any]
 _MOST_EVENTS = 40  # of one incident
+_LEAD = 10.0  # seconds before an incident whose errors belong to it
+_MOST_LEFTOVERS, _MOST_FURTHER = 1000, 3
 _EVENTS = {
     Kind.LOST: "{node} was lost",
     Kind.SCHEDULED: "the scheduler required fencing",
@@ -75,18 +81,13 @@ def analyze(timeline: Timeline, scratch: Path, request: Request, progress: Calla
     found = find_incidents(timeline)
     incidents = [each for each in found if each.end >= request.start and each.start <= request.end]
     doubts = list(list_doubts(timeline, found))
-    entries: dict[tuple[object, ...], Document] = {}
-    for number, incident in enumerate(incidents, 1):
-        progress(f"explaining incident {number} of {len(incidents)}")
-        entry = _describe_incident(timeline, incident, shell)
-        if incident.is_planned and not any(each["certainty"] == Certainty.CONFIRMED for each in entry["causes"]):
-            continue
-        causes = (
-            (each["certainty"], each["kind"], re.sub(r"[\d.]+ s\b", "", each["text"])) for each in entry["causes"]
-        )
-        first = entries.setdefault((entry["what"], entry["recovered"], *causes), entry)
-        if first is not entry:
-            first["repeats"].append({"time": entry["time"], "summary": entry["summary"]})
+    entries, interruptions = _fold_incidents(timeline, incidents, shell, progress)
+    leftovers = _list_leftovers(timeline, request, incidents, [*entries, *interruptions])
+    has_gaps = (
+        report.unreadable
+        or report.skipped
+        or any(log.damage or log.undated > 0 and not log.ends for log in report.logs)
+    )
     progress("checking the configuration")
     prepared = None if cib is None else prepare_cib(cib, last)
     checks = [*risks.check_report(report, prepared, scratch / "checked.xml", last), *risks.check_warnings(timeline)]
@@ -100,9 +101,11 @@ def analyze(timeline: Timeline, scratch: Path, request: Request, progress: Calla
         "nodes": _describe_nodes(timeline),
         "inputs": len(timeline.inputs),
         "notes": [*_list_notes(timeline), *doubts],
-        "inconclusive": bool(doubts or report.unreadable or any(log.damage for log in report.logs)),
+        "inconclusive": bool(doubts or leftovers or has_gaps),
         "outside_period": sum(not each.is_planned for each in found) - sum(not each.is_planned for each in incidents),
-        "incidents": list(entries.values()),
+        "incidents": entries,
+        "interruptions": interruptions,
+        "leftovers": [_describe_leftover(timeline, each) for each in leftovers[:_MOST_LEFTOVERS]],
         "risks": [describe_check(each, shell) for each in checks if each.state is not State.OK],
         "not_checked": risks.NOT_CHECKED,
         "replay": _replay_all(timeline, progress) if request.replay else None,
@@ -112,6 +115,75 @@ def analyze(timeline: Timeline, scratch: Path, request: Request, progress: Calla
     secrets = {pair.get("value", "") for pair in pairs if is_secret(pair.get("name", ""))}
     cleaned: Document = _clean(document, secrets)
     return cleaned
+
+
+def _fold_incidents(
+    timeline: Timeline, incidents: list[Incident], shell: str, progress: Callable[[str], None]
+) -> tuple[list[Document], list[Document]]:
+    """Return the incidents and the other interruptions of services, with repeats folded into their first entry."""
+    entries: dict[tuple[object, ...], Document] = {}
+    interruptions: dict[tuple[object, ...], Document] = {}
+    for number, incident in enumerate(incidents, 1):
+        progress(f"explaining incident {number} of {len(incidents)}")
+        entry, target = _describe_incident(timeline, incident, shell), entries
+        if incident.is_planned:
+            is_shutdown = timeline.find(incident.start - 60, incident.end, Sign.CLUSTER_STOP)
+            if is_shutdown or not any(each["certainty"] == Certainty.CONFIRMED for each in entry["causes"]):
+                entry["causes"] = [_describe_cause(timeline, _explain_interruption(timeline, incident))]
+                target = interruptions
+        causes = (
+            (each["certainty"], each["kind"], re.sub(r"[\d.]+ s\b", "", each["text"])) for each in entry["causes"]
+        )
+        first = target.setdefault((entry["what"], entry["recovered"], *causes), entry)
+        if first is not entry:
+            first["repeats"].append({"time": entry["time"], "summary": entry["summary"]})
+    return list(entries.values()), list(interruptions.values())
+
+
+def _explain_interruption(timeline: Timeline, incident: Incident) -> Cause:
+    triggers, stop = find_triggers(timeline, incident), incident.triggers[0]
+    if not triggers:
+        return Cause(Certainty.UNKNOWN, "trigger", "not in these logs", (stop.evidence,), "add the DC's detail log")
+    return Cause(Certainty.LIKELY, "trigger", "; ".join(triggers), (*triggers.values(), stop.evidence))
+
+
+def _list_leftovers(
+    timeline: Timeline, request: Request, incidents: list[Incident], entries: list[Document]
+) -> list[Leftover]:
+    """Return the errors and warnings outside the incidents, and those without a time."""
+    periods = (timeline.lines_between(each.start - _LEAD, each.end) for each in incidents if not each.is_planned)
+    covered = {id(line) for lines in periods for line in lines}
+    lines = [line for line in timeline.lines_between(request.start, request.end) if id(line) not in covered]
+    for log in timeline.report.logs:
+        lines += [LogLine(0.0, "", text, file=log.name, number=number) for number, text in log.undated_errors]
+    quoted = (each["text"] for entry in entries for cause in entry["causes"] for each in cause["evidence"])
+    return find_leftovers(timeline, lines, quoted)
+
+
+def _list_further_errors(timeline: Timeline, incident: Incident, causes: list[Cause]) -> list[Document]:
+    """Return the worst errors during an incident that its causes do not quote."""
+    quoted = [each.text for cause in causes for each in cause.evidence]
+    quoted += [each.evidence.text for each in incident.triggers]
+    reasons = {each.reason for each in incident.failures} - {""}
+    lines = timeline.lines_between(incident.start - _LEAD, incident.end)
+    lines = [
+        line for line in lines if (line.is_agent_output or not line.event) and not any(r in line.text for r in reasons)
+    ]
+    is_open = any(cause.certainty is Certainty.UNKNOWN for cause in causes)
+    least = Severity.TROUBLE if is_open else Severity.ERROR
+    errors = [each for each in find_leftovers(timeline, lines, quoted) if each.severity >= least]
+    return [_describe_leftover(timeline, each) for each in errors[:_MOST_FURTHER]]
+
+
+def _describe_leftover(timeline: Timeline, leftover: Leftover) -> Document:
+    last = _format_time(timeline, leftover.last) if leftover.last else None
+    return {**_describe_evidence(timeline, leftover.evidence), "count": leftover.count, "last": last}
+
+
+def _describe_evidence(timeline: Timeline, evidence: Evidence) -> Document:
+    node, file, line, text, when = evidence
+    time = _format_time(timeline, when) if when else None
+    return {"node": node, "file": file, "line": line or None, "text": text, "time": time}
 
 
 def describe_check(check: Check, shell: str) -> dict[str, str]:
@@ -125,7 +197,7 @@ def _clean(value: Any, secrets: set[str], key: str = "") -> Any:
         return {name: _clean(each, secrets, name) for name, each in value.items()}
     if isinstance(value, list):
         return [_clean(each, secrets, key) for each in value]
-    if not isinstance(value, str) or key in ("time", "start", "end", "kind", "certainty", "state"):
+    if not isinstance(value, str) or key in ("time", "last", "start", "end", "kind", "certainty", "state"):
         return value
     value = strip_controls(value.encode(errors="replace").decode()).replace("\n", " ")
     return redact_log_line(value, secrets)
@@ -151,9 +223,14 @@ def _describe_nodes(timeline: Timeline) -> list[Document]:
 def _list_notes(timeline: Timeline) -> list[str]:
     report = timeline.report
     notes = [f"{log.name} could not be read to its end: {log.damage}" for log in report.logs if log.damage]
-    notes += [
-        f"{log.name} has no timestamps in a known format" for log in report.logs if log.is_cluster_log and not log.ends
-    ]
+    for log in (log for log in report.logs if log.undated):
+        count = "1 line has" if log.undated == 1 else f"{log.undated} lines have"
+        remedy = "" if log.ends else "; export a journal with `journalctl -o short-iso`"
+        notes.append(f"{count} no timestamp in a known format, starting at {log.name}:{log.first_undated}{remedy}")
+    if report.skipped:
+        notes.append(f"skipped {_join(report.skipped)}; name a file on the command line to have it read")
+    if timeline.is_clipped:
+        notes.append("the logs are too large to be read beyond the chosen period")
     notes += [f"{file} is not a readable scheduler input" for file in report.unreadable]
     if timeline.periods and not report.has_year:
         notes.append("the logs have no year, so it is taken from the dates of the files")
@@ -167,8 +244,11 @@ def _describe_incident(timeline: Timeline, incident: Incident, shell: str) -> Do
     causes = investigation.find_causes()
     what = _summarize(incident)
     down = [each.resource for each in incident.outages if each.end is None]
-    spans = {each.resource: each.end - each.start for each in incident.outages if each.end is not None}
+    spans = {each.resource: each.seconds for each in incident.outages if each.end is not None}
     effects = []
+    failures = incident.failures
+    if len(failures) > len({(each.resource, each.action, each.node) for each in failures}):
+        effects.append(f"{len(failures)} failures in {format_seconds(failures[-1].when - failures[0].when)}")
     if spans:
         verb = "was down for" if len(spans) == 1 else "were down for up to"
         effects.append(f"{_join(spans)} {verb} {format_seconds(max(spans.values()))}")
@@ -181,12 +261,14 @@ def _describe_incident(timeline: Timeline, incident: Incident, shell: str) -> Do
         "what": what,
         "summary": "; ".join((what, *effects)),
         "recovered": not down or (False if investigation.is_stranded else None),
-        "causes": [_describe_cause(cause) for cause in causes],
+        "causes": [_describe_cause(timeline, cause) for cause in causes],
+        "errors": [] if incident.is_planned else _list_further_errors(timeline, incident, causes),
+        "failures": len(incident.failures),
         "downtime": [
             {
                 "resource": each.resource,
                 "after": round(each.start - incident.start, 1),
-                "seconds": None if each.end is None else round(each.end - each.start, 1),
+                "seconds": None if each.end is None else round(each.seconds, 1),
                 "node": each.node,
             }
             for each in incident.outages
@@ -200,7 +282,15 @@ def _describe_incident(timeline: Timeline, incident: Incident, shell: str) -> Do
 def _summarize(incident: Incident) -> str:
     """Return what happened to the nodes, or else which resources failed."""
     if incident.is_planned:
-        return f"resources were stopped on {incident.triggers[0].node}"
+        done = [each for each in incident.triggers if each.node]
+        names = _join(each.detail for each in done or incident.triggers)
+        if not done:
+            return f"the scheduler decided to interrupt {names}"
+        nodes = [each.node for each in done]
+        targets = [each.node for each in incident.outages if each.end and each.end <= incident.end]
+        if targets and targets[0] not in nodes:
+            return f"{names} moved from {_join(nodes)} to {_join(targets)}"
+        return f"{names} {'restarted' if targets else 'stopped'} on {_join(nodes)}"
     outcomes: dict[str, list[str]] = {}
     for node in incident.victims:
         kinds = (Kind.FENCED, Kind.NOT_FENCED, Kind.LOST, Kind.RESTARTED)
@@ -220,13 +310,13 @@ def _summarize(incident: Incident) -> str:
     return "; ".join(parts)
 
 
-def _describe_cause(cause: Cause) -> Document:
+def _describe_cause(timeline: Timeline, cause: Cause) -> Document:
     return {
         "certainty": str(cause.certainty),
         "kind": cause.kind,
         "text": cause.text,
         "candidates": list(cause.candidates),
-        "evidence": [{**each._asdict(), "line": each.line or None} for each in cause.evidence],
+        "evidence": [_describe_evidence(timeline, each) for each in dict.fromkeys(cause.evidence)],
         "next": cause.advice,
     }
 
@@ -261,7 +351,7 @@ def _list_events(incident: Incident) -> list[Document]:
 
     found: dict[tuple[str, str], tuple[float, str]] = {}
     for each in incident.triggers:
-        if each.node in incident.victims or each.kind in (Kind.FAILED, Kind.NO_QUORUM, Kind.STOPPED):
+        if each.node in incident.victims or (each.node and each.kind in (Kind.FAILED, Kind.NO_QUORUM, Kind.STOPPED)):
             found.setdefault((each.node, describe(each)), (each.when, each.kind.value))
     for outage in incident.outages:
         if outage.end is not None:

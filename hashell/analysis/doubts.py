@@ -3,27 +3,94 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
+import re
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 
 from hashell.analysis.departures import find_departures
 from hashell.analysis.incidents import Incident
-from hashell.analysis.timeline import Timeline
+from hashell.analysis.timeline import Evidence, Timeline
 from hashell.model.events import EventId
-from hashell.status.history.log_clues import Sign
+from hashell.status.history.evidence import Message, Severity, read_message
+from hashell.status.history.log_clues import Sign, recognize_clue
 from hashell.status.history.log_parser import LogLine
 from hashell.status.history.membership_changes import FORMING_SECONDS
+
+_STARTING = 60.0  # seconds around a node's start or stop in which warnings are normal
+_TRANSITIONAL = (Sign.COROSYNC_START, Sign.BOOT, Sign.CLUSTER_STOP, Sign.NODE_SHUTDOWN)
+_FAULTS = (Sign.COROSYNC_EXIT, Sign.DAEMON_CRASH, Sign.OUT_OF_MEMORY, Sign.LOCKUP, Sign.IO_ERROR, Sign.SBD, Sign.STALL)
+_SYMPTOMS = (Sign.LINK_DOWN, Sign.RETRANSMISSION, Sign.TOKEN_WARNING)
+_UNIT = re.compile(r"systemd.*(?i:pacemaker|corosync|sbd|hashell|dlm|booth)|kernel.*(?:drbd|dlm|gfs2|ocfs2|segfault)")
+
+
+@dataclass
+class Leftover:
+    """The first occurrence of an error or warning that the analysis does not interpret, and its repeats."""
+
+    evidence: Evidence
+    severity: Severity
+    last: float = 0.0
+    count: int = 0
+
+
+def find_leftovers(timeline: Timeline, lines: Iterable[LogLine], quoted: Iterable[str] = ()) -> list[Leftover]:
+    """Return the errors and warnings of the stack and its agents, and the hosts' faults, the most severe first.
+
+    Messages like those in `quoted` are left out.
+    """
+    known = {read_message(text).pattern for text in quoted}
+    found: dict[str, Leftover] = {}
+    for line in lines:
+        message = read_message(line.text)
+        if (severity := _judge(timeline, line, message)) >= Severity.WARNING and message.pattern not in known:
+            leftover = found.setdefault(message.pattern, Leftover(Evidence.of(line), severity))
+            leftover.count += 1
+            leftover.last = line.when
+    return sorted(found.values(), key=lambda each: -each.severity)
+
+
+def _judge(timeline: Timeline, line: LogLine, message: Message) -> Severity:
+    """Return how strongly a line speaks against the all-clear."""
+    severity = message.severity
+    if not line.when:  # nothing else has looked at it
+        return severity
+    sign = clue.sign if (clue := recognize_clue(line.text)) else None
+    if sign in _FAULTS:
+        return Severity.FATAL
+    if (
+        clue and sign is Sign.OLD_FAILURE
+    ):  # the scheduler repeats it, so it matters only if the failure itself is missing
+        is_known = (clue.fields["resource"].partition(":")[0], clue.fields["node"]) in timeline.failed
+        return Severity.ROUTINE if is_known else Severity.ERROR
+    if sign in _SYMPTOMS or (line.failure and line.failure["action"] != "monitor"):
+        return max(severity, Severity.TROUBLE)
+    if message.origin in ("host", "other"):
+        return severity if _UNIT.match(line.text) else Severity.ROUTINE
+    if severity >= Severity.ERROR or severity < Severity.WARNING or message.origin.endswith("agent"):
+        return severity
+    is_restart_reason = sign is Sign.RESCHEDULING and "ransition" not in line.text
+    if (sign or line.event) and not is_restart_reason and not line.match(EventId.QUORUM_LOST):
+        return Severity.ROUTINE
+    # The report must show that the start succeeded, or its warnings may be the reason why it did not.
+    near = (line.when - _STARTING, line.when + _STARTING)
+    is_normal = timeline.find(*near, *_TRANSITIONAL) and any(
+        each.match(EventId.DC_IDLE, EventId.OPERATION_RESULT) for each in timeline.lines_between(*near)
+    )
+    return Severity.ROUTINE if is_normal else severity
 
 
 def list_doubts(timeline: Timeline, incidents: list[Incident]) -> Iterator[str]:
     """Yield a sentence for each kind of sign that belongs to none of the incidents."""
 
     def is_unexplained(line: LogLine) -> bool:
-        return not any(each.start - FORMING_SECONDS <= line.when <= each.end for each in incidents)
+        return not any(
+            each.start - FORMING_SECONDS <= line.when <= each.end for each in incidents if not each.is_planned
+        )
 
     if unknown := [each.evidence for each in timeline.operations if each.outcome == "unknown"]:
         place = f"{unknown[0].file}:{unknown[0].line}"
         yield f"{len(unknown)} operation results have an unknown wording and were ignored, the first at {place}"
-    known = {(each.resource, each.node) for each in timeline.operations if each.outcome == "failed"}
+    known = set(timeline.failed)
     for line, _, fields in timeline.find(0, math.inf, Sign.OLD_FAILURE):
         if (key := (fields["resource"].partition(":")[0], fields["node"])) not in known:
             known.add(key)

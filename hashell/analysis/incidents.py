@@ -6,7 +6,7 @@ import math
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import NamedTuple
 
@@ -15,8 +15,10 @@ from hashell.analysis.replay import compare_input
 from hashell.analysis.timeline import Evidence, Operation, Timeline
 from hashell.model.events import EventId
 from hashell.model.result_codes import OcfCode
+from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer
-from hashell.status.history.log_clues import Sign, is_from_stack
+from hashell.status.history.downtime import Change, sum_downtime
+from hashell.status.history.log_clues import Sign, is_from_stack, read_scheduled_action
 from hashell.status.history.log_parser import LogLine
 from hashell.status.history.membership_changes import (
     FORMING_SECONDS,
@@ -31,6 +33,7 @@ from hashell.status.history.report_layout import read_cib, read_property
 
 _SETTLING = 60.0  # seconds that a recovery is assumed to last if the DC's log is missing
 _SAME = 10.0  # seconds within which several lines report one event
+_LATE_RESULTS = 2.0  # seconds
 _RING_EVENTS = (EventId.MEMBERSHIP_FORMED, EventId.MEMBERS_FAILED, EventId.TOKEN_LOST, *QUORUM_EVENTS)
 
 
@@ -45,7 +48,7 @@ class Kind(StrEnum):
     RESTARTED = "restarted"
     FAILED = "operation-failed"
     NO_QUORUM = "quorum-lost"
-    STOPPED = "stopped"  #: the scheduler stopped a resource without a failure, and did not start it elsewhere
+    STOPPED = "stopped"  #: the scheduler stopped or demoted a resource without a failure
 
 
 _ABOUT_NODES = (Kind.LOST, Kind.SCHEDULED, Kind.REQUESTED, Kind.FENCED, Kind.NOT_FENCED, Kind.RESTARTED)
@@ -72,6 +75,7 @@ class Outage(NamedTuple):
     start: float
     end: float | None
     node: str  #: where it came up again
+    seconds: float = 0.0  #: without the time for which it ran between repeated failures
 
 
 @dataclass
@@ -128,34 +132,50 @@ def find_incidents(timeline: Timeline) -> list[Incident]:
         incident.triggers.append(trigger)
         if trigger.kind is not Kind.RESTARTED or not incident.end:
             incident.end = _find_end(idle, trigger.when)
-    incidents = sorted((*incidents, *_find_planned_stops(timeline, states, incidents, idle)), key=lambda one: one.start)
+    incidents = sorted((*incidents, *_find_planned_stops(timeline, incidents, idle)), key=lambda one: one.start)
     for incident, following in zip(incidents, [*(each.start for each in incidents[1:]), math.inf]):
         incident.outages = states.measure(incident, following)
     return incidents
 
 
-def _find_planned_stops(
-    timeline: Timeline, states: _ResourceStates, others: list[Incident], idle: list[LogLine]
-) -> Iterator[Incident]:
-    """Yield the transitions outside other incidents after which a resource stayed stopped, except for shutdowns."""
-    end = 0.0 if timeline.has_one_clock else math.inf
-    for stop in (each for each in timeline.operations if (each.action, each.outcome) == ("stop", "ok")):
-        index = bisect_left(timeline.inputs, stop.when + 1, key=lambda each: each.when)
-        if stop.when <= end or not index or stop.when - (began := timeline.inputs[index - 1].when) > LONGEST_FAILOVER:
+def _find_planned_stops(timeline: Timeline, others: list[Incident], idle: list[LogLine]) -> list[Incident]:
+    """Return the transitions outside other incidents that stopped or demoted a resource, or were meant to."""
+    done = (each for each in timeline.operations if each.outcome == "ok" and each.action in ("stop", "demote"))
+    stops = [Trigger(each.when, Kind.STOPPED, each.node, each.evidence, each.resource) for each in done]
+    for line in timeline.lines:  # the DC's log alone has no results from other nodes
+        kind, resource, _ = read_scheduled_action(line.text) or ("", "", "")
+        if kind in ("Stop", "Move", "Restart", "Recover", "Demote"):
+            stops.append(Trigger(line.when, Kind.STOPPED, "", Evidence.of(line), base_name(resource)))
+    periods = [(each.start - 1, each.end) for each in others]
+    found: list[Incident] = []
+    for stop in sorted(stops, key=lambda each: each.when):
+        if stop.detail in timeline.names.devices or any(start <= stop.when <= end for start, end in periods):
             continue
-        trigger = Trigger(began, Kind.STOPPED, stop.node, stop.evidence, stop.resource)
-        over = _find_end(idle, stop.when)
-        if states.is_restarted(stop, over) or any(each.start - 1 <= stop.when <= each.end for each in others):
-            continue
-        if not timeline.find(began - _SETTLING, over, Sign.CLUSTER_STOP):
-            yield Incident([trigger], end := over)
+        if not found or stop.when > found[-1].end - _LATE_RESULTS:
+            found.append(Incident([], _find_end(idle, stop.when)))
+            stop = replace(stop, when=_find_decision(timeline, stop))
+        found[-1].triggers.append(stop)
+    return found
+
+
+def _find_decision(timeline: Timeline, stop: Trigger) -> float:
+    """Return when the transition with a stop began, or the time of the stop if that is unknown."""
+    if stop.node:
+        near = timeline.lines_between(stop.when - LONGEST_FAILOVER, stop.when)[::-1]
+    else:  # Pacemaker logs a transition's actions first
+        near = timeline.lines_between(stop.when, stop.when + 1)
+    line = next((line for line in near if line.match(EventId.TRANSITION_STARTED, EventId.DC_IDLE)), None)
+    if line is not None:
+        return line.when if line.match(EventId.TRANSITION_STARTED) else stop.when
+    saved = (each.when for each in timeline.inputs if -1 < stop.when - each.when < LONGEST_FAILOVER)
+    return max(saved, default=stop.when) if stop.node else stop.when
 
 
 def _find_end(idle: list[LogLine], when: float) -> float:
     """Return when the DC was next idle, with a margin for results that other nodes log later."""
     index = bisect_left(idle, when, key=lambda line: line.when)
     if index < len(idle) and idle[index].when - when < LONGEST_FAILOVER:
-        return idle[index].when + 2
+        return idle[index].when + _LATE_RESULTS
     return when + _SETTLING
 
 
@@ -326,12 +346,6 @@ class _ResourceStates:
         own = [each for each in self._before(monitor.resource, monitor.when - 2) if each.node == monitor.node]
         return bool(own) and (own[-1].action == "stop" or own[-1].rc == OcfCode.NOT_RUNNING)
 
-    def is_restarted(self, stop: Operation, end: float) -> bool:
-        """Return whether a stop left no service down at the time `end`."""
-        if stop.resource in self._names.copied or stop.resource in self._names.devices:
-            return True
-        return self._find_home(stop.resource, end, is_promotable=False) != ""
-
     def _find_home(self, resource: str, when: float, *, is_promotable: bool) -> str | None:
         """Return the node that provided a resource's service just before a time: "" for none, None if unknown."""
         home = None
@@ -359,22 +373,40 @@ class _ResourceStates:
             if home and home in incident.victims:
                 gone = incident.select(Kind.LOST, Kind.FENCED, node=home) or incident.select(Kind.SCHEDULED, node=home)
                 times += [each.since or each.when for each in gone]
-            first = bisect_left(changes, incident.start - 1, key=lambda each: each.when)
-            later = changes[first : first + 200]
+            first = bisect_left(changes, incident.start - (not incident.is_planned), key=lambda each: each.when)
+            later = changes[first : bisect_left(changes, incident.end, key=lambda each: each.when) + 200]
             ends = min(incident.end, following)
             times += [
                 c.when for c in later if c.when <= ends and c.action in ("stop", "demote") and home in (None, c.node)
             ]
             times += [each.when for each in failed if home == "" and each.action in ("start", "promote")]
-            if home == "" and any(each.action == "start" and each.when <= ends for each in later):
+            if (
+                home == ""
+                and not incident.is_planned
+                and any(each.action == "start" and each.when <= ends for each in later)
+            ):
                 # The transition in which the incident began had already stopped it.
                 last = self._before(resource, incident.start)[-1]
                 times += [last.when] if last.action == "stop" and incident.start - last.when < _SETTLING else []
             if times:
-                start = min(times)
-                up = next((c for c in later if c.when >= start and _is_up(c, is_promotable=is_promotable)), None)
-                outages.append(Outage(resource, start, up.when if up else None, up.node if up else ""))
+                outages.append(_sum_outage(resource, min(times), ends, [*failed, *later], is_promotable))
         return outages
+
+
+def _sum_outage(resource: str, start: float, end: float, operations: list[Operation], is_promotable: bool) -> Outage:
+    """Follow a resource that went down at `start` through its further failures, to its first start after them."""
+    changes: list[Change] = []
+    home = ""
+    for each in sorted(
+        (each for each in operations if each.when >= start), key=lambda one: (one.when, one.evidence.line)
+    ):
+        if not home and not each.is_failure and _is_up(each, is_promotable=is_promotable):
+            home = each.node
+            changes.append(Change(each.when, home, True))
+        elif each.node == home and each.when <= end and (each.is_failure or each.action in ("stop", "demote")):
+            home = ""
+            changes.append(Change(each.when, each.node, False))
+    return Outage(resource, start, changes[-1].when if home else None, home, sum_downtime(changes, start))
 
 
 def _is_up(change: Operation, *, is_promotable: bool) -> bool:

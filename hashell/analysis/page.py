@@ -66,6 +66,7 @@ def render_page(document: Document) -> str:
             for part in _render_incident(number, each, document)
         ),
         "" if count else f"<p>{escape(text.describe_absence(document))}</p>",
+        *_render_remainder(document),
         "<h2>Risks at the end of the report</h2>",
         *(map(_render_risk, document["risks"]) if document["risks"] else ["<p>None found.</p>"]),
         f'<p class="soft">Not checked: {escape(document["not_checked"])}.</p>',
@@ -73,6 +74,22 @@ def render_page(document: Document) -> str:
         "</main></body></html>\n",
     ]
     return "\n".join(filter(None, parts))
+
+
+def _render_remainder(document: Document) -> Iterator[str]:
+    """Yield the interruptions and the errors that belong to no incident."""
+    if document["interruptions"]:
+        yield "<h2>Interruptions without a failure</h2>"
+    for number, each in enumerate(document["interruptions"], len(document["incidents"]) + 1):
+        yield from _render_incident(number, each, document)
+    if document["leftovers"]:
+        yield f"<h2>{text.describe_leftovers(document)}</h2>"
+        yield from (_render_quote(each, with_date=True) for each in document["leftovers"][: text.MOST_LEFTOVERS])
+
+
+def _render_quote(evidence: Document, *, with_date: bool = False) -> str:
+    place = escape(text.locate(evidence, with_date=with_date))
+    return f'<div class="quote"><code>{place}</code><samp>{escape(evidence["text"])}</samp></div>'
 
 
 def _list(items: Iterable[str]) -> str:
@@ -151,12 +168,12 @@ def _render_incident(number: int, incident: Document, document: Document) -> Ite
     for cause in incident["causes"]:
         yield f'<div class="cause {cause["certainty"]}">'
         yield f'<p><b class="label">{text.describe_label(cause)}:</b> {escape(cause["text"])}</p>'
-        for each in cause["evidence"]:
-            place, quote = escape(text.locate(each)), escape(each["text"])
-            yield f'<div class="quote"><code>{place}</code><samp>{quote}</samp></div>'
+        yield from map(_render_quote, cause["evidence"])
         if cause["candidates"]:
             yield f"<p><b>Candidates:</b> {escape('; '.join(cause['candidates']))}</p>"
         yield f"<p><b>Next:</b> {_code(cause['next'])}</p></div>" if cause["next"] else "</div>"
+    if incident["errors"]:
+        yield "<p><b>Also logged:</b></p>" + "".join(map(_render_quote, incident["errors"]))
     events, outages = incident["events"], incident["downtime"]
     span = max(
         (1.0, *(each["after"] for each in events), *(each["after"] + (each["seconds"] or 1) for each in outages))

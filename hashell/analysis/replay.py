@@ -126,9 +126,9 @@ def _read_logged_actions(timeline: Timeline, saved: SavedInput) -> frozenset[Act
     if end is None:
         return None
     actions = set()
-    for line in sorted((each for each in near if each.file == end.file), key=lambda each: -each.number):
-        if line.number < end.number and log_clues.read_calculated_input(line.text):
+    for line in reversed([each for each in near[: near.index(end)] if each.file == end.file]):
+        if log_clues.read_calculated_input(line.text):
             break
-        if line.number < end.number and (found := log_clues.read_scheduled_action(line.text)):
+        if found := log_clues.read_scheduled_action(line.text):
             actions.add(_reduce(timeline, *found))
     return frozenset(actions)

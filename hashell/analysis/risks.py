@@ -62,8 +62,11 @@ def check_report(report: Report, cib: etree._Element | None, file: Path, when: f
 
 
 def check_warnings(timeline: Timeline) -> Iterator[Check]:
-    """Yield a note for each node on which Corosync stalled, which can end in fencing."""
+    """Yield a note for each node on which Corosync stalled, which can end in fencing, or whose load was high."""
     for node in sorted(timeline.periods):
+        if loads := timeline.find(0, math.inf, Sign.HIGH_LOAD, node=node):
+            place = f"{loads[0].line.file}:{loads[0].line.number}"
+            yield Check("load", State.NOTE, f"Pacemaker reported high CPU load on {node}, first at {place}", node=node)
         if stalls := {round(one.line.when): one for one in timeline.find(0, math.inf, Sign.STALL, node=node)}:
             longest = max(int(each.fields["ms"]) for each in stalls.values()) / 1000
             count = "once" if len(stalls) == 1 else f"{len(stalls)} times"

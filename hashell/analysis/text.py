@@ -6,7 +6,8 @@ from collections.abc import Iterator
 
 from hashell.analysis.document import Document
 
-_LONGEST_QUOTE = 200
+_LONGEST_QUOTE = 300
+MOST_LEFTOVERS = 8
 _MOST_REPEATS = 3
 _LABELS = {"confirmed": "Confirmed cause", "likely": "Likely cause", "unknown": "Cause unknown"}
 
@@ -37,13 +38,24 @@ def describe_coverage(node: Document) -> str:
 
 
 def describe_label(cause: Document) -> str:
-    return _LABELS[cause["certainty"]]
+    return "Trigger" if cause["kind"] == "trigger" else _LABELS[cause["certainty"]]
 
 
-def locate(evidence: Document) -> str:
-    """Return the file and line of a piece of evidence."""
-    file: str = evidence["file"]
-    return f"{file}:{evidence['line']}" if evidence["line"] else file
+def locate(evidence: Document, *, with_date: bool = False) -> str:
+    """Return the time, file and line of a piece of evidence, and how often it was repeated."""
+    place = f"{evidence['file']}:{evidence['line']}" if evidence["line"] else evidence["file"]
+    time = format_time(evidence["time"] or "")
+    if evidence.get("count", 1) > 1:
+        until = f" until {format_time(evidence['last'])}" if with_date and evidence["last"] else ""
+        place += f" ({evidence['count']} times{until})"
+    return f"{time if with_date else time[11:]} {place}".strip()
+
+
+def describe_leftovers(document: Document) -> str:
+    """Return the heading of the errors that belong to no incident."""
+    count = len(document["leftovers"])
+    part = f" (the worst {MOST_LEFTOVERS}; the JSON output has {count})" if count > MOST_LEFTOVERS else ""
+    return f"Unexplained errors and warnings{part}"
 
 
 def describe_phases(incident: Document) -> str:
@@ -61,10 +73,14 @@ def describe_absence(document: Document) -> str:
     """Return what can be said if no incident was found."""
     if count := document["outside_period"]:
         return f"No incident was found in the chosen period; the report has {count} outside it."
+    if document["leftovers"]:
+        return "No incident was recognized, but the logs show trouble."
     if document["inconclusive"]:
         return "These files are not enough to tell whether there was an incident: see the notes above."
     if not any(node["start"] for node in document["nodes"]):
         return "These files include no cluster logs, so they cannot show every incident."
+    if document["interruptions"]:
+        return "No failure was found, but services were interrupted."
     return "No node loss, fencing, failed operation or quorum loss in the periods that these logs cover."
 
 
@@ -102,6 +118,12 @@ def render_text(document: Document) -> str:
         lines += [f"   {line}" for line in _render_incident(incident)]
     if not document["incidents"]:
         lines += ["", describe_absence(document)]
+    if document["interruptions"]:
+        lines += ["", "Interruptions without a failure"]
+    for each in document["interruptions"]:
+        lines += [f"{format_time(each['time'])}  {each['summary']}", *(f"   {line}" for line in _render_incident(each))]
+    if leftovers := document["leftovers"][:MOST_LEFTOVERS]:
+        lines += ["", describe_leftovers(document), *(_quote(each, with_date=True) for each in leftovers)]
     lines += ["", "Risks at the end of the report" + ": none found" * (not document["risks"])]
     lines += [*map(format_risk, document["risks"]), f"Not checked: {document['not_checked']}"]
     if document["replay"]:
@@ -109,16 +131,26 @@ def render_text(document: Document) -> str:
     return "\n".join(lines)
 
 
+def _quote(evidence: Document, *, with_date: bool = False) -> str:
+    text = evidence["text"]
+    return f"  {locate(evidence, with_date=with_date)}  {text[:_LONGEST_QUOTE]}{'…' * (len(text) > _LONGEST_QUOTE)}"
+
+
 def _render_incident(incident: Document) -> Iterator[str]:
+    advised = {""}
+    quoted: list[Document] = []
     for cause in incident["causes"]:
         yield f"{describe_label(cause)}: {cause['text']}"
-        for evidence in cause["evidence"]:
-            text = evidence["text"]
-            yield f"  {locate(evidence)}  {text if len(text) <= _LONGEST_QUOTE else text[:_LONGEST_QUOTE] + '…'}"
+        yield from (_quote(each) for each in cause["evidence"] if each not in quoted)
+        quoted += cause["evidence"]
         if cause["candidates"]:
             yield f"  Candidates: {'; '.join(cause['candidates'])}"
-        if cause["next"]:
+        if cause["next"] not in advised:
+            advised.add(cause["next"])
             yield f"  Next: {cause['next']}"
+    if incident["errors"]:
+        yield "Also logged:"
+        yield from map(_quote, incident["errors"])
     if incident["phases"]:
         yield f"Time: {describe_phases(incident)}"
     if incident["repeats"]:

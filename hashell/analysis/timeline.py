@@ -2,29 +2,38 @@
 
 from __future__ import annotations
 
+import math
 from bisect import bisect_left, bisect_right
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import cached_property, partial
+from itertools import pairwise
 from statistics import median
 from typing import NamedTuple
 
 from lxml import etree
 
 from hashell import lightclass
+from hashell.client.diagnostics import failed
+from hashell.model.diagnostics import HashellError
 from hashell.model.events import EventId
 from hashell.model.result_codes import ExecStatus, OcfCode, describe_agent_result
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer, integer_of
 from hashell.status.history import log_clues
+from hashell.status.history.evidence import LOOKBACK, Window, find_usual, list_words, select_evidence
 from hashell.status.history.legacy_logs import judge_result, read_result
 from hashell.status.history.log_clues import Reason, Sign, classify_reason
-from hashell.status.history.log_parser import LogLine, SampledClock, merge_logs, read_numbered_lines
+from hashell.status.history.log_parser import LogLine, SampledClock, merge_logs, read_numbered_lines, split_line
 from hashell.status.history.membership_changes import LONGEST_FAILOVER, read_ring
 from hashell.status.history.names import Names
 from hashell.status.history.report_layout import Report, SavedInput, read_cib
 
+MOST_LINES = 400_000  #: relevant lines in memory
+_ALWAYS = (0.0, math.inf)
+_MARGIN = 1800.0  # seconds that are read beyond a chosen period
 _LEAST_SKEW = 2.0  # seconds; syslog's timestamps are whole seconds
 _SAME_OPERATION = 5.0  # seconds between two records of one result
 _SAME_TRANSITION = 1.0  # seconds in which the scheduler logs one calculation
@@ -39,10 +48,11 @@ class Evidence(NamedTuple):
     file: str
     line: int
     text: str
+    when: float = 0.0
 
     @classmethod
     def of(cls, line: LogLine) -> Evidence:
-        return cls(line.node, line.file, line.number, " ".join(line.text.split()))
+        return cls(line.node, line.file, line.number, " ".join(line.text.split()), line.when)
 
 
 class Observation(NamedTuple):
@@ -82,11 +92,16 @@ class Operation:
 class Timeline:
     """What a report says happened, in order of time. Times are epoch seconds on the clock of one node."""
 
-    def __init__(self, report: Report, progress: Callable[[str], None] = lambda step: None) -> None:
-        self.report = report
-        dated = [place.clock for place in report.places if place.clock.samples]
-        #: The time zone for display. Without samples it is unknown, and times read as they do in the logs.
-        self.clock = max(dated, key=lambda clock: len(clock.samples), default=SampledClock(()))
+    def __init__(
+        self, report: Report, progress: Callable[[str], None] = lambda step: None, period: tuple[float, float] = _ALWAYS
+    ) -> None:
+        """Read a report, but only around `period` if the whole is too large. Raises HashellError if that is, too."""
+        self.report, self.clock = report, report.clock
+        self.is_clipped = sum(log.relevant for log in report.logs) > MOST_LINES
+        if self.is_clipped and period == _ALWAYS:
+            raise _refuse_size()
+        self._limits = (period[0] - _MARGIN, period[1] + _MARGIN) if self.is_clipped else _ALWAYS
+        self._room = MOST_LINES if self.is_clipped else math.inf
         self.periods: dict[str, tuple[float, float]] = {}  #: what each node's cluster logs cover
         logs = self._read_logs(progress)
         self.skews = _measure_skews(logs, Counter(each.node for each in report.inputs))
@@ -106,6 +121,7 @@ class Timeline:
         progress("reading the operation histories")
         self.suspect_inputs: list[SavedInput] = []  #: those in which a node may have to be fenced
         self.operations = self._merge_operations()
+        self.failed = {(each.resource, each.node) for each in self.operations if each.outcome == "failed"}
 
     def lines_between(self, start: float, end: float) -> list[LogLine]:
         return self.lines[bisect_left(self.lines, start, key=_time_of) : bisect_right(self.lines, end, key=_time_of)]
@@ -115,6 +131,33 @@ class Timeline:
         first = bisect_left(self.observations, start, key=lambda each: each.line.when)
         last = bisect_right(self.observations, end, key=lambda each: each.line.when)
         return [each for each in self.observations[first:last] if each.sign in signs and node in ("", each.line.node)]
+
+    def search(self, nodes: Collection[str], window: Window, most: int = 3) -> list[LogLine]:
+        """Return the lines of the given nodes that best explain what happened in a window, the best first."""
+        lines = self.lines_between(window.start - LOOKBACK, window.end)
+        if window.resource:
+            words = self._words.get(window.resource) or list_words(window.resource)
+            files = [log.name for log in self.report.logs if not log.is_cluster_log and not any(log.hosts)]
+            window = window._replace(words=words, files=files)
+        lines = [line for line in lines if line.node in nodes or line.node == "localhost"]
+        return select_evidence(lines, window, self.usual, most)
+
+    @cached_property
+    def usual(self) -> set[str]:
+        """The patterns of the messages that also occur while nothing fails."""
+        events = (EventId.TOKEN_LOST, EventId.MEMBERS_FAILED, EventId.FENCING_SUCCEEDED, EventId.FENCING_FAILED)
+        times = [line.when for line in self.lines if line.match(*events)]
+        times += [each.when for each in self.operations if each.is_failure or each.action in ("stop", "demote")]
+        times += [each.line.when for each in self.find(0, math.inf, Sign.FENCING_REASON, Sign.NODE_GONE, Sign.BOOT)]
+        return find_usual(self.lines, times) if times else set()
+
+    @cached_property
+    def _words(self) -> dict[str, frozenset[str]]:
+        words = {}
+        for each in () if self.report.final_cib is None else self.report.final_cib.iter("primitive"):
+            params = {p.get("name", ""): p.get("value", "") for p in each.iterfind("instance_attributes/nvpair")}
+            words[each.get("id", "")] = list_words(each.get("id", ""), each.get("type", ""), params)
+        return words
 
     def covers(self, node: str, when: float) -> bool:
         """Return whether the report has the node's log for that time."""
@@ -133,18 +176,30 @@ class Timeline:
                 def identify(host: str, own: str = place.node, is_sole: bool = place.has_own_logs) -> str:
                     return own if is_sole else report.resolve(host) or host
 
-                for section in log.read_sections(is_relevant):
+                author, period = report.find_author(place, log), log.find_period(clock, latest)
+                is_wanted = partial(self._admit, is_relevant, clock, latest) if self.is_clipped else is_relevant
+                for section in log.read_sections(is_wanted):
                     by_node: dict[str, list[LogLine]] = defaultdict(list)
-                    for line in read_numbered_lines(section, place.node, clock, latest, log.name):
+                    for line in read_numbered_lines(section, author, clock, latest, log.name):
                         if line.when and (node := identify(line.node)):
                             by_node[node].append(line if node == line.node else lightclass.replace(line, node=node))
                     for node, lines in by_node.items():
-                        parts[node].append(lines)
-                if log.is_cluster_log and (period := log.find_period(clock, latest)):
-                    for node in {identify(host) for host in log.hosts} - {""}:
+                        parts[node].append(ordered := _put_in_order(lines))
+                        period += [ordered[0].when, ordered[-1].when]
+                if log.is_cluster_log and period:
+                    for node in {identify(host or author) for host in log.hosts}:
                         known = (*self.periods.get(node, ()), *period)
                         self.periods[node] = (min(known), max(known))
         return {node: merge_logs(each) for node, each in parts.items()}
+
+    def _admit(self, is_relevant: Callable[[str], object], clock: SampledClock, latest: float, line: str) -> bool:
+        with suppress(ValueError):
+            if self._limits[0] <= split_line(line, clock, latest)[0] <= self._limits[1] and is_relevant(line):
+                self._room -= 1
+                if self._room < 0:
+                    raise _refuse_size()
+                return True
+        return False
 
     def _align(self, lines: list[LogLine], node: str) -> list[LogLine]:
         skew = self.skews.get(node)
@@ -181,8 +236,8 @@ class Timeline:
             for same in known.values():
                 same.sort(key=_time_of)
         operations = [each for same in known.values() for each in same]
-        failed = {(each.resource, each.node) for each in operations if each.outcome == "failed"}
-        return sorted((*operations, *self._read_scheduler_failures(failed)), key=_time_of)
+        reported = {(each.resource, each.node) for each in operations if each.outcome == "failed"}
+        return sorted((*operations, *self._read_scheduler_failures(reported)), key=_time_of)
 
     def _find_same(self, same: list[Operation], count: int, new: Operation) -> int | None:
         """Return the index of another record of the same result among the first `count`, or of the last one."""
@@ -262,7 +317,7 @@ class Timeline:
     def _read_histories(self) -> Iterator[Operation]:
         seen: set[tuple[str | None, ...]] = set()
         for saved in self.inputs:
-            if (cib := read_cib(saved.path)) is not None:
+            if self._limits[0] <= saved.when <= self._limits[1] and (cib := read_cib(saved.path)) is not None:
                 if cib.xpath(_NEEDS_FENCING):
                     self.suspect_inputs.append(saved)
                 yield from self._read_history(cib, saved.node, saved.file, seen)
@@ -293,8 +348,8 @@ class Timeline:
                     resource, reason = base_name(history.get("id", "")), entry.get("exit-reason", "")
                     seconds = integer_of(entry, "exec-time") / 1000
                     text = f"{action} of {resource} on {node}: {describe_agent_result(rc, status)}"
-                    evidence = Evidence(dc, file, 0, text + (f" ({reason})" if reason else ""))
                     when = integer(key[3]) + seconds - self.skews.get(node, 0.0)
+                    evidence = Evidence(dc, file, 0, text + (f" ({reason})" if reason else ""), when)
                     yield Operation(when, resource, action, node, outcome, rc, status, evidence, reason, seconds)
 
 
@@ -303,6 +358,17 @@ _NEEDS_FENCING = (
     "status/node_state[@expected='member'][@in_ccm='false' or @in_ccm='0' or @crmd='offline' or @crmd='0']"
     "|status//nvpair[@name='terminate']|status//lrm_rsc_op[@operation='stop'][@rc-code!='0'][@op-status!='-1']"
 )
+
+
+def _refuse_size() -> HashellError:
+    message = f"the logs have more than {MOST_LINES:,} relevant lines, which is too many to analyze at once"
+    return failed(message, "choose a shorter period with --from and --to, such as --from 2d", reason="invalid-period")
+
+
+def _put_in_order(lines: list[LogLine]) -> list[LogLine]:
+    """Sort a log by time. If it had the newest line first, the lines within each second are reversed too."""
+    trend = sum((first.when < second.when) - (first.when > second.when) for first, second in pairwise(lines))
+    return sorted(lines[::-1] if trend < 0 else lines, key=_time_of)
 
 
 def _name_action(fields: Mapping[str, str]) -> str:

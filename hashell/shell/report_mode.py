@@ -63,11 +63,14 @@ def open_in_scratch(paths: Iterable[str], progress: Callable[[str], None]) -> It
     """Yield a report and the temporary directory into which it is unpacked. Raises HashellError."""
     with unwind_on_signals(), tempfile.TemporaryDirectory(prefix="hashell-report-") as scratch:
         report = open_report((readable_path(path).expanduser() for path in paths), Path(scratch), progress)
-        if report.final_cib is None and not any(log.is_cluster_log and log.ends for log in report.logs):
+        if report.final_cib is None and not any(
+            log.is_cluster_log and (log.ends or log.undated_errors) for log in report.logs
+        ):
             damage = "".join(f"; {log.name}: {log.damage}" for log in report.logs if log.damage)
             raise failed(
                 f"{report.source} holds no cluster log with timestamps, no scheduler input and no CIB{damage}",
-                "give the output of crm report, crm_report, sos report or supportconfig, or a node's pacemaker.log",
+                "give the output of crm report, crm_report, sos report or supportconfig, or a node's pacemaker.log; "
+                "export a journal with `journalctl -o short-iso`",
                 reason="no-history",
             )
         yield report, Path(scratch)
@@ -114,7 +117,7 @@ def _run(session: Session, words: list[str]) -> ExitCode:
             reason="unsupported-feature",
         )
     with show_progress(session) as progress, open_in_scratch(session.options.reports, progress) as (report, scratch):
-        timeline = Timeline(report, progress)
+        timeline = Timeline(report, progress, (report.find_end(),) * 2)  # it needs only the clocks
         progress("")
         last, at = find_last_time(timeline), session.options.at
         with use_time_zone(timeline.clock.offset_at(last)):

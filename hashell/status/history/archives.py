@@ -9,12 +9,14 @@ import math
 import os
 import re
 import shutil
+import subprocess
 import tarfile
+import tempfile
 import time
 import zipfile
 import zlib
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from pathlib import Path, PurePosixPath
 from typing import IO, Any, NamedTuple, cast
@@ -29,7 +31,8 @@ _GIB = 1 << 30
 _COMPRESSIONS: dict[bytes, Any] = {b"\x1f\x8b": gzip.open, b"BZh": bz2.open, b"\xfd7zXZ\0": lzma.open}
 _ZSTANDARD = b"\x28\xb5\x2f\xfd"
 _LONGEST_HEADER = 4 << 20
-_NESTED = re.compile(r"(?i)(?:sos|report|pcmk|scc_|nts_)[^/]*\.(?:tar(?:\.(?:gz|bz2|xz))?|t[gbx]z2?|zip)\Z")
+_MOST_OMITTED = 1000
+_NESTED = re.compile(r"(?i)(?:sos|report|pcmk|scc_|nts_)[^/]*\.(?:tar(?:\.(?:gz|bz2|xz|zst))?|t[gbx]z2?|zip)\Z")
 
 
 @dataclass(frozen=True)
@@ -76,13 +79,30 @@ class _TarStream:
 
 
 def open_decompressed(path: Path) -> IO[bytes]:
-    """Open a file for reading, and decompress it if it is gzip, bzip2 or xz, whatever its name. Raises DAMAGE."""
+    """Open a file for reading, and decompress it if it is gzip, bzip2, xz or zstd, whatever its name. Raises DAMAGE."""
     with path.open("rb") as file:
         start = file.read(6)
     if start.startswith(_ZSTANDARD):
-        raise ValueError("Zstandard is not supported; decompress the file with `zstd -d`")
+        return _open_zstandard(path)
     opener = next((opener for magic, opener in _COMPRESSIONS.items() if start.startswith(magic)), open)
     return cast("IO[bytes]", opener(path, "rb"))
+
+
+def _open_zstandard(path: Path) -> IO[bytes]:
+    """Return a decompressed temporary copy of a file. Python itself cannot read Zstandard before 3.14."""
+    if not shutil.which("zstd"):
+        raise ValueError("it is compressed with Zstandard; install zstd")
+    with ExitStack() as on_error, path.open("rb") as file:
+        copy = on_error.enter_context(tempfile.TemporaryFile())
+        with subprocess.Popen(["zstd", "-dcqq"], stdin=file, stdout=subprocess.PIPE) as process:
+            while process.stdout and (chunk := process.stdout.read(1 << 20)):
+                if copy.write(chunk) and copy.tell() > Limits().extracted_bytes:
+                    raise ValueError("it is too large; decompress it with `zstd -d`")
+        if process.returncode:
+            raise EOFError("it is truncated or damaged")
+        on_error.pop_all()
+    copy.seek(0)
+    return copy
 
 
 def is_archive(path: Path) -> bool:
@@ -130,6 +150,7 @@ class Extraction:
 
     def __init__(self, is_needed: Callable[[str], bool], limits: Limits | None = None) -> None:
         self._is_needed, self._limits = is_needed, limits or Limits()
+        self.omitted: dict[Path, list[str]] = {}  #: some files that were not needed, by target directory
         self._used: dict[str, int] = {}
 
     def extract(self, path: Path, folder: Path) -> None:
@@ -150,6 +171,8 @@ class Extraction:
                 raise ValueError(f"{member.name} would be extracted outside the target directory")
             is_nested = is_nested_report(member.name)
             if member.open is None or not (is_nested or self._is_needed(member.name)):
+                if member.open and member.size and len(self.omitted.setdefault(folder, [])) < _MOST_OMITTED:
+                    self.omitted[folder].append(member.name)
                 continue
             self._count(extracted_members=1, extracted_bytes=member.size)
             target = folder / name

@@ -173,7 +173,8 @@ class Collector:
         said = self.output([*words, *("-t" + name for name in self.wanted["programs"])], errors=subprocess.DEVNULL)
         there = set((known or b"").splitlines())
         further = b"".join(line for line in (said or b"").splitlines(True) if line.rstrip(b"\n") not in there)
-        for name, data in (("journal", known), ("journal-programs", further)):
+        host = self.output([*words, *self.host_matches()], subprocess.DEVNULL) if self.wanted["commands"] else b""
+        for name, data in (("journal", known), ("journal-programs", further), ("journal-host", host)):
             if data:
                 if len(data) > LOG_BYTES:
                     self.cut.append(name)
@@ -181,6 +182,16 @@ class Collector:
         if not known and os.geteuid() and self.output([*words[:3], "--lines=1", "_UID=0"], subprocess.DEVNULL) == b"":
             self.missed("the system's journal", "Permission denied")
         return bool(known or further)
+
+    def host_matches(self) -> "list[str]":
+        """Return journalctl's arguments for the kernel's messages, all warnings, and the units that the CIB names."""
+        words = ["--lines=50000", "_TRANSPORT=kernel", "+", *(f"PRIORITY={level}" for level in range(5))]
+        pattern = '<(primitive|template) .*class="(systemd|service)"'
+        resources = self.output(["grep", "-hE", pattern, "--", *self.wanted["files"]], subprocess.DEVNULL) or b""
+        for name in re.findall(r' type="([^"]+)"', resources.decode(errors="replace")):
+            for unit in (name, name + ".service"):
+                words += ["+", "_SYSTEMD_UNIT=" + unit, "+", "UNIT=" + unit]
+        return words
 
     def syslog(self) -> None:
         """Add the syslog lines written by the cluster's programs."""

@@ -16,6 +16,7 @@ from hashell.status.history.log_parser import LogLine
 
 LOOKBACK = 120.0  #: seconds before a window in which a line may still show the cause
 _AFTERMATH = 300.0  # seconds around any failure that do not count as healthy
+_NEAR_NODE = {"fence-agent": 4, "host": 2, "stack": 1}
 _LEAST_SCORE, _WIDEST_GAP = 3, 5
 #: The vocabulary of failures and of interventions, for lines without a level. Both are valid in RE2.
 TROUBLE = (
@@ -46,7 +47,9 @@ _MANAGER = re.compile(r"pacemaker|crmd|pengine|schedulerd|tengine|cib|attrd|lrmd
 _STACK = re.compile(r"corosync|membership|hashell|sbd|booth|dlm|heartbeat|openais|crm[_-]|fenced|cman|qdisk|ccm")
 _COROSYNC = re.compile(r"\[(?:TOTEM|KNET|QUORUM|VOTEQ|MAIN|CPG|QB) *\]")
 _HOST = re.compile(r"kernel|multipath|iscsi|drbd|lvm|watchdog|NetworkManager|dhclient|systemd-(?:logind|networkd|oomd)")
-_REACTION = re.compile(r"Failed with result|Failed to start |entered failed state|[Tt]ransition \S* ?aborted")
+_REACTION = re.compile(
+    r"Failed with result|Failed to start |entered failed state|has no active links|[Tt]ransition \S* ?aborted"
+)
 _VAGUE = ("", "ocf", "heartbeat", "pacemaker", "service", "systemd", "server", "rsc", "res", "true", "false", "yes")
 #: The programs behind the agents that are named otherwise.
 _PROGRAMS = {"pgsql": "postgres", "pgsqlms": "postgres", "mysql": "mariadb", "galera": "mariadb mysql",
@@ -99,6 +102,8 @@ def read_message(text: str) -> Message:
     head = _PROGRAM.match(text)
     assert head is not None  # every part is optional
     program, resource, body = head[1], head[2] or "", text[head.end() :]
+    if program.lower() in _LEVELS.split("|"):  # the line names no program
+        body = text
     origin = "other"
     if _MANAGER.match(program):
         origin = "manager"
@@ -183,9 +188,8 @@ def _score(line: LogLine, message: Message, window: Window, *, is_named: bool) -
     if origin == "manager":
         return severity if severity >= Severity.ERROR else 0
     if not window.resource:
-        is_near = origin in ("host", "stack", "fence-agent") or is_named
-        return severity + 2 if is_near else severity - 1
-    if message.resource not in ("", window.resource):
+        return severity + _NEAR_NODE.get(origin, 2 if is_named else -1) if severity else 0
+    if message.resource not in ("", window.resource) or origin == "stack":
         return severity - 1
     if message.resource or line.file in window.files:
         # The tools that an agent calls print their errors without a level.

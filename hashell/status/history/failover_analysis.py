@@ -10,6 +10,7 @@ import math
 from collections.abc import Iterator, Sequence
 
 from hashell.model.events import Event, EventId
+from hashell.status.history.downtime import Change
 from hashell.status.history.failover_model import NAME_SEPARATOR, RING, Loss, Stage, Step
 from hashell.status.history.failover_steps import (
     NodeLoss,
@@ -210,7 +211,23 @@ def _loss(lines: list[LogLine], rings: list[Ring], names: Names) -> Loss:
         and not any(_is_intervention(line) for _, line in during)
     )
     cause = _find_cause(lines, rings[0], names)
-    return Loss(tuple(gone), begin, tuple(steps), unheard, homes, cause, _find_quorum_return(during), is_tolerated)
+    interrupted = _find_earlier_stops(lines, begin) if cause else {}
+    quorum_return = _find_quorum_return(during)
+    return Loss(tuple(gone), begin, tuple(steps), unheard, homes, cause, quorum_return, is_tolerated, interrupted)
+
+
+def _find_earlier_stops(lines: list[LogLine], begin: float) -> dict[str, Change]:
+    """Return the first stop or failure of each resource whose recovery was under way at the time `begin`."""
+    down: dict[str, Change] = {}
+    for line in (line for line in lines if begin - LONGEST_FAILOVER < line.when < begin):
+        if line.match(EventId.DC_IDLE):
+            down.clear()
+        elif result := line.failure or line.match(EventId.OPERATION_RESULT):
+            if line.failure or result["action"] in ("stop", "demote"):
+                down.setdefault(result["resource"], Change(line.when - begin, result["node"], False))
+            elif result["action"] in ("start", "promote"):
+                down.pop(result["resource"], None)
+    return down
 
 
 def _find_quorum_return(moments: list[tuple[float, LogLine]]) -> float | None:

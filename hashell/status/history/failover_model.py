@@ -7,6 +7,7 @@ from enum import StrEnum
 
 from hashell.lightclass import dataclass, field
 from hashell.model.events import Event
+from hashell.status.history.downtime import Change, sum_downtime
 
 RING = "ring"  # the actor shown for cluster-wide steps
 NAME_SEPARATOR = ", "  #: between the names of several nodes
@@ -86,6 +87,7 @@ class Loss:
     cause: Event | None = None  #: the failed operation for which one of the nodes was fenced
     quorum_returned: float | None = None  #: seconds after `when`, if quorum was lost and has returned
     is_tolerated: bool = False  #: all nodes' logs show that they rejoined, and nothing was stopped, started or fenced
+    interrupted: Mapping[str, Change] = field(default_factory=dict)  #: the resources that were down before `when`
 
     def find_last_seen_time(self, node: str) -> float:
         """Return when a lost node was last seen, in epoch seconds."""
@@ -152,18 +154,16 @@ class Loss:
         """Return the total downtime in seconds of a resource that failed over one or more times."""
         up = (s.who for s in self.steps if s.event in (*_SERVING_STAGES, Stage.STOPPED) and s.about == resource)
         # A resource that restarted on its original node was down since that node was lost.
-        total, since, where = 0.0, 0.0, self.homes.get(resource) or next(up, "")
+        home = self.homes.get(resource) or next(up, "")
+        changes = []
+        if earlier := self.interrupted.get(resource):
+            home, changes = earlier.node, [earlier]
         for step in self.steps:
-            if (
-                step.event in (Stage.LAST, Stage.FORMED)
-                and where in step.about.split(NAME_SEPARATOR)
-                or step.event is Stage.STOPPED
-                and (step.about, step.who) == (resource, where)
-            ):
-                since, where = step.after, ""
-            elif step.event in _SERVING_STAGES and step.about == resource:
-                total, since, where = total + step.after - since, step.after, step.who
-        return total
+            if step.event in (Stage.LAST, Stage.FORMED):
+                changes += [Change(step.after, node, False) for node in step.about.split(NAME_SEPARATOR)]
+            elif step.about == resource and step.event in (*_SERVING_STAGES, Stage.STOPPED):
+                changes.append(Change(step.after, step.who, step.event is not Stage.STOPPED))
+        return sum_downtime(changes, 0.0, home)
 
     def find_stops_after_dropout(self) -> list[Step]:
         """Return the stops of resources that stayed on a lost but unfenced node until after quorum was lost.

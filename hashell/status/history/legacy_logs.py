@@ -86,7 +86,7 @@ _PACEMAKER_RESULTS = (
 )
 #: Up to 2.0.3, the code comes first and its name is in parentheses.
 _NUMBERED_RESULT = re.compile(r"(\d+) \((.*)\)")
-_NAMED_RESULT = re.compile(r"(.*?(?: \(failed\))?)( after \S+)?(?: \((.*?)\)?)?")
+_NAMED_RESULT = re.compile(r"((?i:master|promoted) \(failed\)|.*?)( after \S+)?(?: \((.*?)\)?)?")
 #: The exit code and execution status for the name that any release gives to a result, in lower case.
 _RESULT_CODES: dict[str, tuple[int, int]] = {
     **{describe_exec_status(status).lower(): (OcfCode.UNKNOWN_ERROR, status) for status in ExecStatus if status > 0},

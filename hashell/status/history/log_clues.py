@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from hashell.model.events import MARKER
 from hashell.model.values.regular_expressions import compile_re2
+from hashell.status.history.evidence import CHANGE, TROUBLE
 
 
 class Sign(StrEnum):
@@ -20,7 +21,6 @@ class Sign(StrEnum):
     FENCING_REASON = "fencing-reason"  #: the scheduler's, with the fields node and reason
     FENCING_CLIENT = "fencing-client"  #: a request, with the fields client and node
     FENCING_ORDER = "fencing-order"  #: fencing is under way, for an unstated client; the default node is the logger
-    FENCE_AGENT_ERROR = "fence-agent-error"
     SELF_FENCED = "self-fenced"
     NODE_GONE = "node-gone"  #: Pacemaker has noticed that a node left, cleanly or not
     NODE_JOINED = "node-joined"
@@ -31,7 +31,8 @@ class Sign(StrEnum):
     REMOTE_FAILURE = "remote-failure"  #: the DC's account of an operation that failed on any node
     OLD_FAILURE = "old-failure"  #: the scheduler repeats it until it is cleaned up
     AGENT_TIMEOUT = "agent-timeout"
-    AGENT_ERROR = "agent-error"
+    ATTRIBUTE = "attribute"
+    RESCHEDULING = "rescheduling"  #: the DC's reason for a new transition, or the scheduler's for a restart
     STALL = "stall"
     TOKEN_WARNING = "token-warning"
     COROSYNC_EXIT = "corosync-exit"
@@ -71,9 +72,6 @@ _KEY = r"(?P<resource>[\w.:-]+?)_(?P<action>migrate_to|migrate_from|[a-z]+)_(?P<
 _KERNEL = r"^kernel\b.*"
 #: Each pattern follows the strings of which a line must contain one. The first match counts.
 _TABLE: tuple[tuple[Sign, tuple[str, ...], str], ...] = (
-    (Sign.AGENT_ERROR, ("stderr", "error output"),
-     rf"{_KEY}(?::\d+:stderr|\[\d+\] error output) \[ (?:ocf-exit-reason:)?(?P<text>.*?) ?\]$"),
-    (Sign.AGENT_ERROR, ("ERROR",), r"^[\w.-]+\((?P<resource>[\w.:-]+)\)\[\d+\]:?\s+ERROR: (?P<text>.+)"),
     (Sign.FENCING_REASON, ("will be fenced",),
      r"[Nn]ode (?P<node>\S+) will be fenced(?: \(.*?\))?(?::| because(?: of)?| to recover from) (?P<reason>.+)"),
     (Sign.FENCING_REASON, ("Fence (",), r"Fence \((?:reboot|off|poweroff)\) (?P<node>\S+) .*?'(?P<reason>.*)'"),
@@ -81,9 +79,6 @@ _TABLE: tuple[tuple[Sign, tuple[str, ...], str], ...] = (
      r"Client (?P<client>\S+) wants to fence \((?:reboot|off|poweroff)\) '?(?P<node>[^\s']+)"),
     (Sign.FENCING_ORDER, ("Scheduling ",), r"Scheduling [Nn]ode (?P<node>\S+) for (?:STONITH|fencing)"),
     (Sign.FENCING_ORDER, ("Received command",), r"^sbd\b.*Received command (?:reset|off|crashdump) from"),
-    (Sign.FENCE_AGENT_ERROR, ("fence_",),
-     r"\bfence_\w+\[\d+\](?::? (?:error output|stderr):? \[|:) "
-     r"(?P<text>.*?(?:ERROR|Fail|Unable|timed out).*?)(?: \])?$"),
     (Sign.SELF_FENCED, ("allegedly",), r"We were allegedly just fenced by"),
     (Sign.NODE_GONE, ("state is now lost",),
      r"Node (?P<node>[^\s\[(]+)(?:\[(?P<id>\d+)\] -)? state is now lost(?:.*nodeid=(?P<nodeid>\d+))?"),
@@ -145,6 +140,13 @@ _TABLE: tuple[tuple[Sign, tuple[str, ...], str], ...] = (
      r"Shutt?ing down Pacemaker|"  # early releases of 1.1 misspell it
      r"^pacemakerd\b.*Shutdown complete|Engine exiting normally|Stopping Pacemaker High|"
      r"Node was shut down by a signal"),
+    (Sign.ATTRIBUTE, ("Setting ",), r"Setting (?P<name>\w[\w.:-]*)\[(?P<node>\S+)\].*: \S+ -> (?P<value>\S+)"),
+    (Sign.ATTRIBUTE, ("Sent update",), r"Sent update \d+: (?P<name>[\w.:-]+)=(?P<value>\S+)"),
+    (Sign.RESCHEDULING, (" aborted", "new transition"),
+     r"(?:Transition(?: \S+)? aborted(?: by|:)|a new transition:) (?P<text>.+?)(?: \| | \((?:\w+ )?cib=|$)"),
+    (Sign.RESCHEDULING, ("Parameters to", "Forcing ", " active on "),
+     r"(?P<text>Parameters to .+? changed|Forcing \S+ away from.*|"
+     r"\S+ (?:\(\S+\) )?(?:is|might be) active on \d+ nodes)"),
 )  # fmt: skip
 _PATTERNS = tuple((sign, words, re.compile(source)) for sign, words, source in _TABLE)
 #: A line without any of these is neither a clue, nor a scheduled action, nor an event that an analysis uses.
@@ -152,15 +154,19 @@ _WORDS = (
     *(word for _, words, _ in _TABLE for word in words if word != "sbd"), " sbd[", " sbd:", MARKER, "peration ",
     "result of", "new membership", "leave message", "new configuration", "uorum lost",
     "uorum acquired", "uorum gained", "-> S_IDLE", "Calculated ", "fencing", "STONITH", "terminated (", "ctions:",
+    "error output", "stderr",
     "LogAction", " * ", "Start ", "Stop ", "Move ", "Migrate ", "Restart ", "Recover ", "Reload ", "omote ", "Demote ",
 )  # fmt: skip
-_CLUSTER = ("pacemaker", "corosync", "crmd", "pengine", "stonith", "lrmd", MARKER)
+_VERBOSE = re.compile(r"\s(?:info|debug|trace): ")
+_CLUSTER = ("pacemaker", "corosync", "crmd", "pengine", "stonith", "lrmd", "attrd", " cib", "sbd", "fence", "dlm_",
+            "booth", "drbd", "[TOTEM", "[KNET", "[QUORUM", "[MAIN", ")[", "]: ERROR: ", MARKER)  # fmt: skip
 _STACK = re.compile(r"(?:pacemaker|corosync|crmd|pengine|stonith|lrmd)")
 _CALCULATED = re.compile(r"Calculated [Tt]ransition .*\b(pe-(?:input|warn|error)-\d+)")
 _OPERATED = re.compile(r"Result of \w+ operation for \S+ on (\S+): |Operation \S+_\d+: .* \(node=([^\s,]+),")
 _SCHEDULED = re.compile(
     r"^(?:pengine|pacemaker-schedul)\S*\s.*?(?:notice:|Actions?:|\*)\s+"
-    r"(?:(?P<kind>Start|Stop|Move|Migrate|Restart|Recover|Reload|Promote|Demote|Re-promote) +(?P<id>[\w.:-]+)"
+    r"(?:(?P<kind>Start|Stop|Move|Migrate|Restart|Recover|Reload|Promote|Demote|Re-promote) +"
+    r"(?:resource )?(?P<id>[\w.:-]+)"
     r"(?:\s|#011)*\((?P<details>.*?)\)|Fence \((?:reboot|off|poweroff)\) (?P<node>\S+))"
 )
 _FENCING_SCHEDULED = re.compile(r"Scheduling [Nn]ode (\S+) for (?:STONITH|fencing)")
@@ -168,7 +174,14 @@ _FENCING_SCHEDULED = re.compile(r"Scheduling [Nn]ode (\S+) for (?:STONITH|fencin
 
 def build_relevance_test() -> Callable[[str], object]:
     """Return a test of whether a raw log line may matter to an analysis, which is much faster than parsing it."""
-    return compile_re2("|".join(re.sub(r"([^\w ])", r"\\\1", word) for word in _WORDS)).search
+    words = "|".join(re.sub(r"([^\w ])", r"\\\1", word) for word in _WORDS)
+    is_known = compile_re2(words).search
+    is_suspect = compile_re2(f"{words}|(?i:{TROUBLE}|{CHANGE}|err|exception|warn|crit|emerg|alert|severe)").search
+
+    def is_relevant(line: str) -> object:
+        return is_known(line) if _VERBOSE.search(line, 0, 130) else is_suspect(line)
+
+    return is_relevant
 
 
 def recognize_clue(text: str) -> Clue | None:
@@ -186,7 +199,7 @@ def classify_reason(text: str) -> Reason:
 
 
 def mentions_cluster(text: str) -> bool:
-    """Return whether a part of a log names any of the cluster's daemons."""
+    """Return whether a part of a log names any of the cluster's daemons, or has an agent's line."""
     return any(name in text for name in _CLUSTER)
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import codecs
 import io
-import re
 from collections import Counter, deque
 from collections.abc import Callable, Iterator
 from contextlib import suppress
@@ -14,30 +13,21 @@ from pathlib import Path
 from hashell.lightclass import dataclass, field
 from hashell.status.history import log_clues
 from hashell.status.history.archives import DAMAGE, open_decompressed
+from hashell.status.history.evidence import Severity, read_message
+from hashell.status.history.log_forms import DATED, DECORATION, ZONED, normalize_lines
 from hashell.status.history.log_parser import Clock, SampledClock, split_line
 
 #: The line that begins a section in supportconfig's files.
 SECTION = "#==["
+_MIXED = ("ha.txt", "boot.txt")  # supportconfig's files that also hold the output of commands
 _CHUNK = 1 << 20
-_LONGEST_LINE = 2000
 _LONGEST_LOG = 4 << 30
 _SAMPLED_LINES = 50  # at each end of a chunk
 _SEARCHED_LINES = 5000
 _KEPT_RESULTS = 300
 _LEAP_YEAR_END = 978_220_800.0  # any timestamp without a year is valid in 2000
-_ZONED = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z|[+-]\d\d:?\d\d)(?= )")
-_STAMP = r"(?:[A-Z][a-z]{2} +\d{1,2} |\d{4}-\d\d-\d\d[T ])\d\d:\d\d:\d\d"
-_USUAL = re.compile(rf"{_ZONED.pattern}|{_STAMP}(?:[.,]\d+)? (?![+-]\d)")
-#: Other forms of a line, and their replacement by a form that `split_line` reads.
-_FORMS = (
-    # RFC 5424
-    (re.compile(r"(?:<\d+>)?1 (\d{4}-\S+ \S+ \S+) (\S+) \S+ (?:-|\[.*?\]) (.*)"), r"\1[\2]: \3"),
-    # journalctl -o short-full
-    (re.compile(r"[A-Z][a-z]{2} (\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) \S+ (.*)"), r"\1 \2"),
-    (re.compile(r"(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d(?:[.,]\d+)?) ?([+-]\d\d:?\d\d .*)"), r"\1T\2\3"),
-    # quoted in a mail, indented, or preceded by a syslog priority or by the file name and line number from grep
-    (re.compile(rf"(?:[\s>]+|<\d+>|(?:[^\s:]+:)?(?:\d+[:-])?)({_STAMP}.*)"), r"\1"),
-)
+_KEPT_UNDATED = 50
+_ESTIMATE_STEP = 97
 
 
 def rank_log(path: Path) -> tuple[bool, str]:
@@ -53,15 +43,6 @@ def open_text(path: Path) -> io.TextIOWrapper:
     return io.TextIOWrapper(file, "utf-16" if is_wide else "utf-8-sig", "replace")
 
 
-def _normalize(line: str) -> str:
-    line = line[:_LONGEST_LINE].replace("\N{NO-BREAK SPACE}", " ").rstrip()
-    if not _USUAL.match(line):
-        for pattern, replacement in _FORMS:
-            if found := pattern.fullmatch(line):
-                return found.expand(replacement)
-    return line
-
-
 @dataclass
 class LogFile:
     """A log file, with what a first pass over it reveals about its hosts, period and time zone."""
@@ -74,34 +55,51 @@ class LogFile:
     calculations: list[tuple[str, str]] = field(default_factory=list)  #: scheduler inputs, each with its log line
     operated: Counter[tuple[str, str]] = field(default_factory=Counter)  #: a host, and the node named in its results
     results: deque[str] = field(default_factory=lambda: deque(maxlen=_KEPT_RESULTS))  #: the last result lines
+    relevant: int = 0  #: an estimate of the lines that an analysis keeps in memory
+    undated: int = 0  #: the number of lines that have no timestamp and continue no other
+    first_undated: int = 0
+    undated_errors: list[tuple[int, str]] = field(default_factory=list)  #: some of those, with their numbers
     is_cluster_log: bool = False
     damage: str = ""  #: why it could not be read to the end
     _clock: Clock = field(default_factory=lambda: SampledClock(()), repr=False)
 
     def survey(self) -> None:
         """Read the file once and fill in the fields."""
+        first, is_relevant = 1, log_clues.build_relevance_test()
         for text in self._read_chunks():
             self.is_cluster_log = self.is_cluster_log or log_clues.mentions_cluster(text)
-            lines = text.split("\n")
+            lines = normalize_lines(text)
             for sample in (lines, lines[::-1]):
                 self._sample(sample)
-            for line in lines:
-                if name := log_clues.read_calculated_input(line):
-                    self.calculations.append((name, _normalize(line)))
+            self.relevant += _ESTIMATE_STEP * sum(bool(is_relevant(line)) for line in lines[::_ESTIMATE_STEP])
+            for number, line in enumerate(lines, first):
+                if not DATED.match(line):
+                    self._skip(number, line)
+                elif name := log_clues.read_calculated_input(line):
+                    self.calculations.append((name, line))
                 elif log_clues.read_operated_node(line):
-                    self.results.append(_normalize(line))
+                    self.results.append(line)
+            first += len(lines)
         for line in self.results:
             with suppress(ValueError):
                 self.operated[self._read_host(line), log_clues.read_operated_node(line)] += 1
 
+    def _skip(self, number: int, line: str) -> None:
+        if DECORATION.match(line) or self.path.name in _MIXED:
+            return
+        self.undated += 1
+        self.first_undated = self.first_undated or number
+        if len(self.undated_errors) < _KEPT_UNDATED and read_message(line).severity >= Severity.WARNING:
+            self.undated_errors.append((number, line))
+
     def _sample(self, lines: list[str]) -> None:
         count = 0
-        for line in map(_normalize, lines[:_SEARCHED_LINES]):
+        for line in lines[:_SEARCHED_LINES]:
             with suppress(ValueError):
                 self.hosts[self._read_host(line)] += 1
                 if not count:
                     self.ends.append(line)
-                if zoned := _ZONED.match(line):
+                if zoned := ZONED.match(line):
                     moment = datetime.fromisoformat(zoned[0])
                     self.offsets.append((moment.timestamp(), (moment.utcoffset() or timedelta()).total_seconds()))
                 count += 1
@@ -113,11 +111,11 @@ class LogFile:
         sections: list[list[tuple[int, str]]] = [[]]
         first = 1
         for text in self._read_chunks():
-            lines = text.split("\n")
+            lines = normalize_lines(text)
             for number, line in enumerate(lines, first):
                 if line.startswith(SECTION):
                     sections.append([])
-                elif is_wanted(line) and _USUAL.match(line := _normalize(line)):
+                elif DATED.match(line) and is_wanted(line):
                     sections[-1].append((number, line))
             first += len(lines)
         return sections
@@ -138,7 +136,9 @@ class LogFile:
                 while chunk := file.read(_CHUNK):
                     if (total := total + len(chunk)) > _LONGEST_LOG:
                         raise ValueError(f"it is longer than {_LONGEST_LOG >> 30} GiB")
-                    text, newline, rest = (rest[:_LONGEST_LINE] + chunk.replace("\0", "")).rpartition("\n")
+                    if len(chunk) < _CHUNK and not chunk.endswith("\n"):
+                        chunk += "\n"  # the last line may continue the one before it
+                    text, newline, rest = (rest[:_CHUNK] + chunk.replace("\0", "")).rpartition("\n")
                     if newline:
                         yield text
         except DAMAGE as error:

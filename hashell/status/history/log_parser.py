@@ -24,6 +24,7 @@ from hashell.status.history import legacy_logs
 _JOURNAL = re.compile(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)([.,]\d+)?(Z|[+-]\d\d:?\d\d) (\S+) +(.*)\Z", re.DOTALL)
 _OURS = re.compile(r"(\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d)([.,]\d+)? (\S+) +(.*)\Z", re.DOTALL)
 _SYSLOG = re.compile(r"([A-Z][a-z]{2} +\d{1,2} \d\d:\d\d:\d\d)([.,]\d+)? +(?:\[(\d+)\] +)?(\S+) +(.*)\Z", re.DOTALL)
+_HOST = re.compile(r"(?!(?:ERROR|FATAL|WARN|WARNING|INFO|DEBUG)$)\w(?:[\w.:-]*\w)?")
 _PROCESS = re.compile(r"(\S+?):?\s*\[(\d+)\]:?\s+(.*)", re.DOTALL)
 #: Only Pacemaker's own log names the function: before the severity since 2.0, and after it in 1.1.
 _FUNCTION = re.compile(r"^\([\w.:@-]+\)\s+|^(?:[a-z]+_\w+|LogActions?):\s+")
@@ -239,13 +240,13 @@ def split_line(raw: str, clock: Clock, latest: float) -> tuple[float, str, str]:
     elif found := _SYSLOG.match(raw):
         stamp, fraction, process, name, rest = found.groups()
         when = clock.epoch(stamp, latest)
-        if name.startswith("corosync") and rest.startswith("["):  # Corosync 1 writes no host name
-            name, rest = "", f"{name} {rest}"
-        elif process:  # Corosync writes its process id before the host name
+        if process and not rest.startswith("["):  # Corosync writes its process id before the host name
             program, _, rest = rest.partition(" ")
             rest = f"{program}[{process}] {rest.lstrip()}"
     else:
         raise ValueError(raw)
+    if rest.startswith("[") or not _HOST.fullmatch(name):  # agents, Corosync 1 and services write no host name
+        name, rest = "", f"{name} {rest}"
     return when + float(f"0.{fraction[1:]}" if fraction else 0), name, rest
 
 

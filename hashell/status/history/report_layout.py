@@ -5,9 +5,10 @@ from __future__ import annotations
 import os
 import re
 import shutil
+import sys
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from functools import cached_property
 from pathlib import Path
 
@@ -28,8 +29,8 @@ from hashell.status.history.time_zones import find_clock
 
 _INPUT = re.compile(r"(pe-(?:input|warn|error)-\d+)(?:\.bz2|\.xml|\.txt)*")
 _LOG = re.compile(
-    r"(?!crmsh\.log)(?:.*\.log|messages|syslog|journal(?:ctl)?(?:[_-].*)?|(?:ha-log|cluster-log|ha|messages|boot)\.txt)"
-    r"(?:[.-].*)?"
+    r"(?!crmsh\.log|.*\.info$)(?:.*\.log|(?:.*[_.-])?(?:messages|syslog)|journal(?:ctl)?(?:[_-].*)?|"
+    r"(?:ha-log|cluster-log|ha|boot)\.txt)(?:[.-].*)?"
 )
 #: Below `var/log` and `sos_commands`, where hundreds of other programs have their logs.
 _SYSTEM_LOG = re.compile(
@@ -153,6 +154,7 @@ class Report:
         self.source = source
         self.places = [place for folder in folders for place in _find_places(folder, is_chosen=folder in chosen)]
         self.unreadable: list[str] = []
+        self.skipped: list[str] = []  #: files with unknown names, outside the reports of known collectors
         self.node_ids: dict[str, str] = {}  #: the names of the full nodes
         self.node_names: set[str] = set()  #: including remote nodes
         self.cluster_names: set[str] = set()
@@ -163,11 +165,15 @@ class Report:
         for log in self.logs:
             log.survey()
         self._learn_aliases()
-        times = [(each.name, each.when) for each in self.inputs]
         for place in self.places:
             self._name(place)
+            own = (each for each in self.inputs if not place.has_own_logs or each.node in ("", place.node))
+            times = [(each.name, each.when) for each in own]
             place.clock = find_clock(place.logs, times, place.cibs, place.settings)
         self._check_one_cluster()
+        clocks = (place.clock for place in self.places)
+        #: The time zone for display. Without samples it is unknown, and times read as they do in the logs.
+        self.clock = max(clocks, key=lambda clock: len(clock.samples), default=SampledClock(()))
 
     @property
     def logs(self) -> list[LogFile]:
@@ -176,6 +182,19 @@ class Report:
     def resolve(self, host: str) -> str:
         """Return the name of the node with this host name, or "" if there is none."""
         return host if host in self.node_names else self._aliases.get(_shorten(host), "")
+
+    def find_author(self, place: Place, log: LogFile) -> str:
+        """Return the node to which a log's lines without a host name belong."""
+        operated = [node for (host, node), _ in log.operated.most_common() if not host]
+        hosts = [host for host, _ in log.hosts.most_common() if host]
+        named = [node for node in map(self.resolve, re.split(r"[_.-]", log.path.name)) if node]
+        sole = list(self.node_names) if len(self.node_names) == 1 and not log.is_cluster_log else []
+        return next(filter(None, (*operated, *hosts, *named, place.node, *sole)), "localhost")
+
+    def find_end(self) -> float:
+        """Return the time of the last log line or scheduler input, without correcting any clock."""
+        times = [when for log in self.logs for when in log.find_period(self.clock, self.find_year_limit(log))]
+        return max((*times, *(each.when for each in self.inputs)), default=0.0)
 
     def find_year_limit(self, log: LogFile) -> float:
         """Return a time that no line of a log is later than, from which a missing year follows."""
@@ -236,7 +255,7 @@ class Report:
         self.node_names.update(node for _, node in operated)
         self._aliases = {_shorten(name): name for name in sorted(self.node_names)}
         for (host, node), _ in operated.most_common():
-            if not self.node_ids or node in self.node_ids.values():
+            if host and (not self.node_ids or node in self.node_ids.values()):
                 self._aliases.setdefault(_shorten(host), node)
 
     def _name(self, place: Place) -> None:
@@ -334,6 +353,8 @@ def open_report(paths: Iterable[Path], scratch: Path, progress: Callable[[str], 
 
     for path in paths:
         try:
+            if str(path) == "-" or path.is_fifo():
+                path = _save_stream(path, scratch / f"stream-{len(folders) + len(chosen)}")
             if path.is_dir():
                 os.listdir(path)  # `os.walk` would hide that it is unreadable
                 folders.append(path.resolve())
@@ -349,7 +370,24 @@ def open_report(paths: Iterable[Path], scratch: Path, progress: Callable[[str], 
             reason = str(getattr(error, "strerror", None) or error)
             raise HashellError(UnreadableFile(path=str(path), reason=reason)) from None
     progress("reading the scheduler inputs")
-    return Report(", ".join(map(str, paths)), [*folders, *chosen.values()], list(chosen.values()))
+    report = Report(", ".join(map(str, paths)), [*folders, *chosen.values()], list(chosen.values()))
+    for folder in folders:
+        names = [str(path.relative_to(folder)) for path in _list_files(folder)] + extraction.omitted.get(folder, [])
+        if not any(name.endswith((*_NODE_MARKS, "basic-environment.txt")) or "sos_commands/" in name for name in names):
+            report.skipped += (name for name in names if not is_needed(name) and not is_nested_report(name))
+    return report
+
+
+def _save_stream(path: Path, folder: Path) -> Path:
+    """Copy a pipe, or standard input for `-`, to a file, because it is read more than once."""
+    is_stdin = str(path) == "-"
+    if is_stdin and sys.stdin.isatty():
+        raise ValueError("standard input is a terminal; pipe a log into the command")
+    target = folder / "input" / ("stdin" if is_stdin else path.name)
+    target.parent.mkdir(parents=True)
+    with nullcontext(sys.stdin.buffer) if is_stdin else path.open("rb") as source, target.open("wb") as copy:
+        shutil.copyfileobj(source, copy)
+    return target
 
 
 def _copy_loose_file(path: Path, scratch: Path, copies: dict[Path, Path]) -> None:

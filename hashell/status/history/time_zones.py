@@ -5,8 +5,9 @@ from __future__ import annotations
 import json
 import re
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from itertools import groupby
 
 from lxml import etree
 
@@ -32,14 +33,25 @@ def find_clock(
 
     `inputs` are the names and epoch times of the scheduler inputs, and `settings` the host's small files by name.
     """
-    samples = list(_match_inputs(logs, inputs)) or [sample for log in logs for sample in log.offsets]
+    stated = [sample for log in logs for sample in log.offsets]
+    inferred = _match_inputs(logs, inputs)
+    if len(inferred) > 1 and not any(offset for _, offset in stated):
+        stated = []  # an export in UTC says nothing about the logs in local time
+    current = []  # the offset when the report was collected
     with suppress(ValueError, KeyError, TypeError, AttributeError):
         about = json.loads(settings.get("collected.json", ""))
-        samples.append((float(about.get("now", 0)), float(about["offset"])))
-    samples = samples or _match_operations(logs, cibs)
-    if not samples and (zone := _DATE_ZONE.search(settings.get("date", ""))):
+        current = [(float(about.get("now", 0)), float(about["offset"]))]
+    if not current and (zone := _DATE_ZONE.search(settings.get("date", ""))):
         sign, hours, minutes = zone.groups("0")
-        samples = [(0.0, (-1 if sign == "-" else 1) * (3600.0 * int(hours) + 60 * int(minutes)))]
+        current = [(0.0, (-1 if sign == "-" else 1) * (3600.0 * int(hours) + 60 * int(minutes)))]
+    if not stated:
+        inferred = inferred or _match_operations(logs, cibs)
+        counts = Counter(offset for _, offset in inferred)
+        usual = current[0][1] if current else max(counts, key=counts.__getitem__, default=0.0)
+        # Only daylight saving time explains a second offset, and one match may be chance.
+        possible = {usual, *(offset for offset in (usual - 3600, usual + 3600) if counts[offset] > 1)}
+        stated = [sample for sample in inferred if sample[1] in possible]
+    samples = stated + current
     return SampledClock(sample for sample in samples if abs(sample[1]) <= _WIDEST_OFFSET)
 
 
@@ -53,13 +65,18 @@ def _compare(line: str, when: float) -> list[Sample]:
     return []
 
 
-def _match_inputs(logs: Sequence[LogFile], inputs: Sequence[tuple[str, float]]) -> Iterator[Sample]:
+def _match_inputs(logs: Sequence[LogFile], inputs: Sequence[tuple[str, float]]) -> list[Sample]:
+    """Compare the time of each input with the line that first names it. An idle DC repeats that every 15 minutes."""
     times: dict[str, list[float]] = {}
     for name, when in inputs:
         times.setdefault(name, []).append(when)
-    for name, line in (pair for log in logs if not log.offsets for pair in log.calculations):
-        for when in times.get(name, ()):
-            yield from _compare(line, when)
+    samples: set[Sample] = set()
+    for log in (log for log in logs if not log.offsets):
+        for index, (name, group) in enumerate(groupby(log.calculations, key=lambda pair: pair[0])):
+            found = {sample for _, line in group for when in times.get(name, ()) for sample in _compare(line, when)}
+            if len(found) == 1 or (found and index):  # the log may begin amid the repeats
+                samples.add(min(found))
+    return sorted(samples)
 
 
 def _match_operations(logs: Sequence[LogFile], cibs: Sequence[etree._Element]) -> list[Sample]:

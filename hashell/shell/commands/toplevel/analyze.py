@@ -25,13 +25,13 @@ def analyze_report(session: Session, words: Arguments) -> None:
     if (page := words.get("--html")) and Path(page).resolve() in {Path(each).expanduser().resolve() for each in words}:
         raise failed(f"--html would overwrite the input {page}", "choose another path", reason="conflicting-arguments")
     with show_progress(session) as progress, open_in_scratch(words, progress) as (report, scratch):
-        timeline = Timeline(report, progress)
-        last = find_last_time(timeline)
-        with use_time_zone(timeline.clock.offset_at(last)):
+        last = report.find_end() or find_last_time(Timeline(report))
+        with use_time_zone(report.clock.offset_at(last)):
             start = parse_time(words.get("--from"), last) if words.has("--from") else 0.0
             end = parse_time(words.get("--to"), last) if words.has("--to") else math.inf
             if start >= end:
                 raise failed("the period is empty", "--from must be before --to", reason="invalid-period")
+            timeline = Timeline(report, progress, (start, end))
             document = analyze(timeline, scratch, Request(start, end, words.has("--replay")), progress)
     if page:
         try:

@@ -39,7 +39,8 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
     inspected for problems, which can take seconds. Raises HashellError.
     """
     cib, source, is_live = context.cib().root, context.cluster().source, not context.is_file
-    cib = with_live_status(context, cib)
+    if not is_live:
+        cib = with_live_status(context, cib)
     if is_live and not is_partial(cib) and cib.find("status/node_state[@in_ccm]") is None:
         membership = context.run(read_membership(source))
         if membership.waits_for_all:
@@ -112,7 +113,7 @@ def _add_logs(context: Context, explanation: Explanation) -> Explanation:
         return explanation
     connection = context.connection
     is_delegated = connection.user or connection.is_local
-    hosts = [] if is_delegated else hosts_with_records(context.cluster().source, connection.environ)
+    hosts = [] if is_delegated else hosts_with_records(context.cluster().source, connection.environ())
     return add_evidence(explanation, context.cib().root, hosts)
 
 

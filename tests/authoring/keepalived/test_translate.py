@@ -42,7 +42,8 @@ vrrp_instance inside {
     }
 }
 """
-WANTED = """primitive nginx systemd:nginx op monitor interval=2s timeout=100s
+WANTED = """primitive nginx systemd:nginx op monitor interval=2s timeout=100s \
+op start timeout=100s op stop timeout=100s
 clone nginx-everywhere nginx meta interleave=true
 primitive site ocf:heartbeat:IPaddr2 params ip=192.0.2.100 cidr_netmask=24 nic=eth0 iflabel=1 op monitor interval=10s
 location site-on-node1 site 150: node1

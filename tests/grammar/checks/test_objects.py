@@ -153,7 +153,7 @@ def test_invalid_values_in_defaults_and_containers_are_reported() -> None:
         ("primitive p Thing params ip=1 zz=2", 'error: p: parameter "zz" is not known'),
         ("primitive p Other", "error: p: ocf:heartbeat:Other: no such resource agent"),
         ("primitive p Thing params ip=1 op frob interval=1s", "error: p: action 'frob' is not in the metadata"),
-        ("primitive p Thing params ip=1 op start timeout=1s", "warning: p: specified timeout 1s"),
+        ("primitive p Thing params ip=1 op start timeout=1s", "warning: p: timeout too short for start 1s"),
         (
             "primitive p Thing params ip=1 op monitor interval=1s timout=30",
             "'timout' of its monitor operation (did you mean 'timeout'?)",

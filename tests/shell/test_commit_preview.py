@@ -138,5 +138,5 @@ def test_preview_notes_a_fencing_that_the_dc_is_holding(
     session = SimpleNamespace(
         is_file=False, run=asyncio.run, cluster=lambda: connection, out=printed.append, note=notes.append
     )
-    show_disruption(session, parse(lost))
+    show_disruption(session, parse(lost), parse(lost))
     assert printed and ["n1" in note for note in notes] == [True] * is_noted

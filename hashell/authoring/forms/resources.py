@@ -254,7 +254,7 @@ def operation_slots(query: CibQuery, element: Element, info: AgentInfo, *, fence
     for op, name in zip(held, names):
         which = f" {op.get('role') or op.get('interval', '')}" if names.count(name) > 1 else ""
         role = {"role": op.get("role", "")} if op.get("role") else {}
-        timeout = _describe_timeout(query, element, info, name, dict(op.items()))
+        timeout = _describe_timeout(query, element, info, name, op)
         yield from _slots_of_operation(f"op {name}{which}", name, role, timeout, op.get("id", ""))
     if element.find("operations[@id-ref]") is not None or element.get("template"):
         return
@@ -266,7 +266,9 @@ def operation_slots(query: CibQuery, element: Element, info: AgentInfo, *, fence
             yield from _slots_of_operation(f"op {name} {advised.get('role', '')}".rstrip(), name, advised, timeout)
 
 
-def _describe_timeout(query: CibQuery, element: Element, info: AgentInfo, name: str, op: dict[str, str]) -> Field:
+def _describe_timeout(
+    query: CibQuery, element: Element, info: AgentInfo, name: str, op: Element | dict[str, str]
+) -> Field:
     """Return an operation's timeout field, whose default is the timeout that applies while the field is empty."""
     interval = parse_interval(op.get("interval")) or 0
     cleared = deepcopy(element)

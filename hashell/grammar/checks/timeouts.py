@@ -1,4 +1,4 @@
-"""Finds operation timeouts that are below the agent's advice, or that a recorded start or stop has nearly used up."""
+"""Finds and raises timeouts that are below the agent's advice, or that a recorded start or stop nearly used up."""
 
 from __future__ import annotations
 
@@ -6,10 +6,14 @@ from collections.abc import Iterable, Iterator
 from math import ceil
 from typing import NamedTuple
 
+from lxml import etree
 from lxml.etree import _Element as Element
 
 from hashell.grammar.agent_metadata import AgentDirectory, AgentInfo
 from hashell.grammar.diagnostics import CheckWarning
+from hashell.grammar.edit.operations import own_operations
+from hashell.grammar.editable_cib import Cib, object_error
+from hashell.grammar.syntax_tree import attributes
 from hashell.model.operation.timeouts import Timeout, find_timeout
 from hashell.model.query import CibQuery
 from hashell.model.values.durations import interval_ms, milliseconds
@@ -51,7 +55,7 @@ class Shortfall(NamedTuple):
 
 def check_timeouts(query: CibQuery, agents: AgentDirectory, elements: Iterable[Element]) -> Iterator[ShortTimeouts]:
     """Yield one warning for each of the primitives and templates whose timeouts are too short."""
-    for resource, shortfalls in find_shortfalls(query, agents, elements):
+    for resource, shortfalls in _find_shortfalls(query, agents, elements):
         name = resource.get("id", "")
         message = f"timeout too short for {', '.join(dict.fromkeys(map(str, shortfalls)))}"
         on_fail = query.operation_meta(resource, "stop").get("on-fail", "fence")
@@ -66,7 +70,27 @@ def check_timeouts(query: CibQuery, agents: AgentDirectory, elements: Iterable[E
         )
 
 
-def find_shortfalls(
+def raise_timeouts(cib: Cib, names: list[str], agents: AgentDirectory) -> None:
+    """Raise the timeouts of resources that validation finds too short, and leave their other timeouts alone.
+
+    An operation of a template or a shared list is changed there.
+    """
+    resources = [each for name in names for each in cib.get(name).iter("primitive", "template")]
+    if not resources:
+        raise object_error(f"default-timeouts: {names[0]} has no operations", "specify a resource")
+    for resource, shortfalls in _find_shortfalls(cib.query, agents, resources):
+        for shortfall in shortfalls:
+            op = shortfall.op
+            if op is None:
+                # A list of its own would hide a list that the resource or its template refers to.
+                shared = [each.getparent() for each in cib.query.operations(resource)]
+                operations = shared[0] if shared and shared[0] is not None else own_operations(resource)
+                id = cib.ids().new(f"{resource.get('id')}-{shortfall.name}-0")
+                op = etree.SubElement(operations, "op", name=shortfall.name, interval="0", id=id)
+            op.set("timeout", shortfall.wanted)
+
+
+def _find_shortfalls(
     query: CibQuery, agents: AgentDirectory, elements: Iterable[Element]
 ) -> Iterator[tuple[Element, list[Shortfall]]]:
     """Yield each of the primitives and templates whose timeouts are too short, with the operations concerned."""
@@ -77,7 +101,7 @@ def find_shortfalls(
         info = agents.info(*agent) or AgentInfo(partial=True)
         found = []
         for name, op in _list_operations(query, resource):
-            given = {} if op is None else dict(op.items())
+            given = {} if op is None else dict(attributes(op))
             timeout = find_timeout(query, resource, name, interval_ms(given.get("interval")))
             if timeout.source and (resource.tag == "template" or agent.is_fencing):
                 continue  # a template's users can set their own, and the fencer has separate timeouts

@@ -114,25 +114,3 @@ def apply_advised_timeouts(cib: Cib, names: list[str], agents: AgentDirectory) -
                 interval="0",
                 id=cib.ids().new(f"{name}-{action}-0"),
             )
-
-
-def raise_timeouts(cib: Cib, names: list[str], agents: AgentDirectory) -> None:
-    """Raise the timeouts of resources that validation finds too short, and leave their other timeouts alone.
-
-    An operation of a template or a shared list is changed there.
-    """
-    from hashell.grammar.checks.timeouts import find_shortfalls
-
-    resources = [each for name in names for each in cib.get(name).iter("primitive", "template")]
-    if not resources:
-        raise object_error(f"default-timeouts: {names[0]} has no operations", "specify a resource")
-    for resource, shortfalls in find_shortfalls(cib.query, agents, resources):
-        for shortfall in shortfalls:
-            op = shortfall.op
-            if op is None:
-                # A list of its own would hide a list that the resource or its template refers to.
-                shared = [each.getparent() for each in cib.query.operations(resource)]
-                operations = shared[0] if shared and shared[0] is not None else own_operations(resource)
-                id = cib.ids().new(f"{resource.get('id')}-{shortfall.name}-0")
-                op = etree.SubElement(operations, "op", name=shortfall.name, interval="0", id=id)
-            op.set("timeout", shortfall.wanted)

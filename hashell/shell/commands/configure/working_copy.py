@@ -209,7 +209,9 @@ def set_value(session: Session, words: list[str]) -> None:
 
 
 def default_timeouts(session: Session, words: Arguments) -> None:
-    apply = operations.raise_timeouts if words.has("--raise") else operations.apply_advised_timeouts
+    from hashell.grammar.checks.timeouts import raise_timeouts
+
+    apply = raise_timeouts if words.has("--raise") else operations.apply_advised_timeouts
     _edit(session, lambda cib: apply(cib, words, session.workspace.agents))
 
 

@@ -130,13 +130,14 @@ def test_preview_notes_a_fencing_that_the_dc_is_holding(
     waits = (Wait(reason, Expiry.FENCE, 1, 5, (node,)),)
     monkeypatch.setattr("hashell.client.dc_waits.read_waits", AsyncMock(return_value=waits))
     monkeypatch.setattr("hashell.shell.commit_preview.read_expired_node_ids", lambda *_: frozenset())
+    monkeypatch.setattr("hashell.shell.commit_preview.read_lease_state", lambda _: None)
     states = cibs.state(1, cibs.ran("web"), online=False) + cibs.state(2, cibs.ran("fence"))
     lost = cibs.cib(cibs.primitive("web") + FENCE, states=states, config=cibs.options(stonith_enabled="true"))
     printed: list[str] = []
     notes: list[str] = []
     connection = SimpleNamespace(source=None)
     session = SimpleNamespace(
-        is_file=False, run=asyncio.run, cluster=lambda: connection, out=printed.append, note=notes.append
+        is_file=False, run=asyncio.run, cluster=lambda: connection, out=printed.append, note=notes.append, tell=print
     )
     show_disruption(session, parse(lost), parse(lost))
     assert printed and ["n1" in note for note in notes] == [True] * is_noted

@@ -18,7 +18,7 @@ from hashell.model.release import VERSION
 from hashell.shell.session import Session
 from hashell.status.history.history_files import Records
 from hashell.status.history.log_parser import LogLine
-from hashell.status.membership.queries import NodeVotes, Quorum
+from hashell.status.membership.ring_status import Votes
 from tests.hashellcommand import Result
 from tests.patience import DEADLINE
 
@@ -190,9 +190,8 @@ def test_no_single_command_takes_the_last_node_from_a_service_unasked(line: str)
 
 
 def test_a_node_that_takes_quorum_along_is_not_stopped_unasked() -> None:
-    votes = [NodeVotes(1, "node1", 1, "member"), NodeVotes(2, "node2", 1, "member"), NodeVotes(3, "node3", 1, "dead")]
-    three = Quorum(quorate=True, expected=3, total=2, needed=2, nodes=votes)
-    with patch("hashell.status.membership.queries.quorum", AsyncMock(return_value=three)):
+    three = Votes(expected=3, total=2, quorum=2, of={1: 1, 2: 1, 3: 1})
+    with patch("hashell.status.membership.status_collector._votes", AsyncMock(return_value=three)):
         run("configure", "property", "no-quorum-policy=stop")
         try:
             refused = run("cluster", "stop", "node2")

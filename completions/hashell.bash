@@ -5,6 +5,7 @@ _hashell() {
     COMPREPLY=()
     for word in $(hashell _complete "$line" 2>/dev/null); do
         COMPREPLY+=("${word%%$'\t'*}")
+        [[ "$word" == *$'\t'file ]] && compopt -o filenames 2>/dev/null
     done
     # bash splits words at : and =, and takes only what follows the last of them.
     word="${line##*[[:space:]]}"

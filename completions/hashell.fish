@@ -1,3 +1,8 @@
 # Completion of hashell for fish, printed by `hashell completion fish`.
 
-complete -c hashell -f -a '(hashell _complete (commandline -cp) 2>/dev/null)'
+function __hashell_complete
+    hashell _complete (commandline -cp | string collect) 2>/dev/null | string match '*'
+    or __fish_complete_path (commandline -ct)
+end
+
+complete -c hashell -f -a '(__hashell_complete)'

@@ -19,6 +19,7 @@ from hashell.analysis.replay import compare_input, prepare_cib
 from hashell.analysis.timeline import Evidence, Timeline
 from hashell.analysis.triggers import find_triggers
 from hashell.health.results import Check, State
+from hashell.model.events import EventId
 from hashell.model.release import HASHELL_MARKER
 from hashell.model.secrets import is_secret
 from hashell.model.text.control_characters import strip_controls
@@ -167,7 +168,10 @@ def _list_further_errors(timeline: Timeline, incident: Incident, causes: list[Ca
     reasons = {each.reason for each in incident.failures} - {""}
     lines = timeline.lines_between(incident.start - _LEAD, incident.end)
     lines = [
-        line for line in lines if (line.is_agent_output or not line.event) and not any(r in line.text for r in reasons)
+        line
+        for line in lines
+        if (not line.event or line.match(EventId.AGENT_OUTPUT, EventId.DAEMON_EXITED))
+        and not any(r in line.text for r in reasons)
     ]
     is_open = any(cause.certainty is Certainty.UNKNOWN for cause in causes)
     least = Severity.TROUBLE if is_open else Severity.ERROR

@@ -79,7 +79,7 @@ def _add_logs(context: Context, explanation: Explanation) -> Explanation:
         return explanation
     connection = context.connection
     is_delegated = connection.user or connection.is_local
-    hosts = [] if is_delegated else hosts_with_records(context.cluster().source, connection.environ)
+    hosts = [] if is_delegated else hosts_with_records(context.cluster().source, connection.environ())
     return add_evidence(explanation, context.cib().root, hosts)
 
 

@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterable, Mapping
 from enum import IntEnum
 from typing import NamedTuple
 
+from hashell.model.events import EventId
 from hashell.status.history.log_parser import LogLine
 
 LOOKBACK = 120.0  #: seconds before a window in which a line may still show the cause
@@ -46,6 +47,7 @@ _RELAYED = re.compile(
 _MANAGER = re.compile(r"pacemaker|crmd|pengine|schedulerd|tengine|cib|attrd|lrmd|stonith")
 _STACK = re.compile(r"corosync|membership|hashell|sbd|booth|dlm|heartbeat|openais|crm[_-]|fenced|cman|qdisk|ccm")
 _COROSYNC = re.compile(r"\[(?:TOTEM|KNET|QUORUM|VOTEQ|MAIN|CPG|QB) *\]")
+_HASHELL = re.compile(r"[a-z-]+\[\d+\] (?:NOTICE|WARNING|ERROR|CRITICAL): ")
 _HOST = re.compile(r"kernel|multipath|iscsi|drbd|lvm|watchdog|NetworkManager|dhclient|systemd-(?:logind|networkd|oomd)")
 _REACTION = re.compile(
     r"Failed with result|Failed to start |entered failed state|has no active links|[Tt]ransition \S* ?aborted"
@@ -113,7 +115,7 @@ def read_message(text: str) -> Message:
             body = text[relayed.end() :].removesuffix("]").strip()
     elif program.startswith(("fence_", "external/")):
         origin = "fence-agent"
-    elif _STACK.match(program) or _COROSYNC.search(text):
+    elif _STACK.match(program) or _COROSYNC.search(text) or _HASHELL.match(text):
         origin = "stack"
     elif (program and resource) or (program[:1].isupper() and body.startswith(("ERROR: ", "WARNING: "))):
         origin = "agent"
@@ -183,8 +185,10 @@ def select_evidence(
 def _score(line: LogLine, message: Message, window: Window, *, is_named: bool) -> int:
     """Return a line's severity, adjusted by how directly it concerns the resource or node."""
     origin, severity = message.origin, message.severity
-    if _REACTION.search(line.text) or (origin in ("manager", "stack") and line.event):
+    if _REACTION.search(line.text) or (origin == "stack" and line.match(EventId.TOKEN_LOST, EventId.MEMBERS_FAILED)):
         return 0
+    if origin == "manager" and line.event:
+        return Severity.FATAL if line.match(EventId.DAEMON_EXITED) else 0
     if origin == "manager":
         return severity if severity >= Severity.ERROR else 0
     if not window.resource:

@@ -37,7 +37,7 @@ search() {
     timeout 1 find "$@" -maxdepth 3 -type f -readable -newermt "@$early" \( -name '*[._]log' -o -name '*.err' \
         -o -name '*.out' -o -name 'log.*[a-y]' \) ! -name '*access*' | grep -Ev "$general" | head -n 12
 }
-journal() { timeout 3 journalctl -q --no-pager -o short-iso-precise "$@" | cut -c -2000 | tr -d '\0'; }
+journal() { timeout 3 journalctl -qr --no-pager -o short-iso-precise "$@" | cut -c -2000 | tr -d '\0'; }
 general='^/var/log/(hashell|pacemaker|corosync|cluster|audit|auth|kern|daemon|user|cron)'
 echo "$cluster" | show system 1048576
 {

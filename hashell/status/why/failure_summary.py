@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from hashell.lightclass import replace
 from hashell.model.events import Event
@@ -90,7 +90,8 @@ def _explain_failures(failures: Sequence[FailureView], cib: _Element, board: Boa
         newest, nodes = group[0], sorted({failure.node for failure in group})
         text = failure_text(action, name, " ".join(nodes), result, reason)
         answer = Answer(question=INCIDENT, text=text, output=find_further_lines(reason, newest.output))
-        for entry in cib.xpath(_HISTORY, node=newest.node, resource=newest.resource, when=newest.when):
+        entries = cib.xpath(_HISTORY, node=newest.node, resource=newest.resource, when=newest.when)
+        for entry in cast("list[_Element]", entries):
             if is_failure(entry) and entry.get("operation") == action:
                 answer = replace(answer, occasion=_find_occasion(read_failure(entry, newest.node)))
         if any(later[0] == name for later, _ in shown[index + 1 :]):

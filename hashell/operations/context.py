@@ -42,6 +42,10 @@ class Context(ABC):
         """Return the cluster connection, opened on first use. Raises HashellError."""
         return self.connection.cluster()
 
+    def base_environ(self) -> dict[str, str]:
+        """Return the environment without CIB_shadow, so that it selects the cluster itself."""
+        return {name: value for name, value in self.connection.environ().items() if name != "CIB_shadow"}
+
     def cib(self) -> Cib:
         """Return the current CIB. Raises HashellError."""
         return self.connection.cib()
@@ -57,6 +61,11 @@ class Context(ABC):
         from hashell.status.dashboard.board_builder import read_with_daemon_state
 
         return self.connection.result_of(read_with_daemon_state(self.cluster()))
+
+    @property
+    def checks_risks(self) -> bool:
+        """Whether changes are checked for risks to running services, which a CIB file does not have."""
+        return not self.is_file
 
     @property
     def is_file(self) -> bool:

@@ -57,6 +57,7 @@ class LinkView:
     latency_usual: float | None = None  # upper bound of the per-minute maximum in nearly all minutes; None for Corosync
     mtu: int = 0
     downs: int = 0
+    failed_ago: float | None = None  # the time since its last outage began; None for Corosync
 
     def ends(self) -> str:
         """Format the link's known addresses as `local -> remote`."""
@@ -78,6 +79,7 @@ class Votes:
     total: int
     quorum: int
     of: Mapping[int, int]
+    tie_breaker: str = ""  #: the value of auto_tie_breaker_node, if auto_tie_breaker is in effect
 
 
 @dataclass(frozen=True)
@@ -125,6 +127,8 @@ class RingView:
     rejecting: tuple[str, ...] | None = None  #: the kinds of `ignored` that still occur; None if that is not reported
     addresses: Mapping[int, str] = field(default_factory=dict)
     facts: Mapping[str, str] = field(default_factory=dict)
+    peers: tuple[RingView, ...] = ()  #: the members, links and stalls that other nodes see, if they were asked
+    unseen: Mapping[str, str] = field(default_factory=dict)  #: by member, why it did not report its view
 
     def name(self, node: int) -> str:
         return self.names.get(node, str(node))
@@ -135,12 +139,21 @@ class RingView:
     def is_quorate_without(self, names: Collection[str]) -> bool | None:
         """Return whether the cluster would keep quorum if the named nodes left, or None if that is unknown.
 
-        The votes of quorum-only nodes and of the quorum device are counted.
+        The votes of quorum-only nodes and of the quorum device are counted, and auto_tie_breaker is applied.
         """
         if self.votes is None or not {*names} <= {*self.names.values()}:
             return None
         going = sum(self.votes.of.get(node, 0) for node in self.members if self.name(node) in names)
-        return self.votes.total - going >= self.votes.quorum
+        left = self.votes.total - going
+        if left >= self.votes.quorum:
+            return True
+        rule = self.votes.tie_breaker
+        if not rule or left != self.votes.expected // 2:
+            return False
+        ids = [str(node) for node in self.members]
+        ranking = {"lowest": ids, "highest": ids[::-1]}.get(rule, rule.split())
+        deciding = [self.name(int(node)) for node in ranking if node in ids]
+        return bool(deciding) and deciding[0] not in names
 
     def change_key(self) -> tuple[object, ...]:
         """Return a value that changes when members, votes or link states change, but not when statistics do."""
@@ -274,6 +287,7 @@ def _add_link_statistics(link: LinkView, stats: Maps) -> LinkView:
         latency_usual=_number({"v": usual}, "v") / 1e6 if usual is not None else None,
         mtu=_number(stats, prefix + "mtu") or link.mtu,
         downs=_number(stats, prefix + "down_count"),
+        failed_ago=_number(stats, own + "failed_ms") / 1000 if own + "failed_ms" in stats else None,
     )
 
 

@@ -138,6 +138,8 @@ def _fold_incidents(
         first = target.setdefault((entry["what"], entry["recovered"], *causes), entry)
         if first is not entry:
             first["repeats"].append({"time": entry["time"], "summary": entry["summary"]})
+        elif not incident.is_planned:
+            entry["errors"] = _list_further_errors(timeline, incident, entry["causes"])
     return list(entries.values()), list(interruptions.values())
 
 
@@ -161,9 +163,9 @@ def _list_leftovers(
     return find_leftovers(timeline, lines, quoted)
 
 
-def _list_further_errors(timeline: Timeline, incident: Incident, causes: list[Cause]) -> list[Document]:
+def _list_further_errors(timeline: Timeline, incident: Incident, causes: list[Document]) -> list[Document]:
     """Return the worst errors during an incident that its causes do not quote."""
-    quoted = [each.text for cause in causes for each in cause.evidence]
+    quoted = [each["text"] for cause in causes for each in cause["evidence"]]
     quoted += [each.evidence.text for each in incident.triggers]
     reasons = {each.reason for each in incident.failures} - {""}
     lines = timeline.lines_between(incident.start - _LEAD, incident.end)
@@ -173,7 +175,7 @@ def _list_further_errors(timeline: Timeline, incident: Incident, causes: list[Ca
         if (not line.event or line.match(EventId.AGENT_OUTPUT, EventId.DAEMON_EXITED))
         and not any(r in line.text for r in reasons)
     ]
-    is_open = any(cause.certainty is Certainty.UNKNOWN for cause in causes)
+    is_open = any(cause["certainty"] == Certainty.UNKNOWN for cause in causes)
     least = Severity.TROUBLE if is_open else Severity.ERROR
     errors = [each for each in find_leftovers(timeline, lines, quoted) if each.severity >= least]
     return [_describe_leftover(timeline, each) for each in errors[:_MOST_FURTHER]]
@@ -266,7 +268,7 @@ def _describe_incident(timeline: Timeline, incident: Incident, shell: str) -> Do
         "summary": "; ".join((what, *effects)),
         "recovered": not down or (False if investigation.is_stranded else None),
         "causes": [_describe_cause(timeline, cause) for cause in causes],
-        "errors": [] if incident.is_planned else _list_further_errors(timeline, incident, causes),
+        "errors": [],
         "failures": len(incident.failures),
         "downtime": [
             {

@@ -41,7 +41,8 @@ _ANALYZE_HELP = """analyze [OPTION…] PATH…
 
 Lists each incident with its cause, evidence, downtime and next step, then the remaining risks. PATH is an
 archive or directory from crm report, crm_report, sos report, supportconfig or hashell report, or a log
-file or scheduler input. Give all nodes' files together. It needs no cluster and no root."""
+file or scheduler input, or - for standard input. Give all nodes' files together.
+It needs no cluster and no root."""
 
 
 def root_level() -> Level:

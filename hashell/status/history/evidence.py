@@ -21,7 +21,7 @@ _NEAR_NODE = {"fence-agent": 4, "host": 2, "stack": 1}
 _LEAST_SCORE, _WIDEST_GAP = 3, 5
 #: The vocabulary of failures and of interventions, for lines without a level. Both are valid in RE2.
 TROUBLE = (
-    r"\b(?:errors?|fail(?:s|ed|ing|ures?)?|fatal|cannot|can't|could ?n[o']t|unable|denied|refus\w+|reject\w+|invalid|"
+    r"\b(?:errors?|fail(?:s|ed|ing|ures?)?|fatal|can ?not|can't|could ?n[o']t|unable|denied|refus\w+|reject\w+|invalid|"
     r"no (?:such|space|route|active|response|longer)|timed? ?out|expired|exceed\w+|exhausted|too (?:many|long|large)|"
     r"(?:is|was|are|does|did|has|will) ?n[o']t|not (?:found|permitted|running|responding|allowed)|missing|unknown|bad|"
     r"wrong|un(?:reachable|available|expected\w*|healthy)|corrupt\w*|killed|killing|segfault|segmentation|dumped|"
@@ -48,6 +48,7 @@ _MANAGER = re.compile(r"pacemaker|crmd|pengine|schedulerd|tengine|cib|attrd|lrmd
 _STACK = re.compile(r"corosync|membership|hashell|sbd|booth|dlm|heartbeat|openais|crm[_-]|fenced|cman|qdisk|ccm")
 _COROSYNC = re.compile(r"\[(?:TOTEM|KNET|QUORUM|VOTEQ|MAIN|CPG|QB) *\]")
 _HASHELL = re.compile(r"[a-z-]+\[\d+\] (?:NOTICE|WARNING|ERROR|CRITICAL): ")
+_OCF_LOG = re.compile(r"[\w-]+\[\d+\]:\s+(?:ERROR|WARNING): \S")  # older agents do not name their resource
 _HOST = re.compile(r"kernel|multipath|iscsi|drbd|lvm|watchdog|NetworkManager|dhclient|systemd-(?:logind|networkd|oomd)")
 _REACTION = re.compile(
     r"Failed with result|Failed to start |entered failed state|has no active links|[Tt]ransition \S* ?aborted"
@@ -117,7 +118,7 @@ def read_message(text: str) -> Message:
         origin = "fence-agent"
     elif _STACK.match(program) or _COROSYNC.search(text) or _HASHELL.match(text):
         origin = "stack"
-    elif (program and resource) or (program[:1].isupper() and body.startswith(("ERROR: ", "WARNING: "))):
+    elif (program and resource) or _OCF_LOG.match(text):
         origin = "agent"
     elif _HOST.match(program):
         origin = "host"
@@ -198,6 +199,6 @@ def _score(line: LogLine, message: Message, window: Window, *, is_named: bool) -
     if message.resource or line.file in window.files:
         # The tools that an agent calls print their errors without a level.
         return 4 + (severity or (-2 if _LEVEL.search(line.text.partition(" output")[2] or line.text) else 0))
-    if is_named or origin in ("agent", "fence-agent"):
+    if is_named or origin == "fence-agent":
         return severity + 4 if severity else 0
-    return severity + 2 if origin == "host" and severity else severity
+    return severity + 2 if origin in ("host", "agent") and severity else severity

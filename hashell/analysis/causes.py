@@ -17,6 +17,7 @@ from hashell.model.events import EventId
 from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.model.survivor_record import START_ALONE_CLIENT
 from hashell.status.history.evidence import Severity, Window, read_message
+from hashell.status.history.failover_steps import read_start_or_stop
 from hashell.status.history.log_clues import Reason, Sign, classify_reason
 from hashell.status.history.log_parser import LogLine
 from hashell.status.history.membership_changes import read_joined
@@ -325,6 +326,9 @@ class Investigation:
         start = failure.when - failure.seconds - (_SLACK if is_timed else _UNKNOWN_TIMEOUT)
         own = [each for each in self._incident.failures if each.resource == failure.resource]
         start = max((start, *(each.when for each in own if each.when < failure.when)))
+        results = self._timeline.lines_between(start, failure.when - _SLACK)
+        starts = (line for line in results if (failure.resource, "start") in read_start_or_stop(line))
+        start = max((start, *(line.when for line in starts)))
         end = min((failure.when + 1, *(failure.when for each in own if 0 < each.when - failure.when <= 1)))
         return self._timeline.search([failure.node], Window(start, end, failure.resource), 4)
 

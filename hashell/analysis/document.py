@@ -25,7 +25,7 @@ from hashell.model.secrets import is_secret
 from hashell.model.text.control_characters import strip_controls
 from hashell.model.values.scalars import clamp_epoch, integer
 from hashell.ra.redaction import redact_log_line
-from hashell.status.history.evidence import Severity
+from hashell.status.history.evidence import Severity, read_message
 from hashell.status.history.log_clues import Sign
 from hashell.status.history.log_parser import LogLine
 from hashell.status.history.report_layout import Report, read_property
@@ -33,6 +33,7 @@ from hashell.status.time_formats import format_span
 
 Document = dict[str, Any]
 _MOST_EVENTS = 40  # of one incident
+_MOST_QUOTES = 8  # of one cause and its repeats
 _LEAD = 10.0  # seconds before an incident whose errors belong to it
 _MOST_LEFTOVERS, _MOST_FURTHER = 1000, 3
 _EVENTS = {
@@ -138,9 +139,18 @@ def _fold_incidents(
         first = target.setdefault((entry["what"], entry["recovered"], *causes), entry)
         if first is not entry:
             first["repeats"].append({"time": entry["time"], "summary": entry["summary"]})
+            _keep_new_evidence(first, entry)
         elif not incident.is_planned:
             entry["errors"] = _list_further_errors(timeline, incident, entry["causes"])
     return list(entries.values()), list(interruptions.values())
+
+
+def _keep_new_evidence(first: Document, repeat: Document) -> None:
+    """Add a repeat's best line to the first entry if it is new, because equal symptoms may have different causes."""
+    for cause, again in zip(first["causes"], repeat["causes"]):
+        known = {read_message(each["text"]).pattern for each in cause["evidence"]}
+        if len(known) < _MOST_QUOTES and read_message(again["evidence"][0]["text"]).pattern not in known:
+            cause["evidence"].append(again["evidence"][0])
 
 
 def _explain_interruption(timeline: Timeline, incident: Incident) -> Cause:
@@ -175,7 +185,8 @@ def _list_further_errors(timeline: Timeline, incident: Incident, causes: list[Do
         if (not line.event or line.match(EventId.AGENT_OUTPUT, EventId.DAEMON_EXITED))
         and not any(r in line.text for r in reasons)
     ]
-    is_open = any(cause["certainty"] == Certainty.UNKNOWN for cause in causes)
+    unknown = [cause for cause in causes if cause["certainty"] == Certainty.UNKNOWN]
+    is_open = any(incident.victims or len(cause["evidence"]) == 1 for cause in unknown)
     least = Severity.TROUBLE if is_open else Severity.ERROR
     errors = [each for each in find_leftovers(timeline, lines, quoted) if each.severity >= least]
     return [_describe_leftover(timeline, each) for each in errors[:_MOST_FURTHER]]

@@ -143,3 +143,17 @@ def test_huge_log_needs_a_period(tmp_path: Path, hashell: Hashell, monkeypatch: 
     (log := tmp_path / "x").write_text(f"2024-05-01T10:00:00Z {IDLE}\n" * 300 + TIMEOUT)
     assert "--from" in hashell("analyze", str(log)).err and hashell("analyze", "--from", "9d", str(log)).code
     assert json.loads(hashell("analyze", "--from", "1d", "--output-as=json", str(log)).out)["incidents"]
+
+
+def test_real_services_are_explained_by_their_own_lines() -> None:
+    incidents = analyze_paths(find_recording("services", "hashell"))["incidents"]
+    mailer, billing, web = (json.dumps([cause["evidence"] for cause in each["causes"]]) for each in incidents)
+    assert "/srv/mailer/queue" in mailer and "billing.service" in billing and "already in use" in web
+    assert "mailer" not in billing + web
+
+
+def test_folding_keeps_the_evidence_of_a_different_cause(tmp_path: Path) -> None:
+    failure = RESULT.format("monitor", "not running")
+    lines = ("00:00 n1 shop[1]: fatal: quux", f"00:01 {failure}", "30:00 n1 shop[2]: fatal: xyzzy", f"30:01 {failure}")
+    text = render_text(analyze_log(tmp_path, *lines))
+    assert "quux" in text and "xyzzy" in text

@@ -17,6 +17,7 @@ from hashell.status.history.log_parser import LogLine
 
 LOOKBACK = 120.0  #: seconds before a window in which a line may still show the cause
 _AFTERMATH = 300.0  # seconds around any failure that do not count as healthy
+_COINCIDENCE = 5.0  # seconds from the best line within which a line that only just qualifies may be related
 _NEAR_NODE = {"fence-agent": 4, "host": 2, "stack": 1}
 _LEAST_SCORE, _WIDEST_GAP = 3, 5
 #: The vocabulary of failures and of interventions, for lines without a level. Both are valid in RE2.
@@ -178,6 +179,8 @@ def select_evidence(
     for score, line, pattern in ranked:
         if len(chosen) == most or score < max(_LEAST_SCORE, ranked[0][0] - _WIDEST_GAP):
             break
+        if score == _LEAST_SCORE < ranked[0][0] and abs(line.when - ranked[0][1].when) > _COINCIDENCE:
+            continue
         if pattern and not any(other.endswith(pattern) or pattern.endswith(other) for other in chosen):
             chosen[pattern] = line
     return list(chosen.values())

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -14,6 +15,7 @@ from hashell.stack.pengine.decision_log import Kind
 if TYPE_CHECKING:
     from hashell.client.fencing.history import FencingEvent
 
+_LONG_REASON = r"failed: [^(]+ \((.{40,}?)\)(?:[,;] (?:so|a|and) |$)"  # it is printed only once
 _BEFORE_FENCING = 60.0  # seconds in which the reason for a fencing usually arose
 # The cause kind for a node that is avoided because a negatively colocated resource prefers it.
 AVOIDED = "avoided"
@@ -174,7 +176,10 @@ def _append_once(found: list[str], line: str) -> None:
 
 def _write(cause: Cause, indent: str, found: list[str], called: Callable[[str], str]) -> None:
     id = f"  [{cause.id}]" if cause.id else ""
-    found.append(f"{indent}- {cause.text}{id}{':' if cause.because else ''}")
+    text = cause.text
+    if (reason := re.search(_LONG_REASON, text)) and any(reason[1] in line for line in found):
+        text = text.replace(f" ({reason[1]})", "")
+    found.append(f"{indent}- {text}{id}{':' if cause.because else ''}")
     if cause.first:
         _append_once(found, f"{indent}    first: {translate_commands(cause.first, called)}")
     if cause.remedy and not any(line.endswith(f": {called(cause.remedy)}") for line in found):

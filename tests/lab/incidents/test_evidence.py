@@ -1,6 +1,7 @@
 """`why` on node1 quotes the line in which a real service on node2 gave the cause of its failure.
 
-The last test leaves the report `services.tar.xz` in the lab's directory; `tests/analysis/recorded/hashell` has a copy.
+The last test leaves the report `services.tar.xz` in the lab's directory. `tests/analysis/recorded/hashell` has a copy
+without the `*.txt` files, which describe the lab's host.
 """
 
 from __future__ import annotations

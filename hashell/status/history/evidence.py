@@ -109,7 +109,7 @@ def read_message(text: str) -> Message:
     if program.lower() in _LEVELS.split("|"):  # the line names no program
         body = text
     origin = "other"
-    if _MANAGER.match(program):
+    if _MANAGER.match(program) or (program == "hashelld" and _RELAYED.search(text)):
         origin = "manager"
         if relayed := _RELAYED.search(text.replace("\t", " ")):
             origin = "fence-agent" if relayed[4] else "agent"
@@ -175,11 +175,12 @@ def select_evidence(
             score -= 3 * (message.pattern in usual) + 2 * (line.when < window.start)
             ranked.append((score, line, message.pattern))
     ranked.sort(key=lambda each: (-each[0], abs(each[1].when - window.start)))
+    best, latest = max(((score, line.when) for score, line, _ in ranked), default=(0, 0.0))
     chosen: dict[str, LogLine] = {}
     for score, line, pattern in ranked:
-        if len(chosen) == most or score < max(_LEAST_SCORE, ranked[0][0] - _WIDEST_GAP):
+        if len(chosen) == most or score < max(_LEAST_SCORE, best - _WIDEST_GAP):
             break
-        if score == _LEAST_SCORE < ranked[0][0] and abs(line.when - ranked[0][1].when) > _COINCIDENCE:
+        if score == _LEAST_SCORE < best and abs(line.when - latest) > _COINCIDENCE:
             continue
         if pattern and not any(other.endswith(pattern) or pattern.endswith(other) for other in chosen):
             chosen[pattern] = line

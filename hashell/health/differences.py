@@ -51,7 +51,9 @@ def compare_hosts(
 
 def _compare(service: Service, facts: Mapping[str, Any], model: str, target: str, *, may_quote: bool) -> list[Check]:
     """Return the most telling differences of `target` from `model`. Ordinary ones need a failure on the target."""
-    problems, unusual, ordinary = [], [], []
+    problems = []
+    unusual: list[str] = []
+    ordinary: list[str] = []
     missing: tuple[str, ...] = ()
     for name, good in facts[model].items():
         other = facts[target][name]
@@ -60,7 +62,7 @@ def _compare(service: Service, facts: Mapping[str, Any], model: str, target: str
         if not (good and other):
             missing += (name + "/",)
         is_owner = name.startswith("user ") and good and other and name.replace("user", "owner", 1) in facts[model]
-        if is_owner and good.uid != other.uid:
+        if is_owner and model in service.active and good.uid != other.uid:
             problems.append(f"{name} has uid {other.uid}, but owns shared data with uid {good.uid}")
             continue
         for text, is_ordinary in _describe(name, good, other, service, may_quote=may_quote):

@@ -10,6 +10,7 @@ from hashell.client.sources import LiveSource
 from hashell.health.context import Context
 from hashell.health.prober import Prober
 from hashell.health.results import Check, State, conclude
+from hashell.lightclass import replace
 from hashell.model.query.dlm import uses_dlm
 from hashell.model.token_checks import advise_token, check_dlm
 from hashell.settings import NodeSettings
@@ -42,6 +43,9 @@ def check_network(context: Context) -> Iterator[Check]:
         message = "links and votes were not checked: the membership daemon did not answer"
         yield Check("links", State.UNKNOWN, message, "`corosync status` shows the error")
     elif len(ring.names) > 1:
+        # corosync.conf need not name the nodes.
+        known = {node.id: node.name for node in context.board.nodes}
+        ring = replace(ring, names={id: known.get(str(id), name) for id, name in ring.names.items()})
         yield from assess_links(context, add_peer_views(ring, context.settings, 60) if context.scope.peers else ring)
 
 

@@ -13,6 +13,7 @@ import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from functools import lru_cache
 from glob import escape, glob
 from typing import Any
 
@@ -133,18 +134,19 @@ def show_unit(unit: str, properties: str) -> "list[tuple[str, str]]":
     return re.findall(r"(?m)^(\w+)=(.*)", run(["systemctl", "show", "-p", properties, "--", unit])["output"])
 
 
-def list_processes(service: Any) -> "list[str]":
-    """Return the /proc directories of a service's processes, by unit, or else by agent variable or program."""
-    found = []
-    for process in glob("/proc/[0-9]*"):
-        units = re.findall(r"[^/\n]+\.service", read(process + "/cgroup"))
-        if service["unit"] in units:
-            found.append(process)
-        elif not service["unit"] and all(each.startswith(("hashell", "pacemaker", "user@")) for each in units):
-            is_server = read(process + "/comm").strip() in service["programs"]
-            if is_server or service["variable"] in read(process + "/environ").split("\0"):
-                found.append(process)
+@lru_cache(maxsize=1)
+def read_marks() -> "dict[str, set[str]]":
+    """Map each /proc directory to its units and, unless another unit owns it, its program and agent variables."""
+    found = {path: set(re.findall(r"[^/\n]+\.service", read(path + "/cgroup"))) for path in glob("/proc/[0-9]*")}
+    for path, marks in found.items():
+        if all(each.startswith(("hashell", "pacemaker", "user@")) for each in marks):
+            marks.update([read(path + "/comm").strip()], re.findall(VARIABLES, read(path + "/environ")))
     return found
+
+
+def list_processes(service: Any) -> "list[str]":
+    wanted = {service["unit"]} if service["unit"] else {service["variable"], *service["programs"]}
+    return [path for path, marks in read_marks().items() if marks & wanted]
 
 
 def read_settings(path: str) -> Any:

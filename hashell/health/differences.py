@@ -54,19 +54,19 @@ def _compare(service: Service, facts: Mapping[str, Any], model: str, target: str
     problems = []
     unusual: list[str] = []
     ordinary: list[str] = []
-    missing: tuple[str, ...] = ()
+    reported: dict[str, str] = {}
     for name, good in facts[model].items():
         other = facts[target][name]
-        if good == other or name.startswith(missing):
+        if good == other:
             continue
-        if not (good and other):
-            missing += (name + "/",)
         is_owner = name.startswith("user ") and good and other and name.replace("user", "owner", 1) in facts[model]
         if is_owner and model in service.active and good.uid != other.uid:
             problems.append(f"{name} has uid {other.uid}, but owns shared data with uid {good.uid}")
             continue
         for text, is_ordinary in _describe(name, good, other, service, may_quote=may_quote):
-            (ordinary if is_ordinary else unusual).append(text)
+            reported[name] = reported.get(name, "") + text
+            if text.removeprefix(name) not in reported.get(name.rpartition("/")[0], ""):  # else its directory says it
+                (ordinary if is_ordinary else unusual).append(text)
     prefix = f"{service.id} on {target}, compared with {model}: "
     advice = "give the account the same ids on all nodes, and correct the owner of its local files"
     found = [Check(_ID, State.PROBLEM, prefix + text, advice, target, service.id) for text in problems]

@@ -24,6 +24,7 @@ VARIABLES = "(?:OCF_RESOURCE_INSTANCE|HA_RSCTMP)=[^\0]*"
 COMMAND_TIMEOUT, ANSWER_TIMEOUT, ARP_TIMEOUT, BUDGET = 10, 4, 0.5, 25
 BLOCKED_SECONDS, MAX_FILES, MAX_TEXT, MAX_BYTES, ECHOES = 8, 200, 1 << 16, 1 << 25, 100
 PATH = r"(?<![^\s=\"'])/[\w@+.-][\w@+./-]*"
+OWN_DROP_IN = "/50-pacemaker.conf"  # the executor writes it where the unit runs
 UNIT_FILES = "FragmentPath,DropInPaths,ExecStartPre,ExecStart,ExecStop,EnvironmentFiles,WorkingDirectory,User,Group"
 UNIT_LIMITS = "LimitNOFILE,MemoryMax,MemoryHigh,CPUQuotaPerSecUSec,NeedDaemonReload"
 CGROUP_EVENTS = {"oom_kill": "run out of memory", "high": "exceeded MemoryHigh", "nr_throttled": "used up its CPUQuota"}
@@ -184,7 +185,7 @@ def list_needs(service: Any) -> Any:
         command = 'find "$0" -xdev -maxdepth 3 -printf "%u\\n" 2>/dev/null | head -n 2000'
         needs |= {("owner", name) for name in run(["sh", "-c", command, mount])["output"].split()}
     foreign = (*mounts, "/proc/", "/sys/", "/dev/")
-    paths = [path for _, value in values for path in re.findall(PATH, value)]
+    paths = [path for _, value in values for path in re.findall(PATH, value) if not path.endswith(OWN_DROP_IN)]
     # By convention, a service also reads the neighbours of its configuration file, and the files with its name.
     roots = [os.path.dirname(path) for path in paths if re.match(r"/etc/(?!systemd|default|sysconfig|init).+/", path)]
     roots += [f"/etc/{each}{name}" for name in service["programs"] for each in ("", "default/", "sysconfig/")]

@@ -57,6 +57,7 @@ def inspect_subject(context: Context, subject: str) -> list[Check]:
     found = [check for check in _inspect(context, nodes, resources, resources) if check.resource in ("", *resources)]
     if has_failed:
         return [replace(check, state=State.NOTE) for check in found]
+    found = [check for check in found if check.state is not State.NOTE or check.resource or check.node in active]
     missed = {check.node for check in found if check.state is State.UNKNOWN}
     return [*found, *(Check("hosts", State.OK, "", node=n, examined=(n,)) for n in nodes if n not in missed)]
 

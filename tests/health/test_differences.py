@@ -67,6 +67,12 @@ def test_other_uid_excludes_a_node_only_if_the_account_owns_shared_data() -> Non
     assert check.excludes_node and check.node == "node2"
 
 
+def test_difference_of_a_whole_directory_is_reported_once() -> None:
+    paths = ("/etc/app", "/etc/app/conf.d", "/etc/app/conf.d/a")
+    (check,) = compare(*([(path, {"owner": owner}) for path in paths] for owner in ("app", "root")))
+    assert check.message.count("/etc/app") == 1
+
+
 def test_needs_include_the_agents_defaults_but_no_file_on_a_managed_mount(tmp_path: Path) -> None:
     agent = tmp_path / "agent"
     agent.write_text('OCF_RESKEY_user_default="shop"\nOCF_RESKEY_config_default=/opt/unused\n')

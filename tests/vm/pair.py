@@ -17,6 +17,8 @@ from tests.writecheck import fileserver
 DOMAIN = "example.com"
 NODES = {"node1": 1, "node2": 2}
 CLIENT = "client"
+#: The host of the third vote.
+WITNESS = "node4"
 REPLICATION_NET = "198.51.100"
 POWER_SWITCH = f"{ADMIN_NET}.254"
 #: Seconds. A recovery is a long chain of shell agents, each of which is slow in a guest.
@@ -90,9 +92,16 @@ def _run_concurrently(function: Callable[[str], object], nodes: Iterable[str]) -
 
 class Pair(Guests):
     PACKAGES: tuple[str, ...] = ()
+    #: The hosts and scripts that add a third vote to the running cluster.
+    THIRD_VOTE: tuple[tuple[str, str], ...] = ()
 
     def __init__(self, lab: Lab, workload: Workload, logs: Path) -> None:
-        super().__init__(lab, NODES | ({CLIENT: 3} if workload.mount else {}), logs)
+        guests = dict(NODES)
+        if workload.mount:
+            guests[CLIENT] = 3
+        if self.THIRD_VOTE:
+            guests[WITNESS] = 4
+        super().__init__(lab, guests, logs)
         self.workload = workload
 
     def create(self, token_ms: int) -> None:
@@ -103,6 +112,9 @@ class Pair(Guests):
         _run_concurrently(partial(self.run, f"{self._set_up_cluster(token_ms)}{self.workload.prepare}\nsync"), NODES)
         self.run(self.workload.format)
         self.wait_until_idle()
+        for node, script in self.THIRD_VOTE:
+            self.run(script, node)
+        _run_concurrently(partial(self.run, "sync"), self.guests)
         example = (REPO / f"examples/{self.workload.example}.crm").read_text()
         self.run("hashell configure load update -", stdin=_FENCING + self.workload.additions + example)
         self.wait_until_redundant()
@@ -143,6 +155,8 @@ class Pair(Guests):
         """Wait until the workload runs and would survive the loss of either node."""
         for node in NODES:
             self.wait_for(self.workload.is_ready, node)
+            if self.THIRD_VOTE:
+                self.wait_for("hashell corosync status quorum | grep -q 'total votes: *3'", node)
         self.wait_for("! grep -q drbd-fence-by-handler /var/lib/pacemaker/cib/cib.xml", "node1")
         self.wait_until_idle()
 
@@ -180,6 +194,22 @@ class Pair(Guests):
         """Return the names and contents of the written files, as a node sees them."""
         output = self.lab.run(NODES[node], f"cd {self.workload.directory}; grep -r -a ''")
         return dict(line.split(":", 1) for line in output.splitlines())
+
+
+class VoterPair(Pair):
+    """The pair with a voter."""
+
+    THIRD_VOTE = ((WITNESS, f"hashell cluster join -y -c node1 -i {CLUSTER_NET}.4 --voter"),)
+
+
+class QuorumDevicePair(Pair):
+    """The pair with a quorum device."""
+
+    PACKAGES = ("corosync-qnetd",)
+    THIRD_VOTE = (
+        (WITNESS, "systemctl enable --now corosync-qnetd"),
+        ("node1", f"hashell cluster init qdevice --qnetd-hostname {WITNESS}"),
+    )
 
 
 class PacemakerPair(Pair):

@@ -6,7 +6,7 @@ import os
 
 import pytest
 
-from tests.vm.pair import NODES
+from tests.vm.pair import NODES, QuorumDevicePair, VoterPair
 from tests.vm.trial import Trial, open_trial
 from tests.vm.workloads import DRBD, GFS2, NFS
 
@@ -51,6 +51,18 @@ def test_recipe_survives_faults(clusters, record_property, case):
 def test_drbd_fails_over_after_power_loss(clusters):
     with open_trial(clusters.create_pair(DRBD)) as trial:
         trial.apply(Trial.lose_power)
+
+
+@pytest.mark.timeout(2400)
+@pytest.mark.parametrize("kind", [VoterPair, QuorumDevicePair], ids=["voter", "qdevice"])
+def test_drbd_survives_faults_with_a_third_vote(clusters, record_property, kind):
+    pair = clusters.create_pair(DRBD, kind=kind)
+    alarms = pair.find_health_alarms("node1")
+    with open_trial(pair) as trial:
+        for fault in (Trial.cut_replication_without_witness, Trial.partition, Trial.rejoin, Trial.lose_power):
+            pause = trial.apply(fault)
+            record_property("failover", f"drbd-{kind.__name__}-{fault.__name__}: writes paused for {pause:.0f} s")
+    assert not alarms, f"`cluster health` failed on a healthy cluster:\n{alarms}"
 
 
 @pytest.mark.timeout(2400)

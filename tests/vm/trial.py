@@ -12,7 +12,7 @@ from itertools import pairwise
 
 from tests.patience import wait_until
 from tests.vm.guests import PORT
-from tests.vm.pair import CLIENT, NODES, POWER_SWITCH, RECOVERY_TIMEOUT, REPLICATION_NET, Pair, find_peer
+from tests.vm.pair import CLIENT, NODES, POWER_SWITCH, RECOVERY_TIMEOUT, REPLICATION_NET, WITNESS, Pair, find_peer
 from tests.vm.workloads import GFS2, VIRTUAL_IP
 from tests.writecheck.client import Client
 from tests.writecheck.ext4 import Ext4Store
@@ -133,17 +133,23 @@ class Trial:
         """Cut only DRBD's link. The primary continues, and the stale replica is not promoted even without it."""
         primary = self._choose_victim()
         stale = find_peer(primary)
-        route = f"blackhole {REPLICATION_NET}.{NODES[primary]}"
-        self.pair.run(f"ip route add {route}", stale)
-        self.pair.wait_for("grep -q ds:UpToDate/Outdated /proc/drbd", primary)
-        self._wait_for_writes(primary)
-        self.pair.run(f"hashell -y -F node standby {primary}")
-        self.pair.wait_until_idle()
-        assert self.pair.succeeds("grep -q ro:Secondary/ /proc/drbd", stale)
-        assert not self.pair.list_owners()
-        self.pair.run(f"ip route del {route}; hashell -y node online {primary}", stale)
+        with self._block_replication(primary):
+            self.pair.run(f"hashell -y -F node standby {primary}")
+            self.pair.wait_until_idle()
+            assert self.pair.succeeds("grep -q ro:Secondary/ /proc/drbd", stale)
+            assert not self.pair.list_owners()
+        self.pair.run(f"hashell -y node online {primary}", stale)
         self.pair.wait_until_redundant()
         self._wait_for_writes()
+
+    def cut_replication_without_witness(self) -> None:
+        """Cut DRBD's link while the host of the third vote is off. The handler must not wait for that host."""
+        self.pair.power_off(WITNESS)
+        primary = self._choose_victim()
+        with self._block_replication(primary):
+            assert self.pair.list_owners() == [primary]
+        self.pair.power_on(WITNESS)
+        self.pair.wait_until_redundant()
 
     def lose_secondary_and_fencing(self) -> None:
         """Lose DRBD's secondary together with its fence device. Writes wait until it is confirmed to be off.
@@ -196,6 +202,16 @@ class Trial:
         """Return the owner of the file system; where both nodes mount it, they take turns."""
         self._victim = min(self.pair.list_owners(), key=lambda node: node == self._victim)
         return self._victim
+
+    @contextmanager
+    def _block_replication(self, primary: str) -> Iterator[None]:
+        """Cut DRBD's link for the block, which begins when the primary writes alone."""
+        route = f"blackhole {REPLICATION_NET}.{NODES[primary]}"
+        self.pair.run(f"ip route add {route}", find_peer(primary))
+        self.pair.wait_for("grep -q ds:UpToDate/Outdated /proc/drbd", primary)
+        self._wait_for_writes(primary)
+        yield
+        self.pair.run(f"ip route del {route}", find_peer(primary))
 
     def _set_power_switch(self, node: str, *, reachable: bool) -> None:
         address = POWER_SWITCH if reachable else "127.0.0.1"

@@ -58,7 +58,7 @@ def assess_links(context: Context, ring: RingView) -> list[Check]:
     faults = [each for each in list_link_faults(ring) if each.kind in ("down", "lossy")]
     for fault in faults:
         is_current = fault.kind == "down" or _is_losing(context, fault)
-        advice = "check the interface, the cable and the firewall"
+        advice = "check the interface, the cable and the firewall" if is_current else "a test now did not confirm it"
         found.append(Check("links", State.PROBLEM if is_current else State.NOTE, fault.text, advice, fault.target))
     names = sorted(ring.name(each.here) for each in (ring, *ring.peers))
     # Only knet tests its links.

@@ -15,7 +15,7 @@ from hashell.lightclass import replace
 from hashell.status.membership.advice import advice, list_link_faults
 from hashell.status.membership.output_formats import status_json
 from hashell.status.membership.peer_views import NOT_INSTALLED, parse_view
-from hashell.status.membership.ring_status import LinkView, RingView
+from hashell.status.membership.ring_status import LinkView, RingView, Stalls
 from tests.status.membership.test_ring import seen
 
 LINK = LinkView(3, 0, "10.0.0.2", "10.0.0.3", True)
@@ -23,7 +23,7 @@ LINK = LinkView(3, 0, "10.0.0.2", "10.0.0.3", True)
 
 def build_ring(**link: Any) -> RingView:
     """Return node1's view, together with node2's report on its link to node3."""
-    peer = replace(seen(), here=2, links=(replace(LINK, **link),))
+    peer = replace(seen(), here=2, stalls=Stalls(0, 0, 0, 0, ""), links=(replace(LINK, **link),))
     return replace(seen(), peers=(parse_view(seen(), status_json(peer).encode()),))
 
 
@@ -52,6 +52,11 @@ def test_member_without_a_view_is_not_called_healthy(reason: str, state: State) 
     ring = replace(build_ring(), unseen={"node3": reason})
     found = assess_links(Mock(), ring)
     assert found[-1].state is state and "node3" not in found[0].examined and "healthy" not in advice(ring)
+
+
+def test_cumulative_loss_of_a_corosync_peer_is_ignored() -> None:
+    peer = replace(seen(), here=2, links=(replace(LINK, loss=0.2),))
+    assert not list(list_link_faults(parse_view(seen(), status_json(peer).encode())))
 
 
 def test_ring_that_is_forming_is_not_called_healthy() -> None:

@@ -52,4 +52,6 @@ def parse_view(local: RingView, output: bytes) -> RingView:
     data = json.loads(output[output.index(b"{") :])  # a login script may print something first
     links = tuple(LinkView(**{name: link[name] for name in _LINK_FIELDS if name in link}) for link in data["links"])
     stalls = Stalls(**data["stalls"]) if data["stalls"] else None
+    if stalls is None:  # Corosync, whose loss figure includes every ping to a stopped node since its start
+        links = tuple(replace(link, loss=None) for link in links)
     return replace(local, here=data["here"], members=tuple(data["members"]), links=links, stalls=stalls)

@@ -13,10 +13,16 @@ from pathlib import Path
 from random import Random
 from typing import TypeVar
 
+from hashell.operations.actions import DECLARATIONS
 from hashell.stack import cloud
 from hashell.stack.corosyncconf.timing import FAST_TOKEN_MS, SAFE_TOKEN_MS, TOLERANT_TOKEN_MS
 
 T = TypeVar("T")
+
+#: Declared actions that are drawn as another operation, which makes the same kind of request. A real deletion would
+#: remove the workload that the checks observe, so only its stop is drawn.
+DRAWN_AS = {"grant": "ticket", "revoke": "ticket", "delete": "stop", "rollback": "apply"}
+DRAWN_ACTIONS = tuple(verb for verb in DECLARATIONS if verb not in DRAWN_AS)
 
 _CLOUDS = {each.token_ms for each in vars(cloud).values() if isinstance(each, cloud.Cloud)}
 #: The token timeouts that `cluster init` can choose, in milliseconds.

@@ -24,7 +24,8 @@ from hashell.operations.actions import DECLARATIONS, Action, edit_copy, require_
 from hashell.operations.caller import Caller, deny
 from hashell.operations.goals import State
 from hashell.operations.node_loss import check_fence_target, find_members
-from hashell.operations.plans import authorize, build_plan, convert_risks, list_changes
+from hashell.operations.plans import ReviewRequired, authorize, build_plan, convert_risks, list_changes
+from hashell.operations.proposal import TextRequest, propose
 from hashell.operations.results import ACTIONS, DISRUPTIONS, Change, Plan, Step
 from hashell.operations.risks import Harm
 from hashell.operations.runner import Runner
@@ -41,6 +42,7 @@ _NODE_ATTRIBUTES = {
     "node-maintenance": "maintenance",
     "node-ready": "maintenance",
 }
+_GRANT_WARNING = "hashell cannot check whether another site holds {}; if so, its resources will run at both sites"
 
 
 class ActionRequest:
@@ -60,20 +62,26 @@ class ActionRequest:
                 reason="unexpected-argument",
             )
         cib = caller.cib()
-        require_known(cib, ["" if declaration.edit or declaration.on_node else target, *filter(None, [node])])
+        if declaration.on_ticket:
+            _check_ticket(cib.root, target)
+        else:
+            require_known(cib, ["" if declaration.edit or declaration.on_node else target, *filter(None, [node])])
         if declaration.on_node:
             target = cib.node(target).get("uname", target)
         if verb == "restart" and caller.is_status_hidden():  # the resource would appear to be stopped already
             raise deny(f"cannot restart {target}: ACLs hide the cluster's status", "allow reading /cib/status")
         if declaration.is_fencing:
             check_fencing(caller, verb, target)
-        self._runner = Runner(caller, Action(verb, target, node))
+        change = caller.find_change(target) if verb == "rollback" else None
+        self._runner = Runner(caller, Action(verb, target, node, change=change))
         self._caller, self._verb, self._target, self._before = caller, verb, target, self._runner.before.root
 
     def plan(self) -> Plan:
         """Predict the CIB changes and cluster actions that this request would cause."""
         if self._runner.declaration.is_fencing:
             return plan_fencing(self._caller, self._runner)
+        if self._runner.declaration.may_delete:
+            return propose(self._caller, TextRequest({}, edit=self._runner.edit)).plan
         plan = self._build_plan()
         # A restart leaves the configuration as it was, but a caller's `expect` must still be checked.
         return replace(plan, changed=True) if self._runner.restart is not None else plan
@@ -83,11 +91,15 @@ class ActionRequest:
         after = Configuration(deepcopy(before) if self._runner.declaration.edit else self._runner.predict())
         self._runner.edit(after)
         changes = [*list_changes(Configuration(before), after), *self._list_status_changes(after.root)]
+        reviews = [ReviewRequired(message=_GRANT_WARNING.format(self._target))] if self._verb == "grant" else []
         if caller.is_status_hidden() or (is_acl_filtered(before) and not caller.is_file):
             return build_plan(
                 changes,
                 (),
-                [Warned(message="ACLs hide part of the cluster, so the effects of this action cannot be predicted")],
+                [
+                    *reviews,
+                    Warned(message="ACLs hide part of the cluster, so the effects of this action cannot be predicted"),
+                ],
             )
         risks = self._runner.find_risks()
         notes = [] if self._verb == "move" else after.notes  # the note of a move assumes that its constraint stays
@@ -100,7 +112,9 @@ class ActionRequest:
         elif changes and not steps and self._is_disruption_expected():
             message = f"the {self._verb} of {self._target} causes no action now, but stays in force and can do so later"
             notes = [*notes, Warned(message=message, hint=f"see `why {self._target}`")]
-        return build_plan(changes, steps, [*convert_risks(risks), *fencing_gap_warnings(before, after.root), *notes])
+        return build_plan(
+            changes, steps, [*reviews, *convert_risks(risks), *fencing_gap_warnings(before, after.root), *notes]
+        )
 
     def _predict_steps(self, after: Element) -> list[Step]:
         caller, before = self._caller, self._before
@@ -130,6 +144,8 @@ class ActionRequest:
             raise failed(message, f"set confirm to {self._target}", reason="missing-argument")
         self._caller.plan = plan = self.plan()
         authorize(plan, DISRUPTIONS, expect)
+        if self._runner.declaration.on_ticket and not plan.changed and not self._caller.is_restricted():
+            return  # a grant that was not reviewed must not overwrite a concurrent revocation
         self._runner.run(wait, is_edit_needed=plan.changed)
 
     def _list_status_changes(self, after: Element) -> Iterator[Change]:
@@ -139,11 +155,29 @@ class ActionRequest:
             )
             for resource, operation, node in sorted(old - new):
                 yield Change(resource, "failure", "delete", f"{operation} of {resource} failed on {node}", "")
+        elif self._runner.declaration.on_ticket:
+            was, now = (_describe_ticket(cib, self._target) for cib in (self._before, after))
+            if was != now:
+                yield Change(self._target, "state", "update", was, now)
         elif attribute := _NODE_ATTRIBUTES.get(self._verb):
             for pair in find_transient_pairs(self._before, self._target, attribute):
                 if self._verb in ("online", "node-ready") or not is_true(pair.get("value")):
                     text = f"{attribute}={pair.get('value')} until reboot"
                     yield Change(self._target, "attribute", "delete", text, "")
+
+
+def _check_ticket(cib: Element, name: str) -> None:
+    known = {each.get("ticket", "") for each in cib.iterfind("configuration/constraints/rsc_ticket")}
+    known.update(each.get("id", "") for each in cib.iterfind("status/tickets/ticket_state"))
+    if name not in known:
+        hint = f"tickets: {' '.join(sorted(known))}" if known else "add an rsc_ticket constraint first"
+        raise failed(f"there is no ticket {name}", hint, reason="no-such-ticket")
+
+
+def _describe_ticket(cib: Element, name: str) -> str:
+    states = cib.iterfind("status/tickets/ticket_state")
+    is_granted = any(state.get("id") == name and is_true(state.get("granted")) for state in states)
+    return f"ticket {name} is {'granted' if is_granted else 'not granted'}"
 
 
 def check_fencing(caller: Caller, verb: str, node: str) -> None:

@@ -6,7 +6,7 @@ import math
 import os
 import threading
 import time
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from pathlib import Path
 from typing import Self
 
@@ -109,12 +109,15 @@ class Cluster:
 
     def health(self) -> Health:
         """Check whether a failover would work now. This can take many seconds."""
+        return self._check_health(None)
+
+    def _check_health(self, on_progress: Callable[[str, int, int], None] | None) -> Health:
         from hashell.health.context import Scope
         from hashell.health.runner import check_health
 
         connection = self._begin().connection
         scope = Scope(peers=not connection.is_local, devices=not connection.is_local, agents=False)
-        return convert_report(check_health(connection, scope))
+        return convert_report(check_health(connection, scope, on_progress))
 
     def why(self, name: str, node: str = "") -> Explanation:
         """Explain the state of a resource or node or, with `node`, why a resource does or does not run there."""

@@ -59,9 +59,11 @@ _CHECKS: Mapping[str, Callable[[Context], Iterable[Check]]] = {
 #: The checks whose remedies change what the scheduler does. Those of `status` have been tried already.
 _CHANGING = ("safeguards", "mounts", "activity", "services")
 _FULL_CHECK = "`cluster health` as root on a node includes them"
+#: Takes the id of the check that begins, the number of finished checks, and their total.
+Progress = Callable[[str, int, int], None]
 
 
-def check_health(connection: Connection, scope: Scope | None = None) -> Report:
+def check_health(connection: Connection, scope: Scope | None = None, on_progress: Progress | None = None) -> Report:
     """Check whether a failover would work now, without changing anything.
 
     This blocks for seconds, or minutes if hosts or devices hang. Raises HashellError if the cluster does not answer.
@@ -72,10 +74,10 @@ def check_health(connection: Connection, scope: Scope | None = None) -> Report:
         with translate_errors():
             checks = tuple(network.check_voter(connection, source))
         return Report((*checks, Check("scope", State.NOTE, "this node is a voter and runs no resources", advice)))
-    return Report(tuple(run_checks(Context(connection, scope or Scope()))))
+    return Report(tuple(run_checks(Context(connection, scope or Scope()), on_progress)))
 
 
-def run_checks(context: Context) -> Iterator[Check]:
+def run_checks(context: Context, on_progress: Progress | None = None) -> Iterator[Check]:
     """Yield the results of all health checks. One that raises an error counts as unknown; the rest still run."""
     if context.board.partial:
         message = "ACLs hide part of the cluster from you, so its health is unknown"
@@ -85,7 +87,9 @@ def run_checks(context: Context) -> Iterator[Check]:
     if is_isolated and (removed := detect_local_removal(dict(context.connection.environ()))) is not None:
         yield Check("status-cluster", State.PROBLEM, removed.text(), removed.remedy(), separator=": ")
         return
-    for id, check in _CHECKS.items():
+    for done, (id, check) in enumerate(_CHECKS.items()):
+        if on_progress is not None:
+            on_progress(id, done, len(_CHECKS))
         try:
             for result in (result for result in check(context) if not _is_superseded(context, result)):
                 context.results.append(_try_advice(context, result))

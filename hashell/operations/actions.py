@@ -41,6 +41,7 @@ class Action:
     keep: bool = False  #: keep the constraint of a move
     override: bool | None = None  #: override the members' own meta attributes; None selects the action's default
     asked: float | None = field(default=None, compare=False)  #: the time of the prompt, in epoch seconds
+    change: Change | None = field(default=None, compare=False)  #: what a rollback reverts; its id is the subject
 
     def __str__(self) -> str:
         return " ".join(filter(None, (self.verb, self.subject or "cluster", self.argument)))
@@ -84,6 +85,8 @@ class Declaration:
     goal: State | None = None
     meta: Mapping[str, str] = field(default_factory=dict)  #: the meta attributes that a member may contradict
     on_node: bool = False  #: the subject is a node
+    on_ticket: bool = False  #: the subject is a ticket
+    may_delete: bool = False  #: the edit can delete resources, which are stopped first
     takes_node: bool = False  #: the argument is a node
     warns_of_outage: bool = False  #: the user does not expect a resource to be left without a node
     is_fencing: bool = False  #: an API caller must repeat the node's name, and a token needs fence access
@@ -214,9 +217,33 @@ async def _confirm_down(cluster: Cluster, action: Action) -> None:
         await cluster.confirm_fenced(action.subject, lambda: read_node_state(cluster, action.subject))
 
 
-def _predict_ticket(cib: _Element, action: Action) -> _Element:
-    values = ticket_attributes(action.argument, time.time())
-    return edit_copy(cib, lambda copy: put_ticket(copy.root, action.subject, values))
+def _delete(cib: Cib, action: Action) -> None:
+    """Delete a resource with its members, and all references to them."""
+    from hashell.grammar.edit.objects import delete
+
+    members = [each.get("id", "") for each in cib.resource(action.subject).iter("primitive", "group")]
+    delete(cib, [*reversed(members), action.subject])
+
+
+def _roll_back(cib: Cib, action: Action) -> None:
+    assert action.change is not None
+    rollback_edit(action.change)(cib)
+
+
+def _ticket_action(verb: str = "") -> Declaration:
+    """Declare an action that changes a ticket's state. Without `verb`, the action's argument says how."""
+
+    def list_values(action: Action) -> dict[str, str]:
+        return ticket_attributes(verb or action.argument, time.time())
+
+    def predict(cib: _Element, action: Action) -> _Element:
+        return edit_copy(cib, lambda copy: put_ticket(copy.root, action.subject, list_values(action)))
+
+    async def request(cluster: Cluster, action: Action) -> None:
+        await cluster.set_ticket(action.subject, list_values(action))
+
+    command = f"site ticket {verb}".strip()
+    return Declaration(command, request=request, predict=predict, on_ticket=True, is_public=bool(verb))
 
 
 def _node_mode(command: str, attribute: str, value: str | None, goal: State | None) -> Declaration:
@@ -310,14 +337,11 @@ DECLARATIONS: Mapping[str, Declaration] = {
     "confirm": Declaration(
         "node clearstate", request=_confirm_down, predict=_predict_down, on_node=True, is_fencing=True
     ),
-    "ticket": Declaration(
-        "site ticket",
-        request=lambda cluster, action: cluster.set_ticket(
-            action.subject, ticket_attributes(action.argument, time.time())
-        ),
-        predict=_predict_ticket,
-        is_public=False,
-    ),
+    "ticket": _ticket_action(),
+    "grant": _ticket_action("grant"),
+    "revoke": _ticket_action("revoke"),
+    "delete": Declaration("resource delete", _delete, may_delete=True),
+    "rollback": Declaration("configure rollback", _roll_back, may_delete=True),
 }
 
 

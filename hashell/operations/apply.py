@@ -23,10 +23,11 @@ from hashell.grammar.configuration import Configuration
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.operations.caller import Caller
+from hashell.operations.deletions import build_stopping_cib
 from hashell.operations.errors import with_exit_code
 from hashell.operations.goals import Goal, State
 from hashell.operations.plans import authorize, summarize_changes
-from hashell.operations.proposal import Proposal, TextRequest, build_stopping_cib, propose
+from hashell.operations.proposal import Proposal, TextRequest, propose
 from hashell.operations.results import DISRUPTIONS, Plan
 from hashell.operations.wait import take_baseline, wait_for_goals
 

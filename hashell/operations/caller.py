@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import os
 import pwd
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext, suppress
 
 from hashell.client.cib_commands import is_acl_filtered
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import NeedsLiveCluster, failed
 from hashell.client.sources import LiveSource, Source
+from hashell.client.undo.change import Change
 from hashell.model.cib import acl
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
@@ -39,6 +40,8 @@ class Caller(Context):
         self.read_only = read_only
         self.messages: list[Diagnostic] = []
         self.plan: Plan | None = None  #: the plan that the call has begun to carry out
+        #: What a local connection can roll back, since it keeps no rollback record.
+        self.observed_changes: Sequence[Change] = ()
         self._on_progress = on_progress
         self._change_count = 0
 
@@ -92,6 +95,24 @@ class Caller(Context):
         To such a user, running resources appear stopped.
         """
         return self.is_restricted() and not has_history(self.cib().root)
+
+    def find_change(self, ident: str) -> Change:
+        """Return the change that a rollback reverts. Raises HashellError.
+
+        A local connection names an observed change by its id. Any other takes "" for the user's last recorded change.
+        """
+        if self.connection.is_local:
+            found = [change for change in self.observed_changes if change.ident == ident]
+            hint = "give the version from one of this server's recent configuration events"
+        else:
+            hint = 'the target "" stands for the last change that this user made on this host'
+            try:
+                found = [] if ident else self.cluster().record.changes(self.cib().root)
+            except OSError as error:
+                raise failed(f"cannot read the rollback record: {error.strerror}", reason="cannot-read") from None
+        if not found:
+            raise failed("there is no such change to roll back", hint, reason="nothing-to-undo")
+        return found[0]
 
     @contextmanager
     def changing(self, purpose: str) -> Iterator[None]:

@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
+from copy import deepcopy
 from typing import TYPE_CHECKING
 
-from hashell.authoring.deletion_checks import deleted_resources
+from hashell.authoring.deletion_checks import deleted_resources, refuse_deleting_active_nodes, resources_of
 from hashell.client.diagnostics import failed
+from hashell.grammar.edit.nvpairs import set_parameter
+from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_primitives
+from hashell.model.values.ids import base_name
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -33,6 +37,57 @@ def refuse_deleting_unclean(board: Board, gone: Collection[str]) -> None:
                 f"make sure that the node is powered off, then: node clearstate {node.name}",
                 reason="node-unclean",
             )
+
+
+def list_stops_before_deletion(board: Board, before: _Element, after: _Element) -> list[str]:
+    """Return the running resources that a change deletes. Raises HashellError if it deletes a node that is in use.
+
+    They must be stopped before the commit, while their order constraints and stop timeouts still exist. Fence devices
+    are not stopped early, because a failed stop of another resource may require fencing.
+    """
+    spared = {each.get("id") for each in (*resources_of(after), *find_fence_primitives(CibQuery(before)))}
+    deleted = [
+        e.get("id", "") for e in resources_of(before) if e.tag in ("primitive", "bundle") and e.get("id") not in spared
+    ]
+    refuse_deleting_unclean(board, deleted)
+    old_nodes, new_nodes = (
+        {e.get("uname", "") for e in cib.iterfind("configuration/nodes/node")} for cib in (before, after)
+    )
+    refuse_deleting_active_nodes(before, old_nodes - new_nodes)
+    return select_active(board, deleted)
+
+
+def predict_stopped(stopping: _Element, names: Sequence[str]) -> _Element:
+    """Return the result of `build_stopping_cib` after its transition. Raises HashellError if a resource stays up."""
+    from hashell.status.dashboard.board_builder import build_board
+    from hashell.status.simulation.resulting_cib import cib_after_transition
+
+    stopped = cib_after_transition(stopping)
+    if stuck := select_active(build_board(stopped), names):
+        raise failed(
+            f"cannot delete {' '.join(stuck)}: the cluster would leave the resource running",
+            f"the resource is unmanaged or blocked, so the cluster cannot stop it; see `why {stuck[0]}`",
+            reason="resource-running",
+        )
+    return stopped
+
+
+def select_active(board: Board, names: Sequence[str]) -> list[str]:
+    """Return those of the named resources that run on any node."""
+    active = {base_name(view.id) for view in board.resources if view.nodes}
+    return [name for name in names if name in active]
+
+
+def build_stopping_cib(cib: _Element, names: Sequence[str]) -> _Element:
+    """Return a copy of the CIB with target-role=Stopped set on the named resources.
+
+    This is used to stop resources before they are deleted. Their parent groups and clones are left unchanged, because
+    the parents may stay in the configuration.
+    """
+    stopping = Cib(deepcopy(cib))
+    for name in names:
+        set_parameter(stopping, name, "target-role", "Stopped", tag="meta_attributes")
+    return stopping.root
 
 
 def refuse_empty_input(statements: Collection[Statement]) -> None:

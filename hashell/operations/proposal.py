@@ -19,26 +19,28 @@ from hashell.authoring.declarative_config.reconciliation import Leftovers, recon
 from hashell.authoring.declarative_config.runtime_values import find_lost_constraints
 from hashell.authoring.declarative_config.secret_masking import mask_attribute
 from hashell.authoring.declarative_config.text_editing import apply_edited, compute_revision, render_editable
-from hashell.authoring.deletion_checks import resources_of
 from hashell.authoring.validation import downgrade_to_warning
 from hashell.authoring.workspace import Workspace
 from hashell.client.diagnostics import Warned, failed
 from hashell.grammar.edit.constraint_references import list_references
 from hashell.grammar.edit.normalization import statement_error
-from hashell.grammar.edit.nvpairs import set_parameter
 from hashell.grammar.editable_cib import Cib
 from hashell.grammar.parse.parser import CrmParser, ParseResult
 from hashell.grammar.syntax_tree import PROPERTY_LIKE, Statement, attributes, substitute
 from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.exit_codes import ExitCode
-from hashell.model.query import CibQuery
-from hashell.model.query.fencing import find_fence_primitives
 from hashell.model.secrets import is_secret
 from hashell.model.text.input_limits import MAX_LINES, MAX_TEXT_BYTES
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
+from hashell.operations.actions import Edit, edit_copy
 from hashell.operations.caller import Caller, deny
-from hashell.operations.deletions import refuse_deleting_unclean, refuse_empty_input
+from hashell.operations.deletions import (
+    build_stopping_cib,
+    list_stops_before_deletion,
+    predict_stopped,
+    refuse_empty_input,
+)
 from hashell.operations.errors import with_exit_code
 from hashell.operations.plans import ReviewRequired, build_plan, convert_risks, list_changes
 from hashell.operations.results import Plan, Step
@@ -47,14 +49,14 @@ from hashell.operations.secrets import SecretSync, read_secret_directory
 from hashell.operations.steps import join_transitions, predict_steps
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.board_builder import build_board
-from hashell.status.simulation.resulting_cib import cib_after_transition
 
 
 @dataclass(frozen=True)
 class TextRequest:
     """A request to apply configuration text, given as a mapping from file name to content.
 
-    If `revision` is set, the text is an edited copy of the whole configuration at that revision.
+    If `revision` is set, the text is an edited copy of the whole configuration at that revision. An `edit` takes the
+    place of the text.
     """
 
     files: Mapping[str, str]
@@ -62,6 +64,7 @@ class TextRequest:
     prune: bool = False
     secrets: Path | None = None
     force: bool = False
+    edit: Edit | None = None
 
 
 @dataclass(frozen=True)
@@ -110,6 +113,10 @@ def propose(caller: Caller, request: TextRequest) -> Proposal:
 
 
 def _build_target(workspace: Workspace, request: TextRequest) -> tuple[list[Statement], Leftovers]:
+    if request.edit is not None:
+        with workspace.change():
+            workspace.config.root = edit_copy(workspace.config.root, request.edit)
+        return [], Leftovers()
     original = "" if request.revision is None else render_editable(workspace.config)
     if request.revision not in (None, compute_revision(original)):
         error = failed(
@@ -153,25 +160,12 @@ def _validate(caller: Caller, workspace: Workspace, statements: Sequence[Stateme
 def _predict(caller: Caller, before: Element, after: Element, changed: set[str]) -> tuple[list[Step], list[str]]:
     """Predict the cluster actions that a configuration change causes, and warn about its risks.
 
-    Return the actions, and the ids of the running resources that the change deletes. These resources must be stopped
-    before the commit, while their order constraints and stop timeouts still exist. Fence devices are not stopped early,
-    because a failed stop of another resource may require fencing.
+    Return the actions, and the ids of the running resources that the change deletes.
     """
-    spared = {each.get("id") for each in (*resources_of(after), *find_fence_primitives(CibQuery(before)))}
-    deleted = [
-        e.get("id", "") for e in resources_of(before) if e.tag in ("primitive", "bundle") and e.get("id") not in spared
-    ]
     board = build_board(before)
-    refuse_deleting_unclean(board, deleted)
-    if to_stop := _select_active(board, deleted):
+    if to_stop := list_stops_before_deletion(board, before, after):
         stopping = build_stopping_cib(before, to_stop)
-        stopped = cib_after_transition(stopping)
-        if stuck := _select_active(build_board(stopped), to_stop):
-            raise failed(
-                f"cannot delete {' '.join(stuck)}: the cluster would leave the resource running",
-                f"the resource is unmanaged or blocked, so the cluster cannot stop it; see `why {stuck[0]}`",
-                reason="resource-running",
-            )
+        stopped = predict_stopped(stopping, to_stop)
         final = deepcopy(stopped)
         substitute(Cib(final).configuration, deepcopy(Cib(after).configuration))
         steps = join_transitions(predict_steps(caller, before, stopping), predict_steps(caller, stopped, final))
@@ -202,23 +196,6 @@ def _select_unmanaged(board: Board, changed: set[str], cibs: Sequence[Element]) 
     affected = changed.union(*(list_references(each) for each in constraints if each.get("id") in changed))
     unmanaged = (view for view in board.resources if not view.managed or view.maintenance or view.left_alone)
     return sorted(affected & {base_name(view.id) for view in unmanaged if view.nodes})
-
-
-def _select_active(board: Board, names: Sequence[str]) -> list[str]:
-    active = {base_name(view.id) for view in board.resources if view.nodes}
-    return [name for name in names if name in active]
-
-
-def build_stopping_cib(cib: Element, names: Sequence[str]) -> Element:
-    """Return a copy of the CIB with target-role=Stopped set on the named resources.
-
-    This is used to stop resources before they are deleted. Their parent groups and clones are left unchanged, because
-    the parents may stay in the configuration.
-    """
-    stopping = Cib(deepcopy(cib))
-    for name in names:
-        set_parameter(stopping, name, "target-role", "Stopped", tag="meta_attributes")
-    return stopping.root
 
 
 def parse_files(files: Mapping[str, str], *, deletes: bool) -> list[Statement]:

@@ -6,12 +6,12 @@ from collections.abc import Callable, Sequence
 from functools import cached_property, reduce
 from typing import TYPE_CHECKING
 
-from hashell.client.diagnostics import failed
+from hashell.client.diagnostics import Warned, failed
 from hashell.client.fencing.gaps import fencing_gap_warnings_for_edit
 from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
-from hashell.operations.actions import Action, Edit, MoveRequest, prepare_move
+from hashell.operations.actions import Action, Edit, MoveRequest, edit_copy, prepare_move, rollback_edit
 from hashell.operations.context import Context
 from hashell.operations.goals import Goal, State, find_unmet_goals
 
@@ -41,6 +41,7 @@ class Runner:
         if first.verb == "move":
             move = prepare_move(self.before, first)
             self.goals, self.move = move.goals, move if move.is_temporary and not context.is_file else None
+        self._end_stops: Edit | None = None
         self.restart: Restart | None = None
         if first.verb == "restart" and not context.is_file:
             from hashell.operations import restart
@@ -57,7 +58,7 @@ class Runner:
                 message, hint = f"{action.subject} runs on {len(current)} nodes", f"ban {action.subject} NODE"
                 raise failed(message, f"name the node: {hint}", reason="ambiguous-target")
             return [replace(action, argument=current[0])]
-        if self.declaration.edit is None or self.declaration.on_node or action.verb == "move":
+        if self.declaration.edit is None or self.declaration.on_node or action.verb in ("move", "rollback"):
             return [action]
         return [replace(action, subject=name) for name in self.before.expand_tags([action.subject])]
 
@@ -66,6 +67,8 @@ class Runner:
         if self.restart is not None:
             self.restart.start_idle(cib)
             return
+        if self._end_stops is not None:
+            self._end_stops(cib)
         for action in self.actions:
             action.edit(cib)
 
@@ -102,6 +105,8 @@ class Runner:
         if self.restart is not None:
             self._run_restart(self.restart, seconds)
             return False
+        if self.declaration.may_delete and not context.is_file:
+            self._stop_deleted(seconds)
         if seconds == 0 or context.is_file:
             return self._execute(is_edit_needed)
         from hashell.operations.move import move_and_wait
@@ -120,6 +125,33 @@ class Runner:
         )
         return is_edited
 
+    def _stop_deleted(self, seconds: float | None) -> None:
+        """Stop the resources that the edit will delete, and wait for that even if `seconds` is 0."""
+        from hashell.client.undo.change import change_between
+        from hashell.operations.deletions import build_stopping_cib
+        from hashell.operations.wait import take_baseline, wait_for_goals
+
+        context = self._context
+        current = context.cib().root  # a prompt may have taken long
+        names = _check_deletion(current, edit_copy(current, self.edit))
+        if not names:
+            return
+
+        def stop(cib: Cib) -> None:
+            cib.root = build_stopping_cib(cib.root, names)
+
+        baseline = take_baseline(context)
+        context.note(f"stopping {' '.join(names)} before the deletion")
+        before, after = context.connection.change(stop)
+        try:
+            wait_for_goals(context, baseline, seconds or None, [Goal(name, State.STOPPED) for name in names])
+        except (HashellError, KeyboardInterrupt):
+            message = f"nothing was deleted, and target-role=Stopped remains set on {' '.join(names)}"
+            context.tell(Warned(message=message, hint=f"try again, or: resource start {' '.join(names)}"))
+            raise
+        # A rollback would take the new target roles for a conflicting change.
+        self._end_stops = rollback_edit(change_between(before, after.root, "", 0, "the stop"))
+
     def _run_restart(self, restart: Restart, seconds: float | None) -> None:
         """Restart resources. The stop is awaited even if `seconds` is 0, because the start must follow it."""
         from hashell.operations.wait import wait_for_goals
@@ -132,7 +164,11 @@ class Runner:
         context, request = self._context, self.declaration.request
         is_edited = self.declaration.edit is not None and is_edit_needed
         if is_edited:
-            commit_edit(context, self.edit)
+            context.cluster().takes_back = tuple(each.change.ident for each in self.actions if each.change)
+            try:
+                commit_edit(context, self.edit)
+            finally:
+                context.cluster().takes_back = ()
         elif self.declaration.edit is not None:
             context.connection.check_stored()
         if request is not None:
@@ -155,6 +191,8 @@ def find_action_risks(
     from hashell.status.dashboard.board_builder import build_board
 
     first, subjects = actions[0], {action.subject for action in actions}
+    if first.declaration.may_delete:
+        return _find_deletion_risks(before, after, source)
     # A user who names every node intends to stop the whole cluster.
     is_total = first.declaration.on_node and set(Cib(before).member_names()) <= subjects
     outage = first.declaration.warns_of_outage and not first.force and not is_total
@@ -169,6 +207,36 @@ def find_action_risks(
         stops = [Goal(action.subject, State.STOPPED) for action in actions]
         risks += find_missed_goals(f"restart of {' '.join(goal.name for goal in stops)}", after, stops)
     return risks
+
+
+def _check_deletion(before: _Element, after: _Element) -> list[str]:
+    """Return the resources to stop before a change deletes them. Raises HashellError if they would not stop."""
+    from hashell.client.cib_commands import is_acl_filtered
+    from hashell.operations.deletions import build_stopping_cib, list_stops_before_deletion, predict_stopped
+    from hashell.status.dashboard.board_builder import build_board
+
+    if is_acl_filtered(before):
+        message = "cannot delete safely: ACLs hide part of the cluster, so a running resource may appear stopped"
+        raise failed(message, "stop the resource, then use `configure delete`", reason="permission-denied")
+    names = list_stops_before_deletion(build_board(before), before, after)
+    if names:
+        predict_stopped(build_stopping_cib(before, names), names)
+    return names
+
+
+def _find_deletion_risks(before: _Element, after: _Element, source: Source | None) -> list[Risk]:
+    """Return the risks of stopping resources and of then deleting them. Raises HashellError."""
+    from hashell.authoring.deletion_checks import deleted_resources
+    from hashell.operations.deletions import build_stopping_cib, select_active
+    from hashell.operations.risks import Harm, Risk, find_risks
+    from hashell.status.dashboard.board_builder import build_board
+
+    stopping = build_stopping_cib(before, _check_deletion(before, after))
+    running = select_active(build_board(before), deleted_resources(before, after))
+    risks = [risk for cib in (stopping, after) for risk in find_risks(before, cib, source, named=running)]
+    if running:
+        risks.append(Risk(Harm.OUTAGE, f"{', '.join(running)} will be stopped and then deleted"))
+    return list(dict.fromkeys(risks))
 
 
 def commit_edit(context: Context, edit: Edit) -> Cib:

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from lxml.etree import _Element as Element
 
 from hashell.authoring.declarative_config.secret_masking import mask_text
-from hashell.client.undo.change import change_between
+from hashell.client.undo.change import Change, change_between
 from hashell.model.cib.version import CibVersion
 from hashell.model.events import Event, EventId
 from hashell.status.live.event_log import MAX_EVENTS
@@ -90,6 +90,7 @@ class ObservedChange:
     old: CibVersion
     new: CibVersion
     writer: str  #: the user and node of the last commit, or ""
+    change: Change | None = None  #: for a rollback; it holds secrets, and its id is the new version
 
     def describe(self, authors: Authors) -> str:
         """Return a sentence that says what changed and, as far as it is known, who changed it."""
@@ -100,8 +101,8 @@ class ObservedChange:
 
 def observe_change(old: Element, new: Element) -> ObservedChange:
     """Summarize the difference between the configurations of two CIBs, with secrets masked."""
-    change = change_between(old, new, "", 0, "")
+    change = change_between(old, new, str(CibVersion.of(new)), 0, "the change")
     summary = "no lasting difference" if change.is_empty else mask_text(change.words())
     user, node = new.get("update-user", ""), new.get("update-origin", "")
     writer = f"{user or 'a client'} on {node}" if node else user
-    return ObservedChange(summary, CibVersion.of(old), CibVersion.of(new), writer)
+    return ObservedChange(summary, CibVersion.of(old), CibVersion.of(new), writer, None if change.is_empty else change)

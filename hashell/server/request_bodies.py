@@ -73,7 +73,8 @@ class EditRequest(EditPlanRequest):
 class ActionPlanRequest:
     """The body of a request to preview an action on a node or resource.
 
-    `target` is a node for standby, online, node-maintenance, node-ready, fence and confirm, and otherwise a resource.
+    `target` is a node for standby, online, node-maintenance, node-ready, fence and confirm; a ticket for grant and
+    revoke; the version from a configuration event for rollback; and otherwise a resource.
     """
 
     action: str = field(metadata={"choices": api.ACTIONS})

@@ -141,6 +141,10 @@ class ServedCluster(api.Cluster):
         """Return the configuration that the user's ACLs show, including its secrets. Raises HashellError."""
         return Configuration(self._begin().cib().root, self.agents)
 
+    def check_health(self, on_progress: Callable[[str, int, int], None]) -> api.Health:
+        """Return the result of `health`, and report each check as it begins. Raises HashellError."""
+        return self._check_health(on_progress)
+
     def record_commits(self, authors: Authors, name: str) -> None:
         """Record `name` as the author of the configuration changes that this connection commits."""
         self._caller.cluster().on_commit = lambda old: authors.add(old, name)
@@ -157,12 +161,13 @@ async def call_api(request: web.Request, call: Callable[[ServedCluster], T], *, 
     """
     services, caller = request.app[SERVICES], authenticate(request)
     user, read_only = caller.token.user, not (changes and services.may_change(caller))
-    await services.watcher.view(user)  # fails at once where a hung daemon would occupy a worker
+    view = await services.watcher.view(user)  # fails at once where a hung daemon would occupy a worker
 
     def work() -> T:
         context = operations.Caller(
             dict(os.environ), services.watcher.source, user=user, read_only=read_only, local=True
         )
+        context.observed_changes = [each.change for each in view.changes.values() if each.change is not None]
         with ServedCluster(context) as cluster:
             if user and not cluster.has_acls():
                 raise refuse_without_acls(user)

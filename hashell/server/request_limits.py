@@ -2,6 +2,8 @@
 
 BODY_BYTES = 1024 * 1024
 DRAFT_EDITS = 100
+#: Observed changes of the configuration that are kept for a rollback.
+REVERSIBLE_CHANGES = 50
 #: Open connections on each port.
 CONNECTIONS = 400
 EVENT_STREAMS = 200

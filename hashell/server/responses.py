@@ -27,6 +27,7 @@ _STATUS_BY_REASON = {
     "review-required": (409, "review-required"),
     "cluster-starting": (503, "unavailable"),
     "no-such-resource": (404, "not-found"),
+    "no-such-ticket": (404, "not-found"),
     "no-such-node": (404, "not-found"),
 }
 

@@ -187,6 +187,9 @@ class ViewBuilder:
                 and self._cib is not None
             ):
                 changes[event] = observe_change(self._cib, cib)
+        for event in list(changes)[: -request_limits.REVERSIBLE_CHANGES]:
+            if changes[event].change is not None:
+                changes[event] = replace(changes[event], change=None)
         self._changes, self._cib = changes, cib
 
     def _read(self, state: ClusterState) -> Snapshot:

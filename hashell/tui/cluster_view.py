@@ -7,7 +7,7 @@ from collections.abc import Iterable
 
 from hashell.client.sources import LiveSource
 from hashell.model.events import Event
-from hashell.status.dashboard.notices import attribute_to_author, merge_by_urgency, notices_of
+from hashell.status.dashboard.notices import attribute_to_author, list_findings, notices_of
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.snapshot import Snapshot
@@ -105,7 +105,7 @@ class ClusterView:
 
     def findings(self) -> list[Problem]:
         """Return the problems and notices in one list."""
-        return merge_by_urgency(self.problems(), self.notices())
+        return list_findings(self.problems(), self.notices())
 
     def show(self, shot: Snapshot | None, position: int | None = None) -> None:
         """Display a past or simulated snapshot, or the live state if `shot` is None."""

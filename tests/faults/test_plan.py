@@ -7,6 +7,7 @@ import inspect
 import pytest
 
 from hashell.operations.actions import DECLARATIONS
+from tests.combinations import DRAWN_AS
 from tests.faults.injector import Injector
 from tests.faults.plan import EXCLUDED, KINDS, draw_round, format_faults, justifies_fencing, list_labels, parse_faults
 from tests.faults.topology import GUEST, REMOTE, TOPOLOGIES
@@ -30,7 +31,7 @@ def test_seeds_draw_every_label() -> None:
 
 
 def test_every_declared_action_is_drawn_or_excluded_with_a_reason() -> None:
-    assert {f"operation:{verb}" for verb in DECLARATIONS} <= {*list_labels(), *EXCLUDED}
+    assert {f"operation:{DRAWN_AS.get(verb, verb)}" for verb in DECLARATIONS} <= {*list_labels(), *EXCLUDED}
     assert all(EXCLUDED.values())
 
 

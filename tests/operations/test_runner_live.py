@@ -32,6 +32,8 @@ location fencing-home fencing inf: node1
 primitive db ocf:pacemaker:Stateful
 clone db-clone db meta promotable=true clone-max=1
 location db-home db-clone -inf: node2
+primitive ticketed ocf:pacemaker:Dummy
+rsc_ticket needs-a site-a: ticketed
 """
 #: A round trip: each action, the words of its warnings, and whether it reaches its goal.
 STEPS = [
@@ -57,6 +59,8 @@ STEPS = [
     (Action("stop", "web"), [], False),
     (Action("maintenance-off", ""), ["the end of maintenance stops web"], True),
     (Action("start", "web"), [], True),
+    (Action("grant", "site-a"), [], True),
+    (Action("revoke", "site-a"), [], True),
 ]
 FENCING = [Action("fence", "node2"), Action("confirm", "node2")]
 
@@ -152,7 +156,10 @@ def history() -> dict[int, object]:
 
 
 def test_the_round_trip_has_every_action() -> None:
-    assert {action.verb for action in [*(step[0] for step in STEPS), *FENCING]} == set(api.ACTIONS)
+    assert {action.verb for action in [*(step[0] for step in STEPS), *FENCING]} == set(api.ACTIONS) - {
+        "delete",
+        "rollback",
+    }
 
 
 @pytest.mark.parametrize("run", FRONT_ENDS)
@@ -176,6 +183,45 @@ def test_front_ends_agree_on_plan_warnings_and_outcome(
             )
             found = sorted((step.action, step.resource, step.node) for step in plan.steps), state
             assert history.setdefault(index, found) == found, action
+
+
+DOOMED = "primitive one ocf:pacemaker:Dummy\nprimitive two ocf:pacemaker:Dummy\ngroup pair one two\norder late ip pair"
+
+
+def find_pair(cluster: api.Cluster) -> dict[str, str]:
+    return {each.id: each.role for each in cluster.status().resources if each.id in ("one", "two")}
+
+
+@pytest.mark.parametrize("run", FRONT_ENDS)
+def test_a_deletion_stops_the_resource_first(site: Site, run: Callable[[Site, Action, api.Plan], Report]) -> None:
+    with api.connect(source=source_of(site)) as cluster:
+        # With this option, a resource that is deleted while it runs is never stopped.
+        cluster.apply(f"{DOOMED}\nproperty stop-orphan-resources=false", wait=None)
+        plan = cluster.plan_action("delete", "pair")
+        assert {change.id for change in plan.changes} == {"one", "two", "pair", "late"}
+        assert not run(site, Action("delete", "pair"), plan).errors
+        assert not find_pair(cluster)
+
+
+def test_a_rollback_stops_what_it_deletes_and_can_be_rolled_back(site: Site) -> None:
+    with api.connect(source=source_of(site)) as cluster:
+        cluster.apply(DOOMED, wait=None)
+        cluster.run_action("rollback", "", wait=None)
+        assert not find_pair(cluster)
+        cluster.run_action("rollback", "", wait=None)
+        assert find_pair(cluster) == {"one": "Started", "two": "Started"}
+
+
+def test_an_unconfirmed_or_impossible_deletion_and_an_unreviewed_grant_change_nothing(site: Site) -> None:
+    with api.connect(source=source_of(site)) as cluster:
+        cluster.run_action("unmanage", "web")
+        before = cluster.configuration()
+        assert main(["resource", "delete", "db-clone"]) != 0
+        assert main(["-y", "resource", "delete", "web"]) != 0
+        with pytest.raises(api.Refused):
+            cluster.run_action("grant", "site-a")
+        assert cluster.configuration() == before
+        cluster.run_action("manage", "web", wait=None)
 
 
 def test_the_monitor_reports_a_typed_command_and_an_undo_that_miss_their_goal(site: Site) -> None:

@@ -132,6 +132,20 @@ def test_a_form_keeps_secrets_detects_a_conflict_and_names_its_author(site, serv
     assert SECRET not in server.get("/v1/console/timeline", site.reader_token).text
 
 
+def test_deletions_rollbacks_and_tickets_give_no_token_more_power(site, server):
+    bound = site.tokens.create("bound-writer", "limited", write=True)
+    for action in ("delete", "rollback", "grant", "revoke"):
+        assert {act(server, bound, action, "web", step).status for step in ("plan", "apply")} == {403}
+    assert act(server, site.reader_token, "delete", "web", "plan").status == 403
+    text = "primitive remote-copy ocf:pacemaker:Dummy\nrsc_ticket strict site-a: remote-copy loss-policy=fence"
+    assert server.request("POST", "/v1/apply", {"text": text}, site.admin_token).status == 200
+    assert [act(server, token, "revoke", "site-a").status for token in (site.admin_token, site.fence_token)] == [
+        403,
+        200,
+    ]
+    assert act(server, site.admin_token, "delete", "remote-copy").json["committed"]
+
+
 def test_only_the_demo_has_power_switches(site, server):
     body = {"node": "node1", "on": False}
     assert server.request("POST", "/v1/console/demo/power", body, site.fence_token).status == 404
@@ -183,7 +197,7 @@ def test_acls_hide_a_resource_on_every_route(site, server):
         assert reply.status == 200 and HIDDEN not in reply.text, reply.text
     hidden, absent = (server.get(f"/v1/why/{name}", token) for name in (HIDDEN, "absent"))
     assert hidden.text == absent.text.replace("absent", HIDDEN)
-    assert server.get("/v1/health", token).status == 403
+    assert {server.get(path, token).status for path in ("/v1/health", "/v1/console/health")} == {403}
     assert server.get(f"/v1/console/resources/{HIDDEN}", token).json == {"definitions": [], "constraints": []}
     assert HIDDEN not in server.get("/v1/console/resources/web", token).text
     assert server.request("POST", "/v1/console/form", {"edits": [{"subject": HIDDEN}]}, token).status == 404

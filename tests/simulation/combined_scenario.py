@@ -14,7 +14,7 @@ from lxml import etree
 
 from hashell.operations.actions import DECLARATIONS
 from hashell.stack.supervisor.state_machine import Phase
-from tests.combinations import TOKENS, draw_options, label_options, leave_some_out, list_option_labels
+from tests.combinations import DRAWN_ACTIONS, TOKENS, draw_options, label_options, leave_some_out, list_option_labels
 from tests.simulation.choices import list_signatures
 from tests.simulation.cluster_scenario import DRIFT, PAUSES, ClusterScenario
 from tests.simulation.combined_faults import CombinedFaults
@@ -122,7 +122,7 @@ class CombinedScenario(ClusterScenario):
 
     signatures: ClassVar = {
         "fault": list_signatures(CombinedFaults, "wait"),
-        "operation": dict.fromkeys(DECLARATIONS, ACTION_SIGNATURE) | list_signatures(Operator, "wait"),
+        "operation": dict.fromkeys(DRAWN_ACTIONS, ACTION_SIGNATURE) | list_signatures(Operator, "wait"),
     }
 
     def __init__(self, source: int | Settings, rounds: int = 2, *, verbose: bool = False) -> None:

@@ -6,6 +6,7 @@ import pytest
 
 from hashell.operations.actions import DECLARATIONS
 from hashell.status.simulation.plan import Plan
+from tests.combinations import DRAWN_ACTIONS
 from tests.simulation import expectations, operations
 from tests.simulation.cluster import Violation
 from tests.simulation.combined_scenario import (
@@ -31,10 +32,10 @@ def test_every_declared_action_takes_effect(replay):
     subjects = {"promote": "subject=database", "demote": "subject=database"}
     subjects |= {verb: "subject=n2" for verb, declaration in DECLARATIONS.items() if declaration.on_node}
     subjects |= {"ticket": "subject=site-a ticket_verb=revoke", "move": "node=n2"}
-    lines = {verb: f"operation {verb} {subjects.get(verb, 'node=n1')} wait=1" for verb in DECLARATIONS}
+    lines = {verb: f"operation {verb} {subjects.get(verb, 'node=n1')} wait=1" for verb in DRAWN_ACTIONS}
     lines["confirm"] = f"fault dead_host node=n2 wait=3\n{lines['confirm']}"
     scenario = replay("set nodes=2 site=combined workload=database+ticket\n" + "\nrecover\n".join(lines.values()))
-    assert {f"operation:{verb}" for verb in DECLARATIONS} <= scenario.labels
+    assert {f"operation:{verb}" for verb in DRAWN_ACTIONS} <= scenario.labels
     assert not [line for line in scenario.cluster.log if " fails: " in line]
 
 

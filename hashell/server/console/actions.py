@@ -1,7 +1,7 @@
 """The console's action menus, built from the declared actions.
 
-Every public action is offered on resources or on nodes, as its declaration says. An entry in `_OFFERS` adds its wording
-and the states in which it makes sense.
+Every public action is offered on resources, nodes or tickets, as its declaration says. An entry in `_OFFERS` adds its
+wording and the states in which it makes sense.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from typing import Any
 
 from hashell.operations.actions import DECLARATIONS
 from hashell.status.dashboard.board import Board, NodeView, ResourceView
+from hashell.status.dashboard.snapshot import TicketView
 
 _MAINTENANCE = "Suspends all starts, stops and monitors for {} until you end the maintenance. Services keep running."
 _READY = "The cluster resumes all starts, stops and monitors for {}."
@@ -24,7 +25,7 @@ class Offer:
     label: str
     title: str
     effect: str = ""
-    applies: Callable[[Any, Board], object] = lambda subject, board: True  #: takes a ResourceView or a NodeView
+    applies: Callable[[Any, Board], object] = lambda subject, board: True  #: takes the view of the subject
     direction: str = ""  #: "to" or "from", if the user chooses a node
     waits: bool = False  #: the console reports the outcome, not only the commit
 
@@ -109,6 +110,23 @@ _OFFERS: Mapping[str, Offer] = {
         lambda view, board: view.managed and not view.maintenance,
     ),
     "refresh": Offer("Refresh", "Refresh {}", "Erases the history of {}, so that the cluster probes its state again."),
+    "delete": Offer("Delete", "Delete {}", "Stops {}, then deletes it with its members and constraints.", waits=True),
+    "grant": Offer(
+        "Grant",
+        "Grant the ticket {}",
+        "Lets this site run the resources that need {}. Use this only without a ticket manager, such as booth.",
+        lambda ticket, board: not ticket.granted,
+    ),
+    "revoke": Offer(
+        "Revoke",
+        "Revoke the ticket {}",
+        "The resources that need {} follow their loss-policy. Use this only without a ticket manager, such as booth.",
+        lambda ticket, board: ticket.granted,
+    ),
+    # Only the timeline offers this one.
+    "rollback": Offer(
+        "Roll back", "Roll back the change", "Reverts this change and keeps later ones.", lambda view, board: False
+    ),
     "standby": Offer(
         "Standby",
         "Put {} in standby",
@@ -157,6 +175,9 @@ class Menus:
                 "direction": offer.direction,
                 "waits": offer.waits,
                 "fencing": DECLARATIONS[verb].is_fencing,
+                "for_acl_users": not (
+                    verb == "restart" or DECLARATIONS[verb].on_ticket or DECLARATIONS[verb].may_delete
+                ),
             }
             for verb, offer in self._offers.items()
         }
@@ -170,19 +191,25 @@ class Menus:
     def list_for_resource(self, view: ResourceView) -> list[str]:
         if view.veiled or view.orphan:
             return ["cleanup"] if view.orphan else []
-        return self._select(view, on_node=False)
+        return self._select(view)
 
-    def _select(self, subject: NodeView | ResourceView, *, on_node: bool) -> list[str]:
+    def list_for_ticket(self, ticket: TicketView) -> list[str]:
+        return self._select(ticket, on_ticket=True)
+
+    def _select(
+        self, subject: NodeView | ResourceView | TicketView, *, on_node: bool = False, on_ticket: bool = False
+    ) -> list[str]:
         return [
             verb
             for verb, offer in self._offers.items()
-            if DECLARATIONS[verb].on_node == on_node and offer.applies(subject, self._board)
+            if (DECLARATIONS[verb].on_node, DECLARATIONS[verb].on_ticket) == (on_node, on_ticket)
+            and offer.applies(subject, self._board)
         ]
 
     def parse_remedy(self, command: str) -> dict[str, str] | None:
         """Convert a suggested command, such as `resource cleanup db`, into an action with exactly the same effect.
 
-        Return None if there is none. Fencing is never offered as a remedy.
+        Return None if there is none. Fencing, a deletion and a rollback are never offered as a remedy.
         """
         words = command.split()
         if any(word.startswith("-") or "=" in word for word in words):
@@ -190,7 +217,9 @@ class Menus:
         name, arguments = " ".join(words[:2]), words[2:]
         for verb, offer in self._offers.items():
             declaration = DECLARATIONS[verb]
-            if declaration.command == name and not declaration.is_fencing and not offer.direction:
+            if declaration.command == name and not (
+                declaration.is_fencing or declaration.may_delete or offer.direction
+            ):
                 least = 0 if verb in self.list_for_cluster() else 1
                 if least <= len(arguments) <= 1 + declaration.takes_node:
                     target, node = [*arguments, "", ""][:2]

@@ -15,7 +15,7 @@ from hashell import api
 from hashell.authoring.cluster_agents import ClusterAgents
 from hashell.authoring.declarative_config.text_editing import build_editable_copy, compute_revision, render_editable
 from hashell.authoring.forms.catalogue import CatalogueEntry, list_catalogue
-from hashell.authoring.forms.constraints.sentence import Sentence, load_sentence, new_sentence
+from hashell.authoring.forms.constraints.sentence import MORE, Sentence, load_sentence, new_sentence
 from hashell.authoring.forms.factory import WIZARD, form_of, new_form
 from hashell.authoring.forms.field import Field
 from hashell.authoring.forms.form import Form
@@ -144,7 +144,7 @@ def _fill_sentence(sentence: Sentence, edit: FormEdit) -> Sentence:
     """Repeat the user's entries in order, because each may add or remove fields. Skip those of removed fields."""
     for key, value in edit.values:
         field = next((each for each in _list_fields(sentence) if each.key == key), None)
-        if field is None:
+        if field is None or (key == MORE and not value):
             continue
         if field.kind == "choice" and value not in (choice.value for choice in field.choices):
             raise failed(f"{field.name} cannot be '{value}'", "open the form again", reason="invalid-value")

@@ -20,10 +20,10 @@ from hashell.model.values.ids import base_name
 from hashell.server.console.actions import Menus
 from hashell.status.dashboard.acl_filter import has_history
 from hashell.status.dashboard.board import Board, NodeView, ResourceView
-from hashell.status.dashboard.notices import format_problem_count, merge_by_urgency, notices_of
+from hashell.status.dashboard.notices import format_problem_count, list_findings, notices_of
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
-from hashell.status.dashboard.snapshot import Snapshot
+from hashell.status.dashboard.snapshot import Snapshot, TicketView
 from hashell.status.live.event_detection import add_start_times, problem_identity
 
 _NODE_TONES = {"online": "ok", "pending": "busy", "offline": "bad", "UNCLEAN": "bad", "unknown": "unknown"}
@@ -55,9 +55,10 @@ def build_overview(snapshot: Snapshot, events: Sequence[Event], *, restricted: b
         "tone": tone,
         "problem_count": len(problems),
         "facts": {} if board.partial else _collect_facts(board),
-        "problems": [_describe_problem(problem, menus) for problem in merge_by_urgency(problems, notices)],
+        "problems": [_describe_problem(problem, menus) for problem in list_findings(problems, notices)],
         "nodes": [_describe_node(node, board, menus) for node in board.nodes],
         "resources": _put_problems_first(_describe_resources(board, menus)),
+        "tickets": [] if board.partial else [_describe_ticket(ticket, menus) for ticket in snapshot.tickets],
         "actions": menus.describe(),
         "cluster_actions": menus.list_for_cluster(),
     }
@@ -125,6 +126,16 @@ def _describe_node(node: NodeView, board: Board, menus: Menus) -> dict[str, Any]
         "running": node.running,
         "available": node.healthy,
         "actions": menus.list_for_node(node),
+    }
+
+
+def _describe_ticket(ticket: TicketView, menus: Menus) -> dict[str, Any]:
+    return {
+        "id": ticket.id,
+        "state": "Granted" if ticket.granted else "Not granted",
+        "tone": "ok" if ticket.granted and not ticket.standby else "off",
+        "flags": ["standby"] if ticket.standby else [],
+        "actions": menus.list_for_ticket(ticket),
     }
 
 

@@ -18,6 +18,7 @@ from hashell.server.change_history import Authors
 from hashell.server.console.definition import build_definitions
 from hashell.server.console.dependency_graph import build_graph
 from hashell.server.console.draft import Draft, list_additions
+from hashell.server.console.health import HealthRun
 from hashell.server.console.overview import build_overview
 from hashell.server.console.timeline import build_timeline
 from hashell.server.demo_site import DemoSite
@@ -47,6 +48,9 @@ def add_routes(app: web.Application) -> None:
     app.router.add_post("/v1/console/form", _describe_form)
     app.router.add_post("/v1/console/draft/plan", _plan_draft)
     app.router.add_post("/v1/console/draft/apply", _apply_draft)
+    health = HealthRun()
+    app.router.add_get("/v1/console/health", health.handle)
+    app.router.add_post("/v1/console/health", health.handle)
     if (demo := app[SERVICES].demo) is not None:
         app.router.add_get("/v1/console/demo", partial(_get_demo, demo))
         app.router.add_post("/v1/console/demo/power", partial(_switch_power, demo))
@@ -61,7 +65,9 @@ def _build_timeline(authors: Authors, view: View) -> object:
         replace(event, text=f"{event.text} (token {token})") if (token := authors.find_requester(event)) else event
         for event in view.events
     ]
-    return build_timeline(events, {event: change.describe(authors) for event, change in view.changes.items()})
+    summaries = {event: each.describe(authors) for event, each in view.changes.items()}
+    reversible = {each.change.ident for each in view.changes.values() if each.change is not None}
+    return build_timeline(events, summaries, reversible)
 
 
 async def _get_definitions(request: web.Request) -> web.Response:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from itertools import groupby
 from typing import Any
 
@@ -13,24 +13,45 @@ from hashell.model.events import Event, EventId
 QUIET_SECONDS = 60
 # A node that goes down this soon after other trouble, such as a failed stop, belongs to the same episode.
 _CONSEQUENCE_SECONDS = 2
+# This many simultaneous events of one kind share a row.
+_MANY = 5
 _ABOUT_NODES = ("node", "fencing")
 # The kinds of trouble that can take a node down. Other trouble, such as a missing DC, is a symptom.
 _CAUSES = (*_ABOUT_NODES, "failure")
 
 
-def build_timeline(events: Sequence[Event], changes: Mapping[Event, str]) -> dict[str, Any]:
+def build_timeline(
+    events: Sequence[Event], changes: Mapping[Event, str], reversible: Collection[str] = ()
+) -> dict[str, Any]:
     """Group related cluster events, such as a node loss and its recovery, for the timeline; newest first.
 
-    `changes` describes the changes of the configuration, by event.
+    `changes` describes the changes of the configuration, by event. `reversible` has the versions of those that can
+    be rolled back.
     """
     events = [replace(each, text=f"configuration: {changes[each]}") if each in changes else each for each in events]
     episodes: list[list[Event]] = [[]]
     for when, group in groupby(events, key=lambda event: event.when):
-        simultaneous = list(group)
+        simultaneous = _combine_alike(list(group))
         if episodes[-1] and any(_begins_episode(event, episodes[-1]) for event in simultaneous):
             episodes[-1:] = _split_before_symptoms(episodes[-1], when)
         episodes[-1] += simultaneous
-    return {"episodes": [_describe_episode(episode) for episode in reversed(episodes) if episode]}
+    return {"episodes": [_describe_episode(episode, reversible) for episode in reversed(episodes) if episode]}
+
+
+def _combine_alike(events: list[Event]) -> list[Event]:
+    """Replace many routine events that differ only in their resource with one, whose text names all resources."""
+    groups: dict[object, list[Event]] = {}
+    for index, event in enumerate(events):
+        is_routine = event.id is EventId.RESOURCE_CHANGED and not event.bad
+        groups.setdefault(event.text.removeprefix(event.subject) if is_routine else index, []).append(event)
+    combined = []
+    for rest, group in groups.items():
+        if len(group) < _MANY:
+            combined += group
+        else:
+            names = ", ".join(event.subject for event in group)
+            combined.append(replace(group[0], text=f"each of {len(group)} resources{rest} ({names})"))
+    return combined
 
 
 def _begins_episode(event: Event, episode: Sequence[Event]) -> bool:
@@ -67,11 +88,19 @@ def _split_before_symptoms(episode: list[Event], now: float) -> tuple[list[Event
     return episode[:first], episode[first:]
 
 
-def _describe_episode(events: Sequence[Event]) -> dict[str, Any]:
+def _describe_episode(events: Sequence[Event], reversible: Collection[str]) -> dict[str, Any]:
     return {
         "title": min(events, key=_rank_as_title).text,
         "bad": any(event.bad for event in events),
-        "events": [{"time": event.when, "text": event.text, "bad": event.bad} for event in events],
+        "events": [
+            {
+                "time": event.when,
+                "text": event.text,
+                "bad": event.bad,
+                "change": event["version"] if event["version"] in reversible else "",
+            }
+            for event in events
+        ],
     }
 
 
@@ -80,4 +109,5 @@ def _rank_as_title(event: Event) -> tuple[bool, ...]:
 
     A likely cause, such as a lost node, ranks before its effects, such as a missing DC.
     """
-    return not event.bad, event.kind not in ("node", "failure"), event.id is EventId.CONFIGURATION_CHANGED
+    is_effect = event.id is EventId.RESOURCE_CHANGED and not event.bad
+    return not event.bad, event.kind not in ("node", "failure"), is_effect, event.id is EventId.CONFIGURATION_CHANGED

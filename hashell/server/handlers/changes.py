@@ -12,10 +12,10 @@ from aiohttp import web
 from hashell import api
 from hashell.operations.actions import DECLARATIONS
 from hashell.server import request_bodies
-from hashell.server.access_tokens import FENCE
+from hashell.server.access_tokens import FENCE, PLAN
 from hashell.server.request_bodies import read_body, refuse_request
 from hashell.server.request_context import ServedCluster, authenticate, call_api, find_client_address, require_access
-from hashell.server.responses import convert_error, json_response
+from hashell.server.responses import HttpError, convert_error, json_response
 
 _LOGGED_CHARACTERS = 200
 
@@ -50,6 +50,7 @@ async def apply_edit(request: web.Request) -> web.Response:
 
 async def plan_action(request: web.Request) -> web.Response:
     body = await read_body(request, request_bodies.ActionPlanRequest)
+    _authorize_action(request, body.action)
     return await send_plan(request, lambda cluster: cluster.plan_action(body.action, body.target, body.node))
 
 
@@ -58,13 +59,32 @@ async def apply_action(request: web.Request) -> web.Response:
     expect, words = _read_expected_plan(request, body.expect), (body.action, body.target, body.node)
     if (body.wait or body.action == "restart") and authenticate(request).token.user:  # a restart waits for its stop
         raise refuse_request("a token with a CIB user cannot wait, because the errors could name hidden resources")
-    if DECLARATIONS[body.action].is_fencing:
+    _authorize_action(request, body.action)
+    if DECLARATIONS[body.action].is_fencing or (
+        body.action == "revoke" and await _fences_on_loss(request, body.target)
+    ):
         require_access(request, FENCE)
     return await make_change(
         request,
         " ".join(words).strip(),
         lambda cluster: cluster.run_action(*words, expect=expect, wait=body.wait, confirm=body.confirm),
     )
+
+
+def _authorize_action(request: web.Request, verb: str) -> None:
+    """Raise HttpError if an action would let a token do or see more than an edit of the configuration does."""
+    declaration = DECLARATIONS[verb]
+    if (declaration.on_ticket or declaration.may_delete) and authenticate(request).token.user:
+        message = f"a token with a CIB user cannot use the {verb} action"
+        raise HttpError(403, "forbidden", message, "edit the configuration, or use a token without --user")
+    if declaration.may_delete:
+        require_access(request, PLAN)
+
+
+async def _fences_on_loss(request: web.Request, ticket: str) -> bool:
+    cib = await call_api(request, lambda cluster: cluster.read_configuration().root)
+    constraints = cib.iterfind("configuration/constraints/rsc_ticket[@loss-policy='fence']")
+    return any(each.get("ticket") == ticket for each in constraints)
 
 
 def _read_expected_plan(request: web.Request, expect: str) -> str:

@@ -13,9 +13,14 @@ async def get_status(request: web.Request) -> web.Response:
     return web.Response(body=(await current_view(request)).status_json, content_type="application/json")
 
 
-async def get_health(request: web.Request) -> web.Response:
+async def require_whole_cib(request: web.Request) -> None:
+    """Raise HttpError unless the caller may see the health checks."""
     if (await current_view(request)).restricted:  # the checks also read sources that ACLs cannot filter
         raise HttpError(403, "forbidden", "health checks need read access to the whole CIB", "use /v1/status")
+
+
+async def get_health(request: web.Request) -> web.Response:
+    await require_whole_cib(request)
     return json_response(await call_api(request, lambda cluster: cluster.health()))
 
 

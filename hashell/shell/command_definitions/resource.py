@@ -50,6 +50,11 @@ def _actions() -> tuple[Command, ...]:
                 "restart RESOURCE…\n\nWaits for the stop and then for the start, and reports progress. If you "
                 "interrupt it, the resources\nare started again. A resource that is not running is just started.",
                 changes=True, example="restart web", needs="cluster", crmsh="same"),
+        Command("delete", "actions:run delete", "stop a resource, then delete it", (_RSC,),
+                "delete RESOURCE\n\nAlso deletes the members of a group or clone, and the constraints that refer to "
+                "them. Asks first if\nthe resource is running. If the stop fails, nothing is deleted. "
+                "`configure rollback` restores it.",
+                changes=True, edits=True, example="delete cache", crmsh="new"),
         Command("promote", "actions:run promote", "promote a promotable clone", (_RSC,),
                 "promote RESOURCE",
                 changes=True, edits=True, example="promote db-clone",

@@ -346,8 +346,11 @@ def _find_stop_times(ws: WorkingSet, rests: Collection[str], unled: Collection[s
     `rests` holds the ids of the stopped resources, and `unled` those of the demoted clones. A parent gets the earliest
     known time of its members.
 
-    The time is 0 (unknown) if the resource was probed later, because a node may have lost its operation history.
+    The time is 0 (unknown) if the resource was probed later, because a node may have lost its operation history. The
+    same holds while a fenced node has no history, since the last stop may have been there.
     """
+    if any(_has_erased_history(state) for state in ws.cib.iterfind("status/node_state")):
+        return {}
     found: dict[str, int] = {}
     leaves = [leaf for top in ws.resources for leaf in top.leaves() if leaf.id in rests or top.id in unled]
     names = {leaf.xml_id(): "stop" if leaf.id in rests else "demote" for leaf in leaves}
@@ -366,6 +369,10 @@ def _find_stop_times(ws: WorkingSet, rests: Collection[str], unled: Collection[s
             when = stopped.get(leaf.xml_id(), 0)
             found[above.display_id()] = min(filter(None, (found.get(above.display_id(), 0), when)), default=0)
     return found
+
+
+def _has_erased_history(state: etree._Element) -> bool:
+    return state.get("expected") == "down" and state.find("lrm/lrm_resources/lrm_resource") is None
 
 
 def _active_anywhere(rsc: Resource) -> bool:

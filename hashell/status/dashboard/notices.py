@@ -66,6 +66,11 @@ def attribute_to_author(notices: Sequence[Problem], board: Board) -> list[Proble
     ]
 
 
+def list_findings(problems: Iterable[Problem], notices: Iterable[Problem]) -> list[Problem]:
+    """Return all problems and then all notices, each by urgency, so that a shortened list loses notices first."""
+    return sorted(merge_by_urgency(problems, notices), key=lambda each: each.notice)
+
+
 def merge_by_urgency(problems: Iterable[Problem], notices: Iterable[Problem]) -> list[Problem]:
     """Combine the problems and informational notices of the cluster status into one list, most urgent first.
 

@@ -135,12 +135,20 @@ def _resources(old: Board, new: Board, when: float, cib: etree._Element | None) 
     changed = [[r for r in board.resources if r.kind == "primitive" and id(r) not in same] for board in (old, new)]
     clones = {r.id for views in changed for r in views if r.key != r.id}
     before, after = (_by_place(views, clones) for views in changed)
+    toggled = {n.name for n in old.nodes if n.maintenance} ^ {n.name for n in new.nodes if n.maintenance}
     for place, r in after.items():
         was = before.pop(place, None)
         if was == r:
             continue
         name, node = place
-        if was is None:
+        if was is None and r.coming == "probe" and not node:  # its state is not known yet
+            yield _report_resource(when, name, f"{name} is new")
+        elif was is not None and _differs_only_in_maintenance(was, r):
+            # The cluster or the node has an event of its own.
+            if old.maintenance == new.maintenance and not toggled.intersection(r.nodes):
+                mode = "on" if r.maintenance or r.left_alone else "off"
+                yield _report_resource(when, name, f"{name}: maintenance {mode}")
+        elif was is None:
             yield _report_resource(
                 when, name, f"{name}{':' if node else ' is new:'} {_describe_state(r, node)}", r.problem
             )
@@ -157,6 +165,11 @@ def _resources(old: Board, new: Board, when: float, cib: etree._Element | None) 
             yield _report_resource(when, name, f"{name} is {'managed again' if r.managed else 'unmanaged'}")
     if before:
         yield from _removal_events(before, old, new, when, _find_erased(before, new, cib) if cib is not None else ())
+
+
+def _differs_only_in_maintenance(was: ResourceView, now: ResourceView) -> bool:
+    is_toggled = (was.maintenance or was.left_alone) != (now.maintenance or now.left_alone)
+    return is_toggled and (was.role, was.nodes, was.problem) == (now.role, now.nodes, now.problem)
 
 
 def _describe_change(was: ResourceView, now: ResourceView, node: str) -> str:

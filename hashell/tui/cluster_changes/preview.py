@@ -55,9 +55,9 @@ def planned_action(action: Action, ring: RingView | None = None) -> PlannedChang
     """Prepare the preview of an action requested in the terminal UI, such as stopping a resource.
 
     The result also states whether the action can be rolled back automatically. A resource move cannot, because its
-    location constraint is temporary.
+    location constraint is temporary, and a restart leaves no change either.
     """
-    returns = action.declaration.edit is not None and action.verb != "move"
+    returns = action.declaration.edit is not None and action.verb not in ("move", "restart")
     return PlannedChange(partial(forecast, action, ring=ring), partial(action.predict, ring=ring), returns)
 
 
@@ -80,7 +80,7 @@ def forecast(
     action: Action, cib: _Element, silent: Silent = (), source: Source | None = None, ring: RingView | None = None
 ) -> list[str]:
     """Describe an action's effects in at least one short sentence. Raises HashellError if the simulation fails."""
-    subject = "" if action.declaration.on_node or action.verb == "ticket" else action.subject
+    subject = "" if action.declaration.on_node or action.declaration.on_ticket else action.subject
     wanted = action.predict(cib, ring)
     said = effects(cib, wanted, subject, _IMPLIED_EFFECTS.get(action.verb, ()), silent)
     risks = find_action_risks([action], cib, wanted, source)
@@ -91,6 +91,8 @@ def forecast(
     if not is_notable and action.verb in _EXPECTED_TO_CHANGE and not effects(cib, wanted, silent=silent):
         asked = action.argument if action.verb == "move" else ""
         return [f"nothing would change: {explain_resource(wanted, subject, asked, silent=silent).in_short()}"]
+    if action.verb == "restart" and said:
+        said.append("then the stopped resources start again")
     if action.verb == "standby":
         said += _describe_stuck_resources(cib, action.subject)
     if action.verb in ("cleanup", "refresh"):

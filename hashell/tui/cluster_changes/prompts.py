@@ -20,6 +20,7 @@ _PROMPTS: Mapping[str, tuple[str, str]] = {
     "clear": ("Remove the move and ban constraints of {it}?", ""),
     "start": ("Start {it}?", "Its target-role becomes Started."),
     "stop": ("Stop {it}?", "It stays stopped until it is started with {start} or {undo}."),
+    "restart": ("Restart {it}?", "It stops together with all that depends on it, and then starts again."),
     "promote": ("Promote {it}?", "Its target-role becomes Promoted."),
     "demote": ("Demote {it}?", "Its target-role becomes Unpromoted."),
     "cleanup": ("Clear the failures of {it}?", "The cluster retries the failed operations."),

@@ -18,7 +18,7 @@ _BY_LEVEL = {
     "history": "events failover info latest log node peinputs resource transitions",
     "maintenance": "off on",
     "node": "clearstate fence maintenance online ready server show standby",
-    "resource": "ban cleanup clear constraints demote locate maintenance manage move operations promote refresh "
+    "resource": "ban cleanup clear constraints delete demote locate maintenance manage move operations promote refresh "
     "restart scores start status stop unmanage why",
     "site": "ticket",
 }

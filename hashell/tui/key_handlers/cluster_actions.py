@@ -311,6 +311,9 @@ class ClusterActions(MonitorBase):
         if not self._on_ticket("revoke"):
             self._ask_resource_action("stop")
 
+    def action_restart(self) -> None:
+        self._ask_resource_action("restart")
+
     def action_promote(self) -> None:
         """Ask for confirmation, then promote the selected resource.
 

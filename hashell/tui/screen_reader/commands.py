@@ -63,6 +63,7 @@ ACTIONS: Mapping[str, PlainCommand] = {
     "clear": PlainCommand("remove move and ban constraints", ("RESOURCE",)),
     "start": PlainCommand("start a resource", ("RESOURCE",)),
     "stop": PlainCommand("stop a resource", ("RESOURCE",)),
+    "restart": PlainCommand("stop a resource and start it again", ("RESOURCE",)),
     "promote": PlainCommand("promote a resource", ("RESOURCE",)),
     "demote": PlainCommand("demote a resource", ("RESOURCE",)),
     "cleanup": PlainCommand("clear the failures of a resource", ("RESOURCE",)),

@@ -58,3 +58,10 @@ def test_a_node_that_is_fenced_for_a_failed_stop_stays_in_the_episode_of_the_fai
 
 def test_no_events_give_no_episode():
     assert summarize() == []
+
+
+def test_many_new_resources_share_a_row_under_the_change_that_added_them():
+    new = [EventId.RESOURCE_CHANGED.create(f"vm{n} is new", when=1, resource=f"vm{n}") for n in range(140)]
+    failed = [EventId.RESOURCE_CHANGED.create(f"vm{n} failed", when=2, bad=True, resource=f"vm{n}") for n in range(9)]
+    loaded = EventId.CONFIGURATION_CHANGED.create("loaded", when=1)
+    assert summarize(loaded, *new, *failed) == [("vm0 failed", 9), ("loaded", 2)]

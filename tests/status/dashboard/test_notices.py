@@ -10,9 +10,16 @@ from lxml import etree
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.model.events import EventId
+from hashell.operations.actions import Action
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.board_builder import build_board
-from hashell.status.dashboard.notices import attribute_to_author, format_problem_count, merge_by_urgency, notices_of
+from hashell.status.dashboard.notices import (
+    attribute_to_author,
+    format_problem_count,
+    list_findings,
+    merge_by_urgency,
+    notices_of,
+)
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.snapshot import snapshot_of
@@ -434,3 +441,27 @@ def test_a_constraint_of_a_move_is_a_problem_only_once_the_move_is_over() -> Non
     assert "db is moving to node3 (cli-prefer-db); `resource clear db` cancels the move" in [
         notice.text for notice in notices_of(board)
     ]
+
+
+def test_a_list_of_findings_has_every_problem_before_any_notice() -> None:
+    resting = with_meta(stopped(cluster(), "db", 1_700_000_030), "db", "target-role", "Stopped")
+    findings = list_findings([Problem("a ban", "", "", severe=False)], notices_of(seen(resting)))
+    assert [each.notice for each in findings] == [False, True]
+
+
+def test_stop_time_is_unknown_after_fencing_has_erased_the_history_of_a_node() -> None:
+    cib = with_meta(stopped(cluster(), "db", 1_700_000_030), "db", "target-role", "Stopped")
+    state = cib.find("status/node_state[@id='3']")
+    state.attrib.update({"in_ccm": "0", "crmd": "0", "join": "down", "expected": "down"})
+    state.remove(state.find("lrm"))
+    assert [notice.since for notice in notices_of(seen(cib)) if notice.subject == "db"] == [0]
+
+
+def test_maintenance_is_one_event_and_no_change_of_state() -> None:
+    whole = Action("maintenance-on", "").predict(cluster())
+    node = Action("node-maintenance", "node1").predict(cluster())
+    resource = Action("maintenance-on", "db").predict(cluster())
+    for cib, kind in ((whole, "cluster"), (node, "node"), (resource, "resource")):
+        for old, new in ((cluster(), cib), (cib, cluster())):
+            (event,) = events_between(seen(old), seen(new), NOW)
+            assert event.kind == kind and "maintenance" in event.text

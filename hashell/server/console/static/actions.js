@@ -8,9 +8,10 @@ const WAIT_SECONDS = 300;
 /** Return the actions of a list that this user may run. */
 export function permittedActions(app, actions) {
   const { write, fence, user } = app.client.session ?? {};
-  // A restart always waits, which an ACL user may not do.
-  return actions.filter((action) =>
-    (app.feed.overview.actions[action].fencing ? fence : write) && !(user && action === "restart"));
+  return actions.filter((action) => {
+    const offer = app.feed.overview.actions[action];
+    return (offer.fencing ? fence : write) && (!user || offer.for_acl_users);
+  });
 }
 
 /** Describe a button that opens the plan of an action, or nothing if the user may not run it. */

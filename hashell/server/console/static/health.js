@@ -3,7 +3,7 @@
 import { byId, h, render } from "./dom.js";
 import { Query } from "./feed.js";
 import { formatCount, formatTime } from "./text.js";
-import { callout, muted, placeholder, symbol, withCommands } from "./widgets.js";
+import { callout, muted, symbol, withCommands } from "./widgets.js";
 
 // The tone and the name of each state, the most urgent first.
 const STATES = {
@@ -13,11 +13,11 @@ const STATES = {
 export class HealthPage {
   #isRunning = false;
   #isDue = true;
+  #progress = {};
 
   constructor(app) {
     this.app = app;
-    const load = async () => ({ ...await app.client.call("GET", "health"), time: Date.now() / 1000 });
-    this.query = new Query(load, () => this.draw());
+    this.query = new Query(() => this.#load(), () => this.draw());
     byId("check-again").onclick = () => this.#check();
     addEventListener("hashchange", () => { this.#isDue ||= location.hash !== "#health"; });
   }
@@ -27,10 +27,22 @@ export class HealthPage {
     if (this.#isDue) this.#check();
   }
 
+  async #load() {
+    let answer = await this.app.client.call("POST", "console/health");
+    // The server delays each answer while the checks run.
+    while (answer.progress) {
+      this.#progress = answer.progress;
+      this.draw();
+      answer = await this.app.client.call("GET", "console/health");
+    }
+    return { ...answer.report, time: answer.time };
+  }
+
   async #check() {
     this.#isDue = false;
     if (this.#isRunning) return;
     this.#isRunning = true;
+    this.#progress = {};
     this.draw();
     await this.query.refresh();
     this.#isRunning = false;
@@ -42,12 +54,18 @@ export class HealthPage {
     byId("check-again").disabled = this.#isRunning || this.app.isStale;
     render(byId("checks"),
       callout("warn", error && `Cannot run the checks: ${error}`),
-      data && !error && [summary(data, this.#isRunning), checkList(data.checks)],
-      !data && !error && placeholder("Checking…"));
+      this.#isRunning && progressBar(this.#progress),
+      data && !error && [summary(data), checkList(data.checks)]);
   }
 }
 
-function summary({ state, checks, time }, isRunning) {
+function progressBar({ check, done, total }) {
+  return h("label", { key: "progress", class: "card panel field" },
+    check ? `Check ${done + 1} of ${total}: ${check}…` : "Reading the cluster's state…",
+    h("progress", { value: done, max: total }));
+}
+
+function summary({ state, checks, time }) {
   const count = (wanted) => checks.filter((check) => check.state === wanted).length;
   const verdict = count("problem") ? `${formatCount(count("problem"), "problem")} found`
     : count("unknown") ? `No problem found, but ${formatCount(count("unknown"), "check")} could not run`
@@ -55,7 +73,7 @@ function summary({ state, checks, time }, isRunning) {
   const [tone] = STATES[state];
   return h("div", { key: "summary", class: `card summary ${tone}` },
     h("h2", { "aria-live": "polite" }, symbol(tone), verdict),
-    muted(isRunning ? "Checking again…" : `Checked at ${formatTime(time)}`));
+    muted(`Checked at ${formatTime(time)}`));
 }
 
 function checkList(checks) {

@@ -5,7 +5,7 @@ import { byId, h, render } from "./dom.js";
 import { queryExplanation, summarize } from "./explanation.js";
 import { ResourceTable } from "./resources.js";
 import { formatCount, formatTime } from "./text.js";
-import { Folds, badge, muted, symbol, withCommands } from "./widgets.js";
+import { Folds, badge, muted, stateBadge, symbol, withCommands } from "./widgets.js";
 
 const SHOWN_PROBLEMS = 4;
 const SHOWN_NODES = 8;
@@ -44,6 +44,10 @@ export class OverviewPage {
       const label = action === "maintenance-on" ? "Cluster maintenance" : "End cluster maintenance";
       return actionButton(this.app, { action, target: "" }, label);
     }));
+    render(byId("tickets"), overview.tickets.length > 0 && [
+      h("div", { class: "toolbar" }, h("h2", {}, "Tickets")),
+      h("ul", { class: "card rows" }, overview.tickets.map((ticket) => this.#ticket(ticket))),
+    ]);
     this.#resources.draw();
   }
 
@@ -70,6 +74,12 @@ export class OverviewPage {
       h("div", { class: "buttons" },
         details.find(kind, subject) && h("button", { onclick: () => details.open(kind, subject) }, "Details"),
         action && actionButton(this.app, action)));
+  }
+
+  #ticket(ticket) {
+    return h("li", { key: ticket.id },
+      h("div", { class: "text" }, h("p", {}, ticket.id), stateBadge(ticket)),
+      ticket.actions.map((action) => actionButton(this.app, { action, target: ticket.id })));
   }
 
   #node({ id, state, tone, flags, running }) {

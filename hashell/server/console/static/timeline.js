@@ -1,5 +1,6 @@
 // The timeline page: episodes, newest first, each with its events in order.
 
+import { actionButton } from "./actions.js";
 import { byId, h, render } from "./dom.js";
 import { Query } from "./feed.js";
 import { formatCount, formatDuration, formatTime, matches } from "./text.js";
@@ -12,6 +13,7 @@ export class TimelinePage {
   #folds = new Folds(() => this.draw());
 
   constructor(app) {
+    this.app = app;
     this.query = new Query(() => app.client.poll("timeline"), () => this.draw());
     byId("timeline-filter").oninput = () => this.draw();
   }
@@ -40,13 +42,14 @@ export class TimelinePage {
       h("header", {},
         bad ? symbol("bad", "Incident") : symbol("info"),
         h("div", {}, h("h2", {}, title), muted(`${formatTime(start)} · ${extent}`))),
-      h("ol", {}, shown.map((event) => eventRow(event, start))),
+      h("ol", {}, shown.map((event) => eventRow(this.app, event, start))),
       more);
   }
 }
 
-function eventRow({ time, text, bad }, start) {
+function eventRow(app, { time, text, bad, change }, start) {
   const attributes = { class: "muted", datetime: new Date(time * 1000).toISOString(), title: formatTime(time) };
   return h("li", { class: bad ? "bad" : "info" },
-    h("time", attributes, `+${formatDuration(time - start)}`), h("p", {}, text));
+    h("time", attributes, `+${formatDuration(time - start)}`),
+    h("p", {}, text, change && actionButton(app, { action: "rollback", target: change })));
 }

@@ -125,6 +125,7 @@ class Caller(Context):
             raise deny(f"cannot run {purpose}: this connection is read-only")
         self.connection.purpose = purpose
         self.begin()
+        self.cluster().record.begin_command()
         try:
             recording = self.cluster().without_record() if self.connection.is_local else nullcontext()
             with recording, self.connection.deferring_caveats():

@@ -127,6 +127,10 @@ class Record:
         except OSError as error:
             self.problem = f"{self.path}: {error.strerror or error}"
 
+    def begin_command(self) -> None:
+        """Give the next commit an entry of its own, even if its command has the same name as the last one."""
+        self._began = None
+
     def rewrite(self, edit: Callable[[Change], Change | None]) -> None:
         """Edit the user's saved history of configuration changes, which is kept for rollback. Raises OSError.
 

@@ -128,8 +128,11 @@ def convert_explanation(explanation: Explanation, warnings: Iterable[Diagnostic]
         )
         for each in explanation.answers
     )
+    warnings = tuple(warnings)
     lines = [*map(str, warnings), *explanation.lines()]
-    return results.Explanation(explanation.resource, explanation.node, answers, tuple(map(mask_text, lines)))
+    return results.Explanation(
+        explanation.resource, explanation.node, answers, tuple(map(mask_text, lines)), convert_diagnostics(warnings)
+    )
 
 
 def _convert_causes(causes: Iterable[Cause]) -> tuple[results.Cause, ...]:

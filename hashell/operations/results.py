@@ -154,6 +154,7 @@ class Explanation:
     node: str
     answers: tuple[Answer, ...]
     lines: tuple[str, ...]  #: as `hashell why` prints them
+    warnings: tuple[Message, ...] = ()  #: such as a timeout below the agent's advice; `lines` begins with them
 
 
 @dataclass(frozen=True)

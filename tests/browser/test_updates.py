@@ -5,6 +5,8 @@ import signal
 
 from playwright.sync_api import expect
 
+from hashell.stack.embedded.plan import own_agents
+
 
 def test_300_resources_keep_focus_and_filter_while_they_change(site, console):
     page = console.page
@@ -60,6 +62,41 @@ def test_problems_are_never_folded_and_do_not_repeat_themselves(site, console):
     page.route("**/console/overview", lambda route: route.fulfill(json=overview))
     expect(page.locator("#problems li")).to_have_count(6)
     expect(page.locator("#problems li p").first).to_have_text("the disk is full")
+
+
+STUCK_AGENT = """#!/bin/sh
+case $1 in
+meta-data) echo '<resource-agent name="stuck"><version>1.0</version><parameters/><actions/></resource-agent>' ;;
+start) touch "$HA_RSCTMP/stuck" ;;
+monitor) test -e "$HA_RSCTMP/stuck" || exit 7 ;;
+stop)
+    rm "$HA_RSCTMP/stuck"
+    printf 'ERROR: cannot flush /srv: Input/output error\\numount: /srv: target is busy\\n' >&2
+    echo 'ocf-exit-reason:cannot unmount' >&2
+    exit 1 ;;
+esac
+"""
+
+
+def test_a_failed_stop_shows_its_evidence_and_prevents_the_deletion(site, console):
+    agent = own_agents(site.cluster.base) / "example/stuck"
+    agent.parent.mkdir()
+    agent.write_text(STUCK_AGENT)
+    agent.chmod(0o755)
+    site.load("primitive stuck ocf:example:stuck op stop on-fail=block")
+    console.plan_action("stuck", "Delete")
+    console.press("Delete stuck")
+    expect(console.plan).to_contain_text("cannot unmount")
+    console.audit("failed-deletion")
+    console.plan.get_by_role("button", name="Cancel").click()
+    expect(console.details.locator("pre")).to_contain_text(re.compile(r"node\d output: "))
+    expect(console.details).to_contain_text("target is busy")
+    console.audit("evidence")
+    console.page.keyboard.press("Escape")
+    console.audit("failed-stop")
+    assert console.page.locator("#problems li").first.inner_text().count("cannot unmount") == 1
+    site.shell("-w", "resource", "cleanup", "stuck")
+    site.shell("resource", "delete", "stuck")
 
 
 def test_a_frozen_server_makes_the_data_stale_and_disables_actions(site, console):

@@ -2,7 +2,7 @@
 
 import { actionButton, permittedActions } from "./actions.js";
 import { byId, h, render } from "./dom.js";
-import { answerSection, queryExplanation } from "./explanation.js";
+import { explanationSections, queryExplanation } from "./explanation.js";
 import { Query } from "./feed.js";
 import { callout, dialogFrame, muted, stateBadge } from "./widgets.js";
 
@@ -63,7 +63,7 @@ export class DetailsDialog {
         stateBadge(entry), entry.nodes?.length > 0 && ` on ${entry.nodes.join(", ")}`,
         entry.type && h("span", { class: "muted" }, ` · ${entry.type}`)),
       callout("warn", why.error && `Cannot explain this state: ${why.error}`)
-        || (why.data?.answers.map(answerSection) ?? muted("Finding the reasons…")),
+        || (why.data ? explanationSections(name, why.data) : muted("Finding the reasons…")),
       callout("warn", configuration?.error && `Cannot read the configuration: ${configuration.error}`)
         || configuration?.data?.definitions.map((definition) => this.#definition(definition)),
       configuration?.data?.definitions.length > 0 && this.#constraints(configuration.data.constraints),

@@ -2,10 +2,12 @@
 
 import { h } from "./dom.js";
 import { Query } from "./feed.js";
-import { muted, withCommands } from "./widgets.js";
+import { formatTime } from "./text.js";
+import { callout, muted, withCommands } from "./widgets.js";
 
 // Each request runs the scheduler on a node that may be busy with a failover.
 const PAUSE_MS = 4000;
+const FAILURES = ["incident", "fencing"];
 
 export function queryExplanation(client, name, onChange) {
   return new Query(() => client.call("GET", `why/${encodeURIComponent(name)}`), onChange, PAUSE_MS);
@@ -15,15 +17,28 @@ export function queryExplanation(client, name, onChange) {
 export function summarize({ answers: [answer] }, headline) {
   const parts = answer ? [answer.text] : [];
   // An incident or a fencing is a complete sentence: what follows it are details and consequences.
-  const first = ["incident", "fencing"].includes(answer?.question) ? null : answer?.causes[0];
+  const first = FAILURES.includes(answer?.question) ? null : answer?.causes[0];
   for (let cause = first; cause; cause = cause.because[0]) parts.push(cause.text);
   return parts.filter((part) => !headline.includes(part)).join(": ");
 }
 
-export function answerSection({ text, output, causes }) {
+/** Describe all answers about a resource or node, with the evidence of its failures. */
+export function explanationSections(name, { answers, warnings }) {
+  const hasFailed = answers.some(({ question }) => FAILURES.includes(question));
+  return [
+    answers.map(answerSection),
+    hasFailed && muted("This server shows what the CIB records. To search the nodes' logs too, run ",
+      h("code", {}, `hashell why ${name}`), " as root."),
+    warnings.map(({ text, remedy }) => callout("warn", [text, remedy].filter(Boolean).join("\n"))),
+  ];
+}
+
+function answerSection({ text, output, evidence = [], causes }) {
+  const quotes = evidence.map((quote) => `${formatTime(quote.time)} ${quote.node} ${quote.source}: ${quote.text}`);
+  const lines = quotes.length ? quotes : output;
   return h("div", {},
     h("h3", {}, withCommands(text)),
-    output.length > 0 && h("pre", { class: "output" }, output.join("\n")),
+    lines.length > 0 && h("pre", { class: "output" }, lines.join("\n")),
     causeList(causes));
 }
 

@@ -143,11 +143,14 @@ class Runner:
         baseline = take_baseline(context)
         context.note(f"stopping {' '.join(names)} before the deletion")
         before, after = context.connection.change(stop)
+        message = f"nothing was deleted, and target-role=Stopped remains set on {' '.join(names)}"
+        unfinished = Warned(message=message, hint=f"try again, or: resource start {' '.join(names)}")
         try:
             wait_for_goals(context, baseline, seconds or None, [Goal(name, State.STOPPED) for name in names])
-        except (HashellError, KeyboardInterrupt):
-            message = f"nothing was deleted, and target-role=Stopped remains set on {' '.join(names)}"
-            context.tell(Warned(message=message, hint=f"try again, or: resource start {' '.join(names)}"))
+        except HashellError as error:
+            raise HashellError(*error.diagnostics, unfinished, exit_code=error.exit_code) from None
+        except KeyboardInterrupt:
+            context.tell(unfinished)
             raise
         # A rollback would take the new target roles for a conflicting change.
         self._end_stops = rollback_edit(change_between(before, after.root, "", 0, "the stop"))

@@ -66,11 +66,13 @@ def test_problems_are_never_folded_and_do_not_repeat_themselves(site, console):
 
 STUCK_AGENT = """#!/bin/sh
 case $1 in
-meta-data) echo '<resource-agent name="stuck"><version>1.0</version><parameters/><actions/></resource-agent>' ;;
+meta-data) echo '<resource-agent name="stuck"><version>1.0</version><parameters/>
+    <actions><action name="stop" timeout="20s"/></actions></resource-agent>' ;;
 start) touch "$HA_RSCTMP/stuck" ;;
 monitor) test -e "$HA_RSCTMP/stuck" || exit 7 ;;
 stop)
     rm "$HA_RSCTMP/stuck"
+    printf 'ERROR: journal aborted\\nERROR: device sdb is offline\\nERROR: remounting read-only\\n' >&2
     printf 'ERROR: cannot flush /srv: Input/output error\\numount: /srv: target is busy\\n' >&2
     echo 'ocf-exit-reason:cannot unmount' >&2
     exit 1 ;;
@@ -86,7 +88,7 @@ def test_a_failed_stop_shows_its_evidence_and_prevents_the_deletion(site, consol
     site.load("primitive stuck ocf:example:stuck op stop on-fail=block")
     console.plan_action("stuck", "Delete")
     console.press("Delete stuck")
-    expect(console.plan).to_contain_text("cannot unmount")
+    expect(console.plan).to_contain_text("nothing was deleted")
     console.audit("failed-deletion")
     console.plan.get_by_role("button", name="Cancel").click()
     expect(console.details.locator("pre")).to_contain_text(re.compile(r"node\d output: "))

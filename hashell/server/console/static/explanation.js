@@ -2,7 +2,7 @@
 
 import { h } from "./dom.js";
 import { Query } from "./feed.js";
-import { formatTime } from "./text.js";
+import { formatTime, matches } from "./text.js";
 import { callout, muted, withCommands } from "./widgets.js";
 
 // Each request runs the scheduler on a node that may be busy with a failover.
@@ -15,6 +15,8 @@ export function queryExplanation(client, name, onChange) {
 
 /** Return the first answer and its chain of decisive causes on one line, without what `headline` already says. */
 export function summarize({ answers: [answer] }, headline) {
+  // The headline of a failure has the same words, and may add how often it occurred.
+  if (answer?.question === "incident" && matches(answer.text, [headline])) return "";
   const parts = answer ? [answer.text] : [];
   // An incident or a fencing is a complete sentence: what follows it are details and consequences.
   const first = FAILURES.includes(answer?.question) ? null : answer?.causes[0];

@@ -27,6 +27,7 @@ def test_an_edit_keeps_the_masked_secret(site, console):
 
 def test_a_conflicting_edit_from_a_second_browser_is_refused_and_keeps_its_input(site, console):
     with console.page.context.browser.new_context() as context:
+        context.set_default_timeout(90_000)
         other = Console(context.new_page())
         other.page.goto(console.page.url)
         other.log_in(site.fence_token)

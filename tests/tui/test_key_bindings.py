@@ -213,7 +213,7 @@ async def _move(stage: Stage, app: Monitor, pilot: Pilot[int]) -> None:
     assert action.argument in ("node2", "node3")
 
 
-@scene("clear", "start", "stop", "promote", "demote", "cleanup", "refresh")
+@scene("clear", "start", "stop", "restart", "promote", "demote", "cleanup", "refresh")
 async def _plain(stage: Stage, app: Monitor, pilot: Pilot[int]) -> None:
     name = "disk-clone" if app.scene_action in ("promote", "demote") else "db"  # which cannot be promoted
     await go(app, pilot, name)

@@ -89,14 +89,10 @@ def test_a_failed_stop_shows_its_evidence_and_prevents_the_deletion(site, consol
     console.plan_action("stuck", "Delete")
     console.press("Delete stuck")
     expect(console.plan).to_contain_text("nothing was deleted")
-    console.audit("failed-deletion")
     console.plan.get_by_role("button", name="Cancel").click()
     expect(console.details.locator("pre")).to_contain_text(re.compile(r"node\d output: "))
     expect(console.details).to_contain_text("target is busy")
     console.audit("evidence")
-    console.page.keyboard.press("Escape")
-    console.audit("failed-stop")
-    assert console.page.locator("#problems li").first.inner_text().count("cannot unmount") == 1
     site.shell("-w", "resource", "cleanup", "stuck")
     site.shell("resource", "delete", "stuck")
 

@@ -124,7 +124,10 @@ class Draft:
             return new_form(config, config.agents, edit.kind)
         if (sentence := load_sentence(config, edit.subject)) is not None:
             return _fill_sentence(sentence, edit)
-        element = config.get(edit.subject)
+        element = config.find(edit.subject)
+        if element is None:
+            error = failed(f"{edit.subject} does not exist", "remove its edit from the draft", reason="no-such-object")
+            raise with_exit_code(error, ExitCode.NOSUCH)
         if element.tag == "primitive":
             return resource_form(config, config.agents, element, "the resource's details show all values")
         return form_of(config, config.agents, edit.subject)

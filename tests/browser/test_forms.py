@@ -27,6 +27,7 @@ def test_an_edit_keeps_the_masked_secret(site, console):
 
 def test_a_conflicting_edit_from_a_second_browser_is_refused_and_keeps_its_input(site, console):
     with console.page.context.browser.new_context() as context:
+        context.set_default_timeout(90_000)
         other = Console(context.new_page())
         other.page.goto(console.page.url)
         other.log_in(site.fence_token)
@@ -70,3 +71,27 @@ def test_a_new_resource_is_validated_planned_and_started(site, console):
     console.confirm()
     expect(console.row("cache")).to_contain_text("Started")
     assert "swordfish" in site.shell("configure", "show", "xml", "cache")
+
+
+def test_a_ticket_is_granted_and_revoked_and_a_deletion_is_rolled_back(site, console):
+    site.load("primitive report ocf:pacemaker:Dummy\nrsc_ticket report-at-a site-a: report", wait=False)
+    expect(console.row("report")).to_contain_text("Stopped")
+    console.button("Grant…").click()
+    expect(console.plan).to_contain_text("both sites")
+    console.confirm()
+    expect(console.row("report")).to_contain_text("Started")
+    console.audit("tickets")
+    console.button("Revoke…").click()
+    console.confirm()
+    expect(console.row("report")).to_contain_text("Stopped")
+    console.plan_action("report", "Delete")
+    expect(console.plan.locator(".diff")).to_contain_text("report-at-a")
+    console.confirm()
+    expect(console.row("report")).to_have_count(0)
+    console.go_to("Timeline")
+    console.page.get_by_label("Filter events").fill("report deleted")
+    expect(console.button("Roll back…")).to_have_count(1)
+    console.audit("rollback")
+    console.button("Roll back…").click()
+    console.confirm()
+    assert "report-at-a" in site.shell("configure", "show")

@@ -119,7 +119,7 @@ def _main(arguments: list[str]) -> int:
         arguments = ["-w", *arguments[1:]]
     if arguments[:1] == ["crm"]:  # a command pasted from crmsh documentation
         arguments = arguments[1:]
-    if arguments[:1] and arguments[0] in PROGRAMS:
+    if arguments[:1] and arguments[0] in PROGRAMS and not _simulates_shadow(arguments):
         return run_program(arguments[0], arguments[1:])
     parsed = parse_options(arguments)
     if isinstance(parsed, int):
@@ -133,7 +133,7 @@ def _main(arguments: list[str]) -> int:
     if options.scripts:
         os.environ["HASHELL_SCRIPTS"] = options.scripts
     runs_on_shadow = options.shadow and words[:1] in (["monitor"], ["simulate"])  # the session selects it
-    if words and words[0] in PROGRAMS and not (runs_on_shadow or options.dry_run):
+    if words and words[0] in PROGRAMS and not (runs_on_shadow or _simulates_shadow(words) or options.dry_run):
         if options.node:
             os.environ["HASHELL_TALK_TO"] = options.node
         return run_program(words[0], words[1:])
@@ -145,6 +145,11 @@ def _main(arguments: list[str]) -> int:
         profile.dump_stats(options.profile)
         return code
     return run_shell(options, script, words)
+
+
+def _simulates_shadow(words: list[str]) -> bool:
+    """Return whether a command simulates the shadow CIB of the environment, which needs a session for its status."""
+    return words[0] == "simulate" and "CIB_shadow" in os.environ
 
 
 def reexec_as_user(user: str) -> None:

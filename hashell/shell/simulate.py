@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
     from hashell.client.sources import Source
     from hashell.model.values.dates import DateTime
+    from hashell.operations.context import Context
     from hashell.status.membership.ring_status import RingView
     from hashell.status.simulation.fault_tolerance import Outcome
     from hashell.status.simulation.simulator import Request, Simulation
@@ -125,10 +126,13 @@ def _event_options(add: Callable[..., object]) -> None:
     several("-e", "--ticket-activate", "TICKET", "simulate taking TICKET out of standby")
 
 
-def main(argv: list[str], source: Source | None = None) -> int:
-    """Run a simulation with crm_simulate's options and return the exit code. `source` overrides the live cluster."""
+def main(argv: list[str], source: Source | None = None, context: Context | None = None) -> int:
+    """Run a simulation with crm_simulate's options and return the exit code.
+
+    `source` overrides the live cluster. If it is a shadow CIB, `context` can supply the live status.
+    """
     try:
-        options = build_parser().parse_args(argv, argparse.Namespace(source=source))
+        options = build_parser().parse_args(argv, argparse.Namespace(source=source, context=context))
     except SystemExit as end:
         return int(ExitCode.USAGE) if end.code else int(ExitCode.OK)
     try:
@@ -158,6 +162,8 @@ def _read_input(options: argparse.Namespace) -> _Element:
     is_piped = options.xml_pipe or name == "-"
     name = "standard input" if is_piped else name
     if name is None:
+        if options.context is not None:
+            return _read_shadow(options)
         return _live_cib(options.source)
     try:
         data = read_stream(sys.stdin.buffer, MAX_XML_BYTES) if is_piped else read_file(name, MAX_XML_BYTES)
@@ -210,6 +216,24 @@ def _live_cib(source: Source | None) -> _Element:
     from hashell.client.sources import find_source
 
     return asyncio.run(fetch_cib(source or find_source()))
+
+
+def _read_shadow(options: argparse.Namespace) -> _Element:
+    """Return the shadow CIB in use, with the live status if it has none, and select the source of that status.
+
+    --in-place builds up the shadow CIB's own status, as in crm_simulate, so it never takes the live one.
+    """
+    from hashell.client.sources import find_source
+    from hashell.operations.shadows import warn_of_missing_status, with_live_status
+
+    shadow = _live_cib(options.source)
+    if options.in_place:
+        warn_of_missing_status(options.context)
+        return shadow
+    cib = with_live_status(options.context, shadow)
+    if cib is not shadow:
+        options.source = find_source(options.context.base_environ())  # for the votes and the fencing leases
+    return cib
 
 
 def _predict_expired_nodes(cib: _Element, lost: Sequence[str], source: Source | None) -> Collection[str] | None:
@@ -464,7 +488,7 @@ def _read_membership(options: argparse.Namespace) -> RingView | None:
 
     if options.xml_file is not None or options.xml_pipe or options.node_up or options.quorum:
         return None
-    source = find_source()
+    source = options.source or find_source()
     return asyncio.run(read_ring(source.settings)) if isinstance(source, LiveSource) else None
 
 

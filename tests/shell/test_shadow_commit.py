@@ -124,3 +124,12 @@ def test_a_plan_without_any_status_states_its_assumption(hashell: Hashell, cib_f
 def test_why_uses_the_live_status_and_status_names_what_is_missing(hashell: Hashell) -> None:
     assert "fenced" not in hashell("-c", "trial", "why", "n1").out
     assert "withstatus" in hashell("-c", "trial", "status").err
+
+
+def test_simulate_uses_the_live_status_but_never_stores_it(hashell: Hashell, cib_file: Path, shadow: Path) -> None:
+    hashell("-c", "trial", "node", "standby", "n1")
+    live = cib_file.read_text()
+    result = hashell("-c", "trial", "simulate", "-S")
+    assert "n1 -> n2" in result.out and "UNCLEAN" not in result.out and "node_state" not in shadow.read_text()
+    assert "withstatus" in hashell("-c", "trial", "simulate", "-X").err
+    assert "web_" not in shadow.read_text() and cib_file.read_text() == live

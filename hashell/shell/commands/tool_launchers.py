@@ -34,9 +34,12 @@ def monitor(session: Session, words: list[str]) -> ExitCode:
 
 
 def simulate(session: Session, words: list[str]) -> ExitCode:
-    from hashell.operations.shadows import warn_of_missing_status
+    from hashell.client.sources import find_source
+    from hashell.shell.simulate import main
 
-    warn_of_missing_status(session)
+    environ = session.environ()
+    if environ.get("CIB_shadow"):
+        return ExitCode(main(words, find_source(environ), session))
     return _run(session, "simulate", words)
 
 

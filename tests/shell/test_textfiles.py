@@ -31,7 +31,8 @@ def test_check_names_every_fault_with_its_place(away: Hashell, tmp_path: Path) -
     assert result.code == 65
     for text in (
         "x.crm:2:28: error: web: parameter \"fak\" is not known (did you mean 'fake'?)",
-        "x.crm:2:37: warning: web: specified timeout 5s",
+        "x.crm:2:37: warning: web: timeout too short for monitor 5s",
+        "op monitor timeout=20s",
         "x.crm:3:1: error: 'primitve'",
         "x.crm:4:13: warning: g: resource wep is not defined in this file (did you mean 'web'?)",
         "x.crm:5:16: error: location: expected",

@@ -246,9 +246,12 @@ def _add_location(
     if word is None and "resource agent" in finding.message and len(statement.words) > 2:
         word = statement.words[2]
     kind = FileWarning if finding.severity is Severity.WARNING else FileFinding
-    if isinstance(finding, ShortTimeouts) and not finding.is_explicit:
-        kind = FileAdvice
-    return _make_finding(kind, statement, word, finding.text(), finding.remedy())
+    hint = finding.remedy()
+    if isinstance(finding, ShortTimeouts):
+        hint = f"in this file, set {finding.settings}"  # the usual remedy edits the CIB
+        if not finding.is_explicit:
+            kind = FileAdvice
+    return _make_finding(kind, statement, word, finding.text(), hint)
 
 
 def _make_finding(

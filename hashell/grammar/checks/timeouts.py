@@ -28,6 +28,7 @@ class ShortTimeouts(CheckWarning):
     """A resource has timeouts that may expire although nothing is wrong."""
 
     is_explicit: bool = False  #: one of its own operations sets a timeout below the advice
+    settings: str = ""  #: sufficient timeouts, in the crm language
 
 
 class Shortfall(NamedTuple):
@@ -66,6 +67,7 @@ def check_timeouts(query: CibQuery, agents: AgentDirectory, elements: Iterable[E
             owner=name,
             message=message,
             hint=f"`configure default-timeouts --raise {name}` corrects this",
+            settings=" ".join(dict.fromkeys(f"op {each.name} timeout={each.wanted}" for each in shortfalls)),
             is_explicit=any(not each.timeout.source and each.advised > each.timeout.ms for each in shortfalls),
         )
 

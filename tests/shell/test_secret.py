@@ -229,6 +229,24 @@ def test_rename_moves_the_secret_or_is_refused(monkeypatch: pytest.MonkeyPatch) 
     assert stored("third") == {None} and "lrm://" in succeed("configure show second")
 
 
+def test_committing_a_shadow_cib_copies_secrets_or_names_the_node_left_out(monkeypatch: pytest.MonkeyPatch) -> None:
+    create("draft", "Hush")
+    succeed("cib new trial")
+    succeed("-c trial configure rename draft final")
+    assert stored("final") == {None}
+    succeed("cluster wait_for_startup 120")
+    assert "Hush" not in succeed("cib commit trial")
+    assert stored("final") == {"Hush"}
+    succeed("-c trial configure rename final partial")
+    succeed("cluster wait_for_startup 120")
+    break_node(monkeypatch, "node3")
+    assert "to node3" in succeed("cib commit trial")
+    assert [node for node in NODES if read(node, "partial") != "Hush"] == ["node3"]
+    monkeypatch.undo()
+    succeed("resource secret partial sync fake")
+    assert stored("partial") == {"Hush"}
+
+
 def test_a_rename_does_not_silently_adopt_the_secret_of_a_deleted_resource() -> None:
     create("retired", "old")
     create("successor", "new")

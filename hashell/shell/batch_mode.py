@@ -86,7 +86,8 @@ class ScriptRun:
                 discarded = ", and the pending changes were not committed" if session.pending else ""
                 self._summarize(f"the script was aborted{discarded}")
         except KeyboardInterrupt:
-            self._summarize(f"interrupted at {session.place or 'the start'}, which may have had a partial effect")
+            where = f"line {session.place.line}" if session.place else "the start"
+            self._summarize(f"interrupted at {where}, which may have had a partial effect")
             raise
         finally:
             session.place = None
@@ -128,13 +129,15 @@ class ScriptRun:
         session = self._session
         count, space = session.connection.change_count, session.working_copy
         versions = (space.original, space.config) if space is not None else None
-        code = work()
-        if session.connection.change_count > count:
-            session.definitions.clear()  # later errors in these objects come from later lines
-            names = _list_changed_ids(*versions) if versions and len(self._commits) < _MAX_LISTED else []
-            shadow = session.environ().get("CIB_shadow")
-            target = f", with the shadow CIB {shadow} in use" if shadow else ""
-            self._commits.append(f"{where} ({_join(names) or session.command}{target})")
+        try:
+            code = work()
+        finally:  # Ctrl-C most often comes while -w waits, which is after the commit
+            if session.connection.change_count > count:
+                session.definitions.clear()  # later errors in these objects come from later lines
+                names = _list_changed_ids(*versions) if versions and len(self._commits) < _MAX_LISTED else []
+                shadow = session.environ().get("CIB_shadow")
+                target = f", with the shadow CIB {shadow} in use" if shadow else ""
+                self._commits.append(f"{where} ({_join(names) or session.command}{target})")
         if code is not ExitCode.OK:
             self._failures.append(where)
             self._code = self._code or code
@@ -144,7 +147,8 @@ class ScriptRun:
         if self._session.output.has_json_errors:
             return  # each error has its place, and each result has `changed`
         failures = f"failed at {_join(self._failures)}" if self._failures else ""
-        commits = f"changes were committed at {_join(self._commits)}" if self._commits else "no change was committed"
+        verb = "would be" if self._session.options.dry_run else "were"
+        commits = f"changes {verb} committed at {_join(self._commits)}" if self._commits else "no change was committed"
         subject = f"dry run of {self._file} on a copy" if self._session.options.dry_run else self._file
         summary = "; ".join(filter(None, (failures, ending, commits)))
         self._session.output.tell(Note(message=f"{subject}: {summary}"), stderr=True)

@@ -41,7 +41,7 @@ def adapt_hint_to_level(hint: str, root: Level, path: Sequence[str], outside: bo
         return match[0]
 
     text = _QUOTED.sub(written, hint)
-    return f"{text}; type `up` first to reach `{above}`" if above else text
+    return f"{text}; type `up` first to reach `{above}`" if above and "`up`" not in text else text
 
 
 def adapt_hint_to_batch(hint: str) -> str:

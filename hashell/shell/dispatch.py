@@ -271,7 +271,7 @@ def _run_navigation(session: Session, move: Callable[[], object], *, ups: int) -
         count = session.connection.change_count
         move()
         if session.connection.change_count > count and not (session.interactive or session.hides_notes):
-            message = "pending changes were committed without `commit`; for a dry run, end with `commit --plan`"
+            message = "pending changes were committed without `commit`; to preview a script, use --dry-run"
             session.output.tell(Note(message=message), stderr=True)
         return ExitCode.OK
 
@@ -345,6 +345,7 @@ def call(session: Session, command: Command, words: list[Word]) -> ExitCode:
     if not command.statement and not _takes_raw_arguments(command):
         session.tell(*check_characters(words, strict=False))
     arguments = command.parse(given, ".".join([*(level.name for level in session.stack[1:]), command.name]))
+    _refuse_late_dry_run(command, arguments)
     if not command.confirmed or not arguments.has("--yes"):
         return _call(session, command, words, arguments)
     options, session.options = session.options, replace(session.options, yes=True)
@@ -352,6 +353,24 @@ def call(session: Session, command: Command, words: list[Word]) -> ExitCode:
         return _call(session, command, words, arguments)
     finally:
         session.options = options
+
+
+def _refuse_late_dry_run(command: Command, given: list[str]) -> None:
+    """Raise HashellError if --dry-run follows a command, unless it is a value or belongs to another program.
+
+    A command such as `configure delete` would take it for one more name, and act on the other names.
+    """
+    if "--dry-run" not in given or command.statement or command.is_program:
+        return
+    named = {argument.name: word for argument, word in zip(command.args, given, strict=False)}
+    is_value = named.get("VALUE") == "--dry-run" and "set" in (command.name, *given)
+    if is_value or "COMMAND" in named:
+        return
+    raise failed(
+        f"{command.name} was not run: --dry-run must precede the command",
+        "begin the command line with `hashell --dry-run`",
+        reason="unexpected-argument",
+    )
 
 
 def _unquote(argument: str) -> str:
@@ -384,8 +403,10 @@ def _call(session: Session, command: Command, words: list[Word], given: list[str
 def return_to(session: Session, stack: list[Level]) -> None:
     """Return the shell to an earlier command level, exiting deeper levels as `up` does.
 
-    If the user cancels an exit, the shell stays at that level.
+    If the user cancels an exit, the shell stays at that level. After Ctrl-C, exiting `configure` commits nothing.
     """
+    if isinstance(sys.exception(), KeyboardInterrupt) and not any(level.leave for level in stack):
+        session.drop_workspace()
     error: HashellError | None = None
     while len(session.stack) > len(stack):
         try:

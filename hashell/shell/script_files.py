@@ -12,6 +12,7 @@ from hashell.grammar.syntax_tree import KEYWORDS
 from hashell.grammar.tokenizer import iter_lines, quote_word
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.text.input_limits import MAX_ERRORS
+from hashell.model.text.spelling import closest_match
 from hashell.shell.command_table import Command, Level
 from hashell.shell.dispatch import HELP, change_level, is_navigation, match_child, run_line
 from hashell.shell.session import Options, Session
@@ -33,17 +34,21 @@ _SCRIPTS = (Kind.SCRIPT, Kind.CONFIGURE_SCRIPT)
 def classify_text(root: Level, text: str) -> Kind:
     """Return the kind of a file, judging by the first words of its lines.
 
-    `node` and `monitor` are both statements and top-level commands, so they do not make a file a configuration.
+    `node` and `monitor` are both statements and top-level commands, so they do not make a file a configuration,
+    except in the form `node ID: NAME`.
     """
     configure, node = root.level("configure"), root.level("node")
     assert configure is not None and node is not None
     kind, unknown = Kind.UNKNOWN, 0
     has_bad_start = False  # such as a misspelt `configure`, which must not be made up for
+    has_node_command = False  # abbreviated or misspelt, so it might also be the name of a node
     for line in iter_lines(text):
         first, second, *_ = *line.text.lower().split(maxsplit=2), ""
         if first == "resource" or (first == "node" and (not second or node.command(second))):
             return Kind.SCRIPT
-        if first in ("node", "monitor"):
+        if first == "node" and (_is_command(node, second) or closest_match(second, node.children())):
+            has_node_command = True
+        if first in ("node", "monitor") and not second.endswith(":"):
             continue
         if first in (*KEYWORDS, "xml"):
             if kind is Kind.UNKNOWN:
@@ -55,12 +60,12 @@ def classify_text(root: Level, text: str) -> Kind:
             return Kind.SCRIPT
         elif (unknown := unknown + 1) > MAX_ERRORS:
             break
-    return kind
+    return Kind.SCRIPT if kind is Kind.UNKNOWN and has_node_command else kind
 
 
-def _is_command(root: Level, word: str) -> bool:
+def _is_command(level: Level, word: str) -> bool:
     try:
-        return word in ("crm", "hashell", *HELP) or is_navigation(word) or match_child(root, word) is not None
+        return word in ("crm", "hashell", *HELP) or is_navigation(word) or match_child(level, word) is not None
     except HashellError:
         return False
 

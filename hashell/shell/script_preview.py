@@ -44,7 +44,6 @@ class PreviewSession(Session):
 
     def __init__(self, origin: Session, path: Path) -> None:
         super().__init__(replace(origin.options, shadow=""), replace(origin.output, stdout=io.StringIO()))
-        self.options.wait = False
         self.one_line, self.hides_notes = origin.one_line, True
         self.skipped: list[dict[str, Any]] = []
         self.plans: list[dict[str, Any]] = []
@@ -58,6 +57,10 @@ class PreviewSession(Session):
         self._copied = origin.environ().get("CIB_shadow") or "live"
         self._is_elsewhere = False  # the script has selected another CIB than the copied one
         self._planned_count = 0
+
+    def apply_preferences(self) -> None:
+        super().apply_preferences()
+        self.options.wait = False  # the copy has no cluster to wait for
 
     def _environ(self) -> dict[str, str]:
         return {**super()._environ(), "CIB_file": str(self._path)}
@@ -79,6 +82,8 @@ class PreviewSession(Session):
             self.drop_workspace()
             self.has_failed_switch = False
             self._skip(command, "selects a CIB")
+        elif self.level.name == "options" and command.name != "save" and not self.one_line:
+            return super().invoke(command, arguments)  # a script's preferences last only until it ends
         elif self._is_elsewhere:
             self._skip(command, "follows a switch to another CIB")
         elif not command.edits and command.name not in _SIMULATED.get(self.level.name, ()):

@@ -86,6 +86,7 @@ def test_top_level_command_in_configure_is_not_parsed_as_a_definition(
     session = Session()
     told = typed(session, capsys, f"configure\n{line}")
     assert "belongs to the top level: type `up` first" in told and not session.pending, told
+    assert all(line.count("`up`") <= 1 for line in told.splitlines())
     session.close()
 
 

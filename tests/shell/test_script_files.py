@@ -10,9 +10,10 @@ from pathlib import Path
 import pytest
 
 from hashell.grammar.tokenizer import logical_lines
-from hashell.shell import interactive
+from hashell.shell import dispatch, interactive
 from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_table import Command, iter_unique_levels
+from hashell.shell.commands.configure import load_command
 from hashell.shell.script_files import check_script
 from hashell.shell.session import Session
 from tests.hashellcommand import CIB, Hashell
@@ -162,8 +163,10 @@ def test_dry_run_lists_what_it_does_not_run(hashell: Hashell, monkeypatch: pytes
         " ".join([*path, command.name, *["x"] * command.min_arguments()])
         for path, level in iter_unique_levels(root_level())
         for command in level.commands
-        if level.name not in ("configure", "resource", "node") and not (command.edits or command.switches_cib)
+        if level.name not in ("configure", "resource", "node", "options")
+        and not (command.edits or command.switches_cib)
     ]
+    lines += ["options save"]
     lines += ["configure save x", "configure filter true", "configure edit", "configure rollback", "node fence node1"]
     lines += ["configure load update http://127.0.0.1:1/x", "resource secret p set a b", "resource cleanup"]
     skipped = dry_run(hashell, "\n".join(lines))["not_simulated"]
@@ -187,3 +190,65 @@ def test_dry_run_of_arguments_changes_nothing(hashell: Hashell, words: str) -> N
 def test_dry_run_hides_passwords(hashell: Hashell) -> None:
     found = str(dry_run(hashell, f"primitive p {DUMMY} params passwd=hunter2"))
     assert "passwd" in found and "hunter2" not in found
+
+
+@pytest.mark.parametrize("words", ["configure delete p --dry-run", "resource stop --dry-run p", "cib use --dry-run"])
+def test_dry_run_after_the_command_is_refused(hashell: Hashell, words: str) -> None:
+    hashell("configure", "primitive", "p", DUMMY)
+    before = read_files()
+    result = hashell(*words.split())
+    assert result.code and "hashell --dry-run" in result.err and read_files() == before
+
+
+def test_dry_run_is_still_valid_as_a_value(hashell: Hashell, cib_file: Path) -> None:
+    script = f"configure primitive p {DUMMY}\nresource param p set fake --dry-run"
+    assert hashell(stdin=script).code == 0 and 'value="--dry-run"' in cib_file.read_text()
+
+
+@pytest.mark.parametrize("preference", ["set strict yes", "set force yes", "wait yes"])
+def test_dry_run_follows_the_preferences_of_the_script(hashell: Hashell, preference: str) -> None:
+    script = f"options {preference}\nconfigure primitive p {DUMMY} nosuch=1\nmaintenance on"
+    before = hashell("configure", "show").out.splitlines()
+    predicted = dry_run(hashell, script)
+    assert hashell(stdin=script).code == predicted["code"]
+    after = hashell("configure", "show").out.splitlines()
+    assert predicted["diff"] == list(difflib.unified_diff(before, after, lineterm=""))[2:]
+
+
+def test_dry_run_does_not_claim_a_commit(hashell: Hashell) -> None:
+    assert "would be committed at line 5" in hashell("--dry-run", stdin=TYPO).err
+
+
+def interrupt_after(monkeypatch: pytest.MonkeyPatch, owner: object, name: str) -> None:
+    """Make a function raise KeyboardInterrupt once it has done its work."""
+    real = getattr(owner, name)
+
+    def interrupted(*arguments: object, **options: object) -> None:
+        real(*arguments, **options)
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(owner, name, interrupted)
+
+
+def test_interrupted_line_reports_its_commit(hashell: Hashell, monkeypatch: pytest.MonkeyPatch) -> None:
+    interrupt_after(monkeypatch, dispatch, "run_and_wait")
+    result = hashell(stdin="node standby node1\nnode standby node2")
+    assert result.code == 130 and "committed at line 1 (node standby node1)" in result.err
+
+
+@pytest.mark.parametrize("words", ["-f p.crm", "configure load update p.crm"])
+def test_interrupt_before_the_commit_commits_nothing(
+    hashell: Hashell, cib_file: Path, monkeypatch: pytest.MonkeyPatch, words: str
+) -> None:
+    Path("p.crm").write_text(f"primitive p {DUMMY}")
+    interrupt_after(monkeypatch, load_command, "load_text")
+    assert hashell(*words.split()).code == 130 and cib_file.read_text() == CIB
+
+
+def test_check_recognizes_abbreviated_and_mistyped_node_commands(hashell: Hashell) -> None:
+    assert hashell("check", "-", stdin="node stand node1").code == 0
+    assert "'standby'" in hashell("check", "-", stdin="node stanby node1").err
+
+
+def test_configuration_of_only_nodes_is_loaded(hashell: Hashell, cib_file: Path) -> None:
+    assert hashell(stdin="node 9: ninth").code == 0 and 'uname="ninth"' in cib_file.read_text()

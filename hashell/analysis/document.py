@@ -19,12 +19,13 @@ from hashell.analysis.replay import compare_input, prepare_cib
 from hashell.analysis.timeline import Evidence, Timeline
 from hashell.analysis.triggers import find_triggers
 from hashell.health.results import Check, State
+from hashell.model.events import EventId
 from hashell.model.release import HASHELL_MARKER
 from hashell.model.secrets import is_secret
 from hashell.model.text.control_characters import strip_controls
 from hashell.model.values.scalars import clamp_epoch, integer
 from hashell.ra.redaction import redact_log_line
-from hashell.status.history.evidence import Severity
+from hashell.status.history.evidence import Severity, read_message
 from hashell.status.history.log_clues import Sign
 from hashell.status.history.log_parser import LogLine
 from hashell.status.history.report_layout import Report, read_property
@@ -32,6 +33,7 @@ from hashell.status.time_formats import format_span
 
 Document = dict[str, Any]
 _MOST_EVENTS = 40  # of one incident
+_MOST_QUOTES = 8  # of one cause and its repeats
 _LEAD = 10.0  # seconds before an incident whose errors belong to it
 _MOST_LEFTOVERS, _MOST_FURTHER = 1000, 3
 _EVENTS = {
@@ -137,7 +139,18 @@ def _fold_incidents(
         first = target.setdefault((entry["what"], entry["recovered"], *causes), entry)
         if first is not entry:
             first["repeats"].append({"time": entry["time"], "summary": entry["summary"]})
+            _keep_new_evidence(first, entry)
+        elif not incident.is_planned:
+            entry["errors"] = _list_further_errors(timeline, incident, entry["causes"])
     return list(entries.values()), list(interruptions.values())
+
+
+def _keep_new_evidence(first: Document, repeat: Document) -> None:
+    """Add a repeat's best line to the first entry if it is new, because equal symptoms may have different causes."""
+    for cause, again in zip(first["causes"], repeat["causes"]):
+        known = {read_message(each["text"]).pattern for each in cause["evidence"]}
+        if len(known) < _MOST_QUOTES and read_message(again["evidence"][0]["text"]).pattern not in known:
+            cause["evidence"].append(again["evidence"][0])
 
 
 def _explain_interruption(timeline: Timeline, incident: Incident) -> Cause:
@@ -160,16 +173,20 @@ def _list_leftovers(
     return find_leftovers(timeline, lines, quoted)
 
 
-def _list_further_errors(timeline: Timeline, incident: Incident, causes: list[Cause]) -> list[Document]:
+def _list_further_errors(timeline: Timeline, incident: Incident, causes: list[Document]) -> list[Document]:
     """Return the worst errors during an incident that its causes do not quote."""
-    quoted = [each.text for cause in causes for each in cause.evidence]
+    quoted = [each["text"] for cause in causes for each in cause["evidence"]]
     quoted += [each.evidence.text for each in incident.triggers]
     reasons = {each.reason for each in incident.failures} - {""}
     lines = timeline.lines_between(incident.start - _LEAD, incident.end)
     lines = [
-        line for line in lines if (line.is_agent_output or not line.event) and not any(r in line.text for r in reasons)
+        line
+        for line in lines
+        if (not line.event or line.match(EventId.AGENT_OUTPUT, EventId.DAEMON_EXITED))
+        and not any(r in line.text for r in reasons)
     ]
-    is_open = any(cause.certainty is Certainty.UNKNOWN for cause in causes)
+    unknown = [cause for cause in causes if cause["certainty"] == Certainty.UNKNOWN]
+    is_open = any(incident.victims or len(cause["evidence"]) == 1 for cause in unknown)
     least = Severity.TROUBLE if is_open else Severity.ERROR
     errors = [each for each in find_leftovers(timeline, lines, quoted) if each.severity >= least]
     return [_describe_leftover(timeline, each) for each in errors[:_MOST_FURTHER]]
@@ -262,7 +279,7 @@ def _describe_incident(timeline: Timeline, incident: Incident, shell: str) -> Do
         "summary": "; ".join((what, *effects)),
         "recovered": not down or (False if investigation.is_stranded else None),
         "causes": [_describe_cause(timeline, cause) for cause in causes],
-        "errors": [] if incident.is_planned else _list_further_errors(timeline, incident, causes),
+        "errors": [],
         "failures": len(incident.failures),
         "downtime": [
             {

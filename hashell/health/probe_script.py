@@ -13,6 +13,7 @@ import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from functools import lru_cache
 from glob import escape, glob
 from typing import Any
 
@@ -23,6 +24,7 @@ VARIABLES = "(?:OCF_RESOURCE_INSTANCE|HA_RSCTMP)=[^\0]*"
 COMMAND_TIMEOUT, ANSWER_TIMEOUT, ARP_TIMEOUT, BUDGET = 10, 4, 0.5, 25
 BLOCKED_SECONDS, MAX_FILES, MAX_TEXT, MAX_BYTES, ECHOES = 8, 200, 1 << 16, 1 << 25, 100
 PATH = r"(?<![^\s=\"'])/[\w@+.-][\w@+./-]*"
+OWN_DROP_IN = "/50-pacemaker.conf"  # the executor writes it where the unit runs
 UNIT_FILES = "FragmentPath,DropInPaths,ExecStartPre,ExecStart,ExecStop,EnvironmentFiles,WorkingDirectory,User,Group"
 UNIT_LIMITS = "LimitNOFILE,MemoryMax,MemoryHigh,CPUQuotaPerSecUSec,NeedDaemonReload"
 CGROUP_EVENTS = {"oom_kill": "run out of memory", "high": "exceeded MemoryHigh", "nr_throttled": "used up its CPUQuota"}
@@ -133,18 +135,19 @@ def show_unit(unit: str, properties: str) -> "list[tuple[str, str]]":
     return re.findall(r"(?m)^(\w+)=(.*)", run(["systemctl", "show", "-p", properties, "--", unit])["output"])
 
 
-def list_processes(service: Any) -> "list[str]":
-    """Return the /proc directories of a service's processes, by unit, or else by agent variable or program."""
-    found = []
-    for process in glob("/proc/[0-9]*"):
-        units = re.findall(r"[^/\n]+\.service", read(process + "/cgroup"))
-        if service["unit"] in units:
-            found.append(process)
-        elif not service["unit"] and all(each.startswith(("hashell", "pacemaker", "user@")) for each in units):
-            is_server = read(process + "/comm").strip() in service["programs"]
-            if is_server or service["variable"] in read(process + "/environ").split("\0"):
-                found.append(process)
+@lru_cache(maxsize=1)
+def read_marks() -> "dict[str, set[str]]":
+    """Map each /proc directory to its units and, unless another unit owns it, its program and agent variables."""
+    found = {path: set(re.findall(r"[^/\n]+\.service", read(path + "/cgroup"))) for path in glob("/proc/[0-9]*")}
+    for path, marks in found.items():
+        if all(each.startswith(("hashell", "pacemaker", "user@")) for each in marks):
+            marks.update([read(path + "/comm").strip()], re.findall(VARIABLES, read(path + "/environ")))
     return found
+
+
+def list_processes(service: Any) -> "list[str]":
+    wanted = {service["unit"]} if service["unit"] else {service["variable"], *service["programs"]}
+    return [path for path, marks in read_marks().items() if marks & wanted]
 
 
 def read_settings(path: str) -> Any:
@@ -182,7 +185,7 @@ def list_needs(service: Any) -> Any:
         command = 'find "$0" -xdev -maxdepth 3 -printf "%u\\n" 2>/dev/null | head -n 2000'
         needs |= {("owner", name) for name in run(["sh", "-c", command, mount])["output"].split()}
     foreign = (*mounts, "/proc/", "/sys/", "/dev/")
-    paths = [path for _, value in values for path in re.findall(PATH, value)]
+    paths = [path for _, value in values for path in re.findall(PATH, value) if not path.endswith(OWN_DROP_IN)]
     # By convention, a service also reads the neighbours of its configuration file, and the files with its name.
     roots = [os.path.dirname(path) for path in paths if re.match(r"/etc/(?!systemd|default|sysconfig|init).+/", path)]
     roots += [f"/etc/{each}{name}" for name in service["programs"] for each in ("", "default/", "sysconfig/")]

@@ -12,7 +12,7 @@ from hashell.client.fencing.gaps import fencing_gap_warnings
 from hashell.client.resource_history import check_nothing_left, find_histories
 from hashell.grammar.edit.nodes import enable_node_attribute, node_attribute
 from hashell.grammar.editable_cib import Cib
-from hashell.lightclass import dataclass
+from hashell.lightclass import dataclass, replace
 from hashell.model.cib.node_kinds import NodeKind, has_remote_node_in_maintenance, remote_nodes
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.values.scalars import is_true
@@ -33,26 +33,41 @@ class PredictedOutage:
     services: Sequence[str]
     quorum_lost: bool = False  # the remaining nodes lose quorum
     is_fatal: bool = False  # they then fence themselves
+    moving: Sequence[str] = ()  #: those of the services that survive if they move before quorum is lost
 
     def words(self) -> str:
         """Return a warning about the predicted loss of services or quorum, or "" if there is none.
 
         The text has no final period.
         """
-        named = abbreviate_names(self.services, _SHOWN, ", ")
+        named = abbreviate_names([name for name in self.services if name not in self.moving], _SHOWN, ", ")
         if self.quorum_lost:
             lost = f"without {', '.join(self.nodes)} the other nodes have no quorum"
             lost += " and fence themselves (no-quorum-policy=fence)" * self.is_fatal
-            return f"{lost}: {named} would stop" if named else lost
+            effects = [f"{named} would stop"] if named else []
+            if self.moving:
+                moving = abbreviate_names(self.moving, _SHOWN, ", ")
+                effects.append(f"{moving} may stay stopped unless moved first with `node standby`")
+            return f"{lost}: {'; '.join(effects)}" if effects else lost
         return f"no other node is left for {named}" if named else ""
 
 
 def predict_stop_outage(cib: Element, nodes: Sequence[str], *, quorum_lost: bool) -> PredictedOutage:
-    """Predict which resources would go down if the given nodes were stopped."""
+    """Predict which resources would go down if the given nodes were stopped.
+
+    Resources begin to move while there is still quorum, but a node's shutdown waits only for their stops. With
+    no-quorum-policy=freeze, they therefore survive only if they start elsewhere before the node has left.
+    """
     after = as_if_down(cib, nodes)
     if quorum_lost:
         after.set("have-quorum", "0")
-    return predict_outage(cib, after, nodes)
+    outage = predict_outage(cib, after, nodes)
+    query = Cib(cib).query
+    is_frozen = outage.quorum_lost and query.option("no-quorum-policy").lower() == "freeze"
+    if not is_frozen or query.is_enabled("shutdown-lock"):
+        return outage
+    stranded = _find_stopped_resources(cib, as_if_down(cib, nodes))
+    return replace(outage, moving=[name for name in outage.services if name not in stranded])
 
 
 def fences_without_quorum(cib: Element) -> bool:

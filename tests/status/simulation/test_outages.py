@@ -19,6 +19,7 @@ from hashell.status.simulation.outages import (
     predict_standby_outage,
     predict_stop_outage,
 )
+from hashell.status.simulation.resulting_cib import cib_after_transition
 from tests.stack.pengine.cibs import cib, clone, options, primitive, ran, state
 from tests.stack.pengine.cibs import cib as made
 
@@ -68,6 +69,15 @@ def test_with_the_quorum_all_is_lost_on_the_other_nodes_too() -> None:
     found = predict_stop_outage(parse(running()), ["n1"], quorum_lost=True)
     assert found.services == ["db", "web", "cl"]
     assert found.words() == "without n1 the other nodes have no quorum: db, web, cl would stop"
+
+
+@pytest.mark.parametrize("constraints, lock, moves", [("", "false", True), (AWAY, "false", False), ("", "true", False)])
+def test_a_move_races_with_the_freeze_of_the_partition(constraints: str, lock: str, moves: bool) -> None:
+    options = f'name="no-quorum-policy" value="freeze"/><nvpair id="l" name="shutdown-lock" value="{lock}"/>'
+    text = running(constraints).replace('name="stonith-enabled"', f'{options}<nvpair id="x" name="stonith-enabled"')
+    found = predict_stop_outage(cib_after_transition(parse(text)), ["n1"], quorum_lost=True)
+    assert found.services == ["db"] and ("db" in found.moving) is moves
+    assert ("would stop" in found.words()) is not moves
 
 
 def test_quorum_that_is_not_needed_stops_nothing() -> None:

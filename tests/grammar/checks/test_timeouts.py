@@ -58,7 +58,7 @@ def test_deleting_the_defaults_warns_of_unchanged_resources(hashell: Hashell) ->
 @pytest.mark.parametrize("more, fails", [("", False), (" op stop timeout=5s", True)])
 def test_only_an_explicit_timeout_fails_a_strict_check(hashell: Hashell, more: str, fails: bool) -> None:
     result = hashell("check", "--strict", "-", stdin=WEB + more)
-    assert REMEDY in result.err and bool(result.code) is fails, result
+    assert "op stop timeout=60s" in result.err and bool(result.code) is fails, result
 
 
 @pytest.mark.parametrize("took, raised", [(10_000, "20s"), (17_500, "35s")])

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import errno
 import importlib
 import os
 import signal
@@ -11,17 +10,11 @@ import sys
 from collections.abc import Sequence
 
 from hashell.agenttools.environment import check_environment
-from hashell.agenttools.errors import ToolError, exit_code_for
-from hashell.model.cib.document import rc_text
+from hashell.agenttools.errors import EXPECTED_ERRORS, ToolError, explain_error
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.ra.bundled_agents import TOOLS
 from hashell.settings import NodeSettings
-from hashell.stack.wire.cib.client import CibError
-from hashell.stack.wire.corosync.ipc_clients import CorosyncError
-from hashell.stack.wire.crmd.client import CrmdError
-from hashell.stack.wire.ipc.client import IpcError
-from hashell.stack.wire.pacemaker.client import Denied
 
 
 def _run(settings: NodeSettings, tool: str, words: list[str]) -> int:
@@ -34,29 +27,16 @@ def _run(settings: NodeSettings, tool: str, words: list[str]) -> int:
 
         check_environment(settings, None, words)
         return asyncio.run(attrd_updater.set_from_stdin(settings, words))
+    if tool.startswith("pacemaker-"):
+        from hashell.agenttools.option_metadata import print_daemon_metadata
+
+        return print_daemon_metadata(tool, words)
     if tool not in os.listdir(TOOLS):
         raise ToolError(f"hashell provides no such tool; the available tools are in {TOOLS}")
     module = importlib.import_module(f"hashell.agenttools.{tool.replace('-', '_')}")
     check_environment(settings, module, words)
     result = module.run(settings, words)
     return int(asyncio.run(result) if asyncio.iscoroutine(result) else result)
-
-
-def _explain(error: Exception) -> tuple[str, ExitCode]:
-    """Convert an exception raised by a command-line tool to an error message and a Pacemaker exit code."""
-    match error:
-        case ToolError():
-            return str(error), error.code
-        case CibError():
-            caveat = f"; the change is in effect ({error.caveat})" if error.caveat else ""
-            return f"Call failed: {rc_text(error.rc)}{caveat}", exit_code_for(error.rc)
-        case Denied() | IpcError(errno=errno.EACCES | errno.EPERM):
-            return "permission denied; run it as root", ExitCode.INSUFFICIENT_PRIV
-        case IpcError():  # agents search the message for "not connected"
-            return f"not connected to the cluster: {error}", ExitCode.DISCONNECT
-        case TimeoutError():
-            return "the cluster did not reply in time", ExitCode.TIMEOUT
-    return str(error), ExitCode.ERROR
 
 
 def main(arguments: Sequence[str]) -> int:
@@ -77,8 +57,8 @@ def main(arguments: Sequence[str]) -> int:
     except BrokenPipeError:  # the reader, such as `grep -q`, has seen enough
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return 128 + signal.SIGPIPE
-    except (ToolError, CibError, CrmdError, CorosyncError, Denied, IpcError, OSError) as error:
-        message, code = _explain(error)
+    except EXPECTED_ERRORS as error:
+        message, code = explain_error(error)
         print(f"{tool}: {message}", file=sys.stderr)
         return ExitCode.ERROR if is_handler or tool.startswith("corosync-") else code
     except KeyboardInterrupt:

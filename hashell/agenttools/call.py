@@ -41,12 +41,13 @@ def _needs_own_process() -> bool:
     """Return whether this tool call must run in its own process instead of in the shared tool server.
 
     There are three such cases. The call may name a path such as /dev/fd/63, which is valid only in the calling process.
-    It may daemonize crm_mon, which agents later look for by its command line. Or it may be `crm_resource --restart`,
-    which replaces its process with another program.
+    It may daemonize crm_mon, which agents later look for by its command line. Or it may start the shell or another
+    program, as `crm_resource --restart` does.
     """
     paths = " ".join([*sys.argv, posix.environ.get(b"CIB_file", b"").decode(errors="replace")])
     daemonizes = sys.argv[1] == "crm_mon" and ("-d" in sys.argv or "--daemonize" in sys.argv)
-    return daemonizes or "--restart" in sys.argv or "/dev/fd/" in paths or "/proc/self/" in paths
+    delegates = "--restart" in sys.argv or sys.argv[1] in ("cibsecret", "crm_report", "crm_shadow")
+    return daemonizes or delegates or "/dev/fd/" in paths or "/proc/self/" in paths
 
 
 def _exec_tool() -> None:

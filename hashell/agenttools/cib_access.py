@@ -38,11 +38,18 @@ def select_user() -> str:
 
 
 def select_source(settings: NodeSettings) -> Source:
-    """Return the CIB to use: the file that CIB_file or CIB_shadow names, or else the local node's live CIB.
+    """Return the CIB to use: the file that CIB_shadow or CIB_file names, in that order, or else the live CIB.
 
     Unlike the shell, the tools never fall back to another embedded node.
     """
-    return find_source() if is_file_selected() else LiveSource(settings)
+    if os.environ.get("CIB_shadow"):  # noqa: SIM112
+        return find_source({**os.environ, "CIB_file": ""})
+    return select_base_source(settings)
+
+
+def select_base_source(settings: NodeSettings) -> Source:
+    """Return the CIB that shadow CIBs are copied from and committed to: CIB_file, or else the live CIB."""
+    return find_source() if os.environ.get("CIB_file") else LiveSource(settings)  # noqa: SIM112
 
 
 class FileClient:
@@ -86,13 +93,16 @@ CibAccess = CibClient | FileClient
 
 
 @contextlib.asynccontextmanager
-async def open_cib(settings: NodeSettings, tool: str, user: str | None = None) -> AsyncIterator[CibAccess]:
+async def open_cib(
+    settings: NodeSettings, tool: str, user: str | None = None, *, source: Source | None = None
+) -> AsyncIterator[CibAccess]:
     """Open the live CIB, or the file that CIB_file or CIB_shadow names, for an `async with` block.
 
-    The live CIB records the calling tool's name as the client of each change. `user` overrides CIB_user.
+    The live CIB records the calling tool's name as the client of each change. `user` overrides CIB_user, and `source`
+    the other two variables.
     """
     user = user or select_user() or None
-    source = select_source(settings)
+    source = source or select_source(settings)
     if isinstance(source, FileSource):
         yield FileClient(source.path, user)
         return

@@ -5,7 +5,6 @@ from __future__ import annotations
 import argparse
 import asyncio
 import contextlib
-import copy
 import sys
 
 from lxml import etree
@@ -14,7 +13,7 @@ from hashell.agenttools.cib_access import CibAccess, open_cib, query_all
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.options import Options, duration
 from hashell.agenttools.xml_io import read_xml
-from hashell.model.cib.document import CallOption, Rc, empty_cib, ensure_section, rc_text, section_path
+from hashell.model.cib.document import CallOption, Rc, empty_cib, ensure_section, section_path
 from hashell.model.cib.sections import HIGHEST_SCHEMA
 from hashell.model.exit_codes import ExitCode
 from hashell.model.options.cluster import is_renamed
@@ -41,6 +40,8 @@ def _parse(words: list[str]) -> argparse.Namespace:
     options.command("-E", "--erase", text="remove the whole configuration")
     options.command("-B", "--bump", text="increment the epoch (configuration version) of the CIB")
     options.command("-u", "--upgrade", text="convert the CIB to the newest schema")
+    options.command("-5", "--md5-sum", text="show the digest of the input XML, as used for CIB files")
+    options.command("-6", "--md5-sum-versioned", text="show the digest of the input XML, as used between nodes")
     options.add_argument(
         "-a",
         "--empty",
@@ -92,6 +93,9 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
     if given.command in _NEED_FORCE and not given.force:
         raise ToolError(f"--{given.command} cannot be undone; add --force to confirm it", ExitCode.UNSAFE)
     data = _read_input(given)
+    if given.command.startswith("md5-sum"):
+        _print_digest(data, versioned=given.command != "md5-sum")
+        return ExitCode.OK
     op = _REQUESTS.get(given.command, f"cib_{given.command}")
     section = given.scope if given.xpath is None else given.xpath
     options = _call_options(given)
@@ -101,7 +105,10 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
             open_cib(settings, "cibadmin", given.user) as cib,
         ):
             if given.command in _VALIDATED and section != "status":
-                await _validate(cib, op, section, data, options)
+                # Imported late, because agents query far more often than they write.
+                from hashell.agenttools.schema_validation import validate_request
+
+                await validate_request(cib, op, section, data, options)
             output = await cib.call(op, section=section, data=data, options=options)
             if data is not None and any(is_renamed(pair.get("name", "")) for pair in data.iter("nvpair")):
                 await _warn_of_option_names(cib)
@@ -117,23 +124,6 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
     return ExitCode.OK
 
 
-async def _validate(cib: CibAccess, op: str, section: str | None, data: etree._Element | None, options: int) -> None:
-    """Raise ToolError if a request would violate the CIB's schema."""
-    # Imported late, because agents query far more often than they write.
-    from hashell.agenttools.schema_validation import find_new_violations
-    from hashell.model.cib_requests.processing import CibRequest
-
-    try:
-        current = await query_all(cib)
-    except CibError as error:
-        if error.rc == Rc.EACCES:  # an ACL may allow creating an element although nothing is readable yet
-            return
-        raise
-    request = CibRequest(op=op, section=section, data=copy.deepcopy(data), options=CallOption(options))
-    if violations := find_new_violations(current, request):
-        raise ToolError("\n  ".join([f"Call failed: {rc_text(Rc.SCHEMA_VALIDATION)}", *violations]), ExitCode.CONFIG)
-
-
 async def _warn_of_option_names(cib: CibAccess) -> None:
     """Print a warning if the two names of a cluster option disagree, since XML is stored exactly as it is given."""
     from hashell.grammar.checks.renamed_options import check_option_names
@@ -141,6 +131,14 @@ async def _warn_of_option_names(cib: CibAccess) -> None:
     with contextlib.suppress(CibError):  # the change has succeeded, even if ACLs forbid this query
         for warning in check_option_names(await query_all(cib)):
             print(f"cibadmin: {warning}", file=sys.stderr)
+
+
+def _print_digest(data: etree._Element | None, *, versioned: bool) -> None:
+    from hashell.model.cib.digest import digest_v1, digest_v2
+
+    if data is None:
+        raise ToolError("a digest needs --xml-text, --xml-file or --xml-pipe")
+    print(digest_v2(data) if versioned else digest_v1(data))
 
 
 def _read_input(given: argparse.Namespace) -> etree._Element | None:

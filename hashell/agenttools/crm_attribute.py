@@ -13,10 +13,10 @@ from hashell.agenttools.errors import ToolError
 from hashell.agenttools.local_node import own_name
 from hashell.agenttools.node_lookup import Node, agent_meta, attribute_target, query_node
 from hashell.agenttools.options import Options
-from hashell.agenttools.xml_io import print_result
+from hashell.agenttools.output import Output
 from hashell.model.cib.document import CallOption, expand_score
 from hashell.model.exit_codes import ExitCode
-from hashell.model.options.cluster import PROPERTIES, ignores_newer_names, is_renamed, list_names
+from hashell.model.options.cluster import ignores_newer_names, is_renamed, list_names
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values import regular_expressions
 from hashell.model.values.ids import sanitize_nvpair_id
@@ -69,9 +69,7 @@ def build_parser(tool: str) -> Options:
     options.switch("-z", "--utilization", text="treat the attribute as a utilization attribute")
     options.switch("--score", text="has no effect: value++ and value+=N are always treated as increments")
     options.switch("-q", "--quiet", "-Q", text="show only the attribute's value, without its name and scope")
-    options.value(
-        "--output-as", text="the output format: text, xml or none", choices=("text", "xml", "none"), default="text"
-    )
+    options.add_output()
     options.set_defaults(command="query")
     return options
 
@@ -81,8 +79,8 @@ def _parse(words: list[str]) -> argparse.Namespace:
     options.command("-L", "--list-options", operand="cluster", text="list the cluster options")
     options.switch("-a", "--all", text="has no effect: --list-options always includes the advanced options")
     given = options.parse(words)
-    if given.command == "list-options" and (given.operand != "cluster" or given.output_as != "text"):
-        options.error("--list-options supports only the value 'cluster', and only text output")
+    if given.command == "list-options" and given.operand != "cluster":
+        options.error("--list-options supports only the value 'cluster'")
     return given
 
 
@@ -100,31 +98,22 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
     given = _parse(words)
     if given.command != "list-options":
         return await execute(settings, given, words)
-    for option in PROPERTIES.values():
-        default = "no default" if option.default is None else f'default: "{option.default}"'
-        print(f"  * {option.name}: {option.text}")
-        print(f"    * Possible values: {', '.join(option.choices) or option.kind} ({default})\n")
-    return ExitCode.OK
+    from hashell.agenttools.option_metadata import list_options
+
+    with Output(_TOOL, words, given) as out:
+        list_options(out, given.operand)
+    return out.code
 
 
 async def execute(settings: NodeSettings, given: argparse.Namespace, words: list[str]) -> int:
     """Run a parsed `crm_attribute` query, update or deletion, print its result and return the exit code."""
-    try:
+    with Output(_TOOL, words, given) as out:
         _apply_defaults(given)
-        values = await _perform(settings, given)
-    except ToolError as error:
-        if given.output_as != "xml":
-            raise
-        print_result([_TOOL, *words], [], error)
-        return error.code
-    if given.output_as == "xml":
-        found = [etree.Element("attribute", name=name, value=value, scope=given.type) for name, value in values]
-        print_result([_TOOL, *words], found)
-    elif given.output_as == "text":
         place = f"scope={given.type} id={given.id}" if given.id else f"scope={given.type}"
-        for name, value in values:
-            print(value if given.quiet else f"{place} name={name} value={value.translate(_ESCAPES)}")
-    return ExitCode.OK
+        for name, value in await _perform(settings, given):
+            out.add("attribute", name=name, value=value, scope=given.type)
+            out.print(value if given.quiet else f"{place} name={name} value={value.translate(_ESCAPES)}")
+    return out.code
 
 
 def _select_section(given: argparse.Namespace) -> str:

@@ -24,20 +24,32 @@ def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
 def run(settings: NodeSettings, words: list[str]) -> int:
     """Print the patch or the patched CIB. Like diff(1), return 1 if the inputs differ."""
     options = Options("crm_diff", "Compare two CIB files, or apply a patch to one.")
-    options.value("-o", "--original", text="read the original CIB from this file", required=True)
+    options.value("-o", "--original", text="read the original CIB from this file")
+    options.value("-O", "--original-string", text="use this string as the original CIB")
+    options.command("-N", "--new-string", operand="XML", text="compare the original CIB with this string")
     options.command("-n", "--new", operand="FILE", text="compare the original CIB with the CIB in FILE")
     options.command("-p", "--patch", operand="FILE", text="apply the patch in FILE to the original CIB")
     options.switch("-u", "--no-version", text="create a patch that applies to any version of the CIB")
+    options.switch("-c", "--cib", text="add the new CIB's digest to the patch, or check the version when applying one")
     given = options.parse(words)
     if not given.command:
         options.error("--new or --patch is required")
-    original, other = (read_xml(file=name, code=ExitCode.DATAERR) for name in (given.original, given.operand))
+    if given.original is None and given.original_string is None:
+        options.error("--original is required")
+    if given.cib and given.no_version:
+        options.error("--cib and --no-version exclude each other")
+    original = read_xml(file=given.original, text=given.original_string, code=ExitCode.DATAERR)
+    text = given.operand if given.command == "new-string" else None
+    other = read_xml(file=given.operand, text=text, code=ExitCode.DATAERR)
     if given.command == "patch":
-        if rc := patchset.apply(original, other, check=False):
+        if rc := patchset.apply(original, other, check=given.cib):
             raise ToolError(f"cannot apply {given.operand}: {rc_text(rc)}", exit_code_for(rc))
         sys.stdout.write(pretty(original))
         return ExitCode.OK
-    patch = _create_unversioned(original, other) if given.no_version else patchset.create(original, other)
+    if given.no_version:
+        patch = _create_unversioned(original, other)
+    else:
+        patch = patchset.create(original, other, digest=given.cib)
     if patch is None:
         return ExitCode.OK
     sys.stdout.write(pretty(patch))

@@ -1,4 +1,4 @@
-"""`crm_ticket`: read and write ticket state, with the options that the booth ticket manager uses.
+"""`crm_ticket`: read and write ticket state, for administrators and the booth ticket manager.
 
 Each call makes at most one CIB change (docs/reference/booth.md 4). The cluster itself does not check whether a ticket
 has expired, and another site may already hold such a ticket. While booth is not running, booth's resource agent
@@ -13,10 +13,13 @@ import time
 
 from lxml import etree
 
-from hashell.agenttools.cib_access import CibAccess, find_all, open_cib
+from hashell.agenttools.cib_access import CibAccess, find_all, open_cib, query_all
+from hashell.agenttools.errors import ToolError
 from hashell.agenttools.options import Options
+from hashell.agenttools.output import Output
 from hashell.model.cib.document import CallOption, Rc
 from hashell.model.exit_codes import ExitCode
+from hashell.model.text.xml_format import pretty
 from hashell.model.values.scalars import integer_of, is_true
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib.client import CibError
@@ -25,7 +28,16 @@ from hashell.stack.wire.cib.client import CibError
 def _parse(words: list[str]) -> argparse.Namespace:
     options = Options("crm_ticket", "Show and change the state of a geo cluster ticket.")
     options.value("-t", "--ticket", text="name of the ticket")
-    options.switch("-q", "--query-xml", text="show the ticket's state as XML")
+    options.command("-l", "--info", text="show the state of the ticket, or of all tickets")
+    options.command("-L", "--details", text="like --info, with all attributes")
+    options.command("-w", "--raw", text="show only the names of the tickets")
+    options.command("-q", "--query-xml", text="show the ticket's state as XML")
+    options.command("-c", "--constraints", text="show the constraints that depend on the ticket")
+    options.command("-G", "--get-attr", operand="NAME", text="show an attribute of the ticket")
+    options.command("-C", "--cleanup", text="delete the ticket's state at this site")
+    options.value("-d", "--default", text="with --get-attr: the value to show if the attribute is unset")
+    options.switch("-s", "--standby", text="stop the ticket's resources without applying their loss-policy")
+    options.switch("-a", "--activate", text="end the ticket's standby")
     options.switch("-g", "--grant", text="grant the ticket to this site")
     options.switch("-r", "--revoke", text="revoke the ticket from this site")
     options.add_argument(
@@ -47,10 +59,15 @@ def _parse(words: list[str]) -> argparse.Namespace:
     options.value("-D", "--delete-attr", text="remove this attribute from the ticket")
     options.switch("-f", "--force", text="confirm that no other site holds the ticket; a grant warns without this")
     options.switch("--revoke-expired", text="revoke all expired tickets")
+    options.add_output()
     given = options.parse(words)
     if given.revoke_expired:
         return given
-    if not given.ticket or "'" in given.ticket:
+    is_change = any((given.grant, given.revoke, given.standby, given.activate, given.set_attr, given.delete_attr))
+    if is_change and given.command not in (None, "query-xml"):
+        options.error(f"--{given.command} cannot be combined with a change")
+    needs_name = is_change or given.command in (None, "get-attr", "cleanup")
+    if (needs_name and not given.ticket) or "'" in (given.ticket or ""):
         options.error("a ticket name is required: use --ticket NAME")
     if len(given.set_attr) != len(given.attr_value):
         options.error("each --set-attr needs a matching --attr-value")
@@ -65,17 +82,20 @@ def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
 async def run(settings: NodeSettings, words: list[str]) -> int:
     """Run `crm_ticket` and return the exit code. Raises IpcError or TimeoutError if the CIB manager is unavailable."""
     given = _parse(words)
-    try:
-        async with open_cib(settings, "crm_ticket") as client:
-            if given.revoke_expired:
-                return await _revoke_expired(client)
-            return await _perform(client, given)
-    except CibError as error:
-        if error.rc == Rc.EACCES:
-            raise
-        known = "does not exist" if error.rc == Rc.ENXIO else f"could not be read or changed: {error}"
-        print(f"crm_ticket: ticket {given.ticket} {known}", file=sys.stderr)
-        return ExitCode.NOSUCH if error.rc == Rc.ENXIO else ExitCode.ERROR
+    with Output("crm_ticket", words, given) as out:
+        try:
+            async with open_cib(settings, "crm_ticket") as client:
+                if given.revoke_expired:
+                    return await _revoke_expired(client)
+                await _perform(client, given, out)
+        except CibError as error:
+            if error.rc == Rc.EACCES:
+                raise
+            subject = f"ticket {given.ticket}" if given.ticket else "the ticket section"
+            if error.rc == Rc.ENXIO:
+                raise ToolError(f"{subject} does not exist", ExitCode.NOSUCH) from None
+            raise ToolError(f"{subject} could not be read or changed: {error}", ExitCode.ERROR) from None
+    return out.code
 
 
 async def _revoke_expired(client: CibAccess) -> int:
@@ -92,12 +112,57 @@ async def _modify(client: CibAccess, ticket: str, values: dict[str, str]) -> Non
     await client.call("cib_modify", section="status", data=status)
 
 
-async def _perform(client: CibAccess, given: argparse.Namespace) -> int:
+async def _perform(client: CibAccess, given: argparse.Namespace, out: Output) -> None:
+    if given.command in ("info", "details", "raw", "constraints"):
+        from hashell.agenttools.ticket_queries import show_constraints, show_tickets  # booth never needs these
+
+        show = show_constraints if given.command == "constraints" else show_tickets
+        show(await query_all(client), given, out)
+    elif given.command == "get-attr":
+        await _show_attribute(client, given, out)
+    elif given.command == "cleanup":
+        await _clean_up(client, given, out)
+    else:
+        await _use_state(client, given, out)
+
+
+def _build_xpath(ticket: str | None) -> str:
+    return f"/cib/status/tickets/ticket_state[@id='{ticket}']" if ticket else "/cib/status/tickets"
+
+
+async def _show_attribute(client: CibAccess, given: argparse.Namespace, out: Output) -> None:
+    states = await find_all(client, _build_xpath(given.ticket))
+    value = dict(states[0].attrib).get(given.operand, given.default) if states else given.default
+    if value is None:
+        raise ToolError(f"ticket {given.ticket} has no attribute {given.operand}", ExitCode.NOSUCH)
+    out.print(value)
+    ticket = etree.SubElement(out.add("tickets"), "ticket", id=given.ticket)
+    etree.SubElement(ticket, "attribute", name=given.operand, value=value)
+
+
+async def _clean_up(client: CibAccess, given: argparse.Namespace, out: Output) -> None:
+    place = _build_xpath(given.ticket)
+    states = await find_all(client, place)
+    if not states and not given.force:
+        raise CibError("cib_query", Rc.ENXIO)
+    if not given.force and is_true(states[0].get("granted")):
+        raise ToolError(
+            f"ticket {given.ticket} is granted, so deleting it applies its loss-policy; add --force to confirm it",
+            ExitCode.INSUFFICIENT_PRIV,
+        )
+    await client.call("cib_delete", section=place, options=CallOption.XPATH)
+    out.print(f"Cleaned up {given.ticket}")
+
+
+async def _use_state(client: CibAccess, given: argparse.Namespace, out: Output) -> None:
+    """Change a ticket's attributes or, if no change is requested, show them as XML."""
     values = dict(zip(given.set_attr, given.attr_value, strict=True))
     if given.grant or given.revoke:
         values["granted"] = "true" if given.grant else "false"
     if given.grant:
         values["last-granted"] = f"{time.time():.0f}"
+    if given.standby or given.activate:
+        values["standby"] = "true" if given.standby else "false"
     if values:
         await _modify(client, given.ticket, values)
         if is_true(values.get("granted")) and not given.force:
@@ -106,8 +171,8 @@ async def _perform(client: CibAccess, given: argparse.Namespace) -> int:
                 "its resources run twice. Check them first, and confirm that with --force",
                 file=sys.stderr,
             )
-        return ExitCode.OK
-    place = f"/cib/status/tickets/ticket_state[@id='{given.ticket}']"
+        return
+    place = _build_xpath(given.ticket)
     state = await client.call("cib_query", section=place, options=CallOption.XPATH)
     if state is None:
         raise CibError("cib_query", Rc.ENXIO)
@@ -116,5 +181,5 @@ async def _perform(client: CibAccess, given: argparse.Namespace) -> int:
         await client.call("cib_replace", section=place, data=state, options=CallOption.XPATH)
     else:
         # booth skips the first two lines.
-        print("State XML:\n", etree.tostring(state, encoding="unicode", with_tail=False), sep="\n")
-    return ExitCode.OK
+        out.print("State XML:", "", pretty(state).rstrip())
+        out.add("tickets").extend(etree.Element("ticket", dict(each.attrib)) for each in state.iter("ticket_state"))

@@ -11,6 +11,7 @@ from hashell.agenttools.cib_access import read_cib
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.node_lookup import list_nodes
 from hashell.agenttools.options import Options, duration
+from hashell.agenttools.output import Output
 from hashell.model.cib.node_kinds import remote_nodes
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
@@ -42,37 +43,43 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
     options.switch("-B", "--bash-export", text="with --nodes: print the nodes as shell export statements")
     options.value("-t", "--timeout", text="time to wait for the reply, such as 5s or 100ms", type=duration)
     options.switch("-q", "--quiet", text="show only the controller state or the node name")
+    options.add_output()
     given = options.parse(words)
-    if given.nodes:
-        _print_nodes(await read_cib(settings, "crmadmin"), given)
-        return ExitCode.OK
-    if not given.command or given.operand == "":
+    if not given.nodes and (not given.command or given.operand == ""):
         options.error("one of --status NODE, --dc_lookup and --nodes is required")
-    try:
-        await _print_controller(settings, given)
-    except TimeoutError:
-        raise ToolError(
-            f"timed out waiting for a reply from {given.operand or 'the DC'}", ExitCode.UNSATISFIED
-        ) from None
-    return ExitCode.OK
+    with Output("crmadmin", words, given) as out:
+        if given.nodes:
+            _print_nodes(await read_cib(settings, "crmadmin"), given, out)
+            return out.code
+        try:
+            await _print_controller(settings, given, out)
+        except TimeoutError:
+            raise ToolError(
+                f"timed out waiting for a reply from {given.operand or 'the DC'}", ExitCode.UNSATISFIED
+            ) from None
+    return out.code
 
 
-async def _print_controller(settings: NodeSettings, given: argparse.Namespace) -> None:
+async def _print_controller(settings: NodeSettings, given: argparse.Namespace, out: Output) -> None:
     seconds = given.timeout or _DEFAULT_TIMEOUT
     async with asyncio.timeout(seconds), connected(CrmdClient(settings, name="crmadmin")) as controller:
         if given.command == "status":
             names = {name.lower(): name for name in await controller.members()}
             reply = await controller.ping(names.get(given.operand.lower(), given.operand), seconds)
-            print(reply.state if given.quiet else f"Controller on {reply.node} in state {reply.state}: ok")
+            out.add("crmd", node_name=reply.node, state=reply.state, result="ok")
+            out.print(reply.state if given.quiet else f"Controller on {reply.node} in state {reply.state}: ok")
         else:
             reply = await controller.ping_dc(seconds)
-            print(reply.node if given.quiet else f"Designated Controller is: {reply.node}")
+            out.add("dc", node_name=reply.node)
+            out.print(reply.node if given.quiet else f"Designated Controller is: {reply.node}")
 
 
-def _print_nodes(cib: etree._Element, given: argparse.Namespace) -> None:
+def _print_nodes(cib: etree._Element, given: argparse.Namespace, out: Output) -> None:
     kinds = {node.name: node.kind.value for part in cib.iterfind("configuration") for node in remote_nodes(part)}
+    parent = out.add("nodes")
     for node in list_nodes(cib):
         kind = kinds.get(node.name, "remote" if node.remote else "cluster")
         if kind != "bundle" and given.nodes in ("all", kind):
             line = f"export {node.name}={node.id}" if given.bash_export else f"{kind} node: {node.name} ({node.id})"
-            print(node.name if given.quiet else line)
+            etree.SubElement(parent, "node", type=kind, name=node.name, id=node.id)
+            out.print(node.name if given.quiet else line)

@@ -19,7 +19,7 @@ from hashell.stack.launcher import CIB_VARIABLES
 def check_environment(settings: NodeSettings, tool: ModuleType | None, words: list[str]) -> None:
     """Raise ToolError if a call would make a change that ignores the selected CIB or the selected user's ACLs."""
     ignored = [name for name in CIB_VARIABLES if os.environ.get(name)]
-    if not ignored or (tool is not None and words in (["--help"], ["--version"])):
+    if not ignored or (tool is not None and words in (["--help"], ["--help-all"], ["--version"])):
         return
     if list_ignored := getattr(tool, "list_ignored_variables", None):
         ignored = [name for name in list_ignored(words) if name in ignored]

@@ -2,8 +2,16 @@
 
 from __future__ import annotations
 
-from hashell.model.cib.document import Rc
+import errno
+
+from hashell.model.cib.document import Rc, rc_text
+from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.stack.wire.cib.client import CibError
+from hashell.stack.wire.corosync.ipc_clients import CorosyncError
+from hashell.stack.wire.crmd.client import CrmdError
+from hashell.stack.wire.ipc.client import IpcError
+from hashell.stack.wire.pacemaker.client import Denied
 
 _EXIT_CODES: dict[int, ExitCode] = {
     Rc.EACCES: ExitCode.INSUFFICIENT_PRIV,
@@ -29,6 +37,29 @@ class ToolError(Exception):
     def __init__(self, message: str, code: ExitCode = ExitCode.USAGE) -> None:
         super().__init__(message)
         self.code = code
+
+
+#: The failures that a tool reports without a traceback.
+EXPECTED_ERRORS = (ToolError, HashellError, CibError, CrmdError, CorosyncError, Denied, IpcError, OSError)
+
+
+def explain_error(error: Exception) -> tuple[str, ExitCode]:
+    """Convert an exception raised by a command-line tool to an error message and a Pacemaker exit code."""
+    match error:
+        case ToolError():
+            return str(error), error.code
+        case HashellError():
+            return str(error), error.exit_code
+        case CibError():
+            caveat = f"; the change is in effect ({error.caveat})" if error.caveat else ""
+            return f"Call failed: {rc_text(error.rc)}{caveat}", exit_code_for(error.rc)
+        case Denied() | IpcError(errno=errno.EACCES | errno.EPERM):
+            return "permission denied; run it as root", ExitCode.INSUFFICIENT_PRIV
+        case IpcError():  # agents search the message for "not connected"
+            return f"not connected to the cluster: {error}", ExitCode.DISCONNECT
+        case TimeoutError():
+            return "the cluster did not reply in time", ExitCode.TIMEOUT
+    return str(error), ExitCode.ERROR
 
 
 def exit_code_for(rc: int) -> ExitCode:

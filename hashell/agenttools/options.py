@@ -25,7 +25,10 @@ _IGNORING_POSITIONALS = (
 
 class _SelectCommand(argparse.Action):
     def __call__(self, parser: object, namespace: argparse.Namespace, values: Any, option: str | None = None) -> None:
-        namespace.command, namespace.operand = self.const, values if isinstance(values, str) else None
+        namespace.command = self.const
+        # argparse passes `const` in place of an omitted optional value.
+        is_omitted = self.nargs == 0 or (self.nargs == "?" and values == self.const)
+        namespace.operand = None if is_omitted else values
 
 
 class Options(argparse.ArgumentParser):
@@ -45,15 +48,23 @@ class Options(argparse.ArgumentParser):
         if pacemaker:
             version = f"Pacemaker {PACEMAKER_VERSION}\nCompatible replacement from hashell {VERSION}"
             self.add_argument("-$", "--version", action="version", version=version)
-            self.switch("-V", "--verbose", text="show more detail, if available")
+            self.add_argument("-V", "--verbose", action="count", default=0, help="show more detail, if available")
 
-    def parse(self, words: Iterable[str]) -> argparse.Namespace:
-        """Parse a tool's command-line arguments, exiting with a usage error if any is invalid or unsupported."""
+    def parse(self, words: Iterable[str], *, assignments: bool = False) -> argparse.Namespace:
+        """Parse a tool's command-line arguments, exiting with a usage error if any is invalid or unsupported.
+
+        With `assignments`, arguments of the form NAME=VALUE are collected in the attribute of that name.
+        """
         joined = list(self._join_values(words))
         for word in joined:
             if replace_invalid_xml(word) != word:
                 self.error(f"{word.partition('=')[0]!a} has control characters or invalid UTF-8")
-        given, unknown = self.parse_known_args(joined)
+        # pcs detects features by searching this output.
+        given, unknown = self.parse_known_args(["--help"] if "--help-all" in joined else joined)
+        if assignments:
+            pairs = [word for word in unknown if "=" in word[1:] and not word.startswith("-")]
+            given.assignments = dict(word.split("=", 1) for word in pairs)
+            unknown = [word for word in unknown if word not in pairs]
         if self.prog in _IGNORING_POSITIONALS:
             unknown = [word for word in unknown if word.startswith("-") and word != "--"]
         if unknown:
@@ -87,6 +98,11 @@ class Options(argparse.ArgumentParser):
         """Register the hashell command to suggest when the user passes one of these unsupported options."""
         self._alternatives.update(dict.fromkeys(names, to))
 
+    def add_output(self) -> None:
+        """Add the option that selects the format of `Output`."""
+        formats = ("text", "xml", "none")
+        self.value("--output-as", text="the output format: text, xml or none", choices=formats, default="text")
+
     def switch(self, *names: str, text: str) -> None:
         """Add an option without a value."""
         self.add_argument(*names, action="store_true", help=text)
@@ -100,14 +116,25 @@ class Options(argparse.ArgumentParser):
         """Add a command-line option that selects the tool's operation, such as `--query`.
 
         After parsing, the `command` attribute holds the option's long name, and the `operand` attribute holds the
-        option's value, if it takes one. If the user passes several such options, the last one wins.
+        option's value, if it takes one. If the user passes several such options, the last one wins. An `operand`
+        in brackets is optional.
         """
         name = next((name for name in names if name.startswith("--")), names[0]).lstrip("-")
         common: dict[str, Any] = {"action": _SelectCommand, "const": name, "dest": "command"}
-        if operand:
+        if operand.startswith("["):
+            self.add_argument(*names, help=text, nargs="?", metavar=operand.strip("[]"), **common)
+        elif operand:
             self.value(*names, text=text, metavar=operand, **common)
         else:
             self.add_argument(*names, help=text, nargs=0, **common)
+
+
+def assignment(text: str) -> tuple[str, str]:
+    """Split an option value of the form NAME=VALUE."""
+    name, equals, value = text.partition("=")
+    if not name or not equals:
+        raise argparse.ArgumentTypeError("expected NAME=VALUE")
+    return name, value
 
 
 def duration(text: str) -> float:

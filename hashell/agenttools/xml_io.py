@@ -1,10 +1,8 @@
-"""XML input of the tools, and their `--output-as=xml` result."""
+"""XML input of the tools."""
 
 from __future__ import annotations
 
-import shlex
 import sys
-from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from lxml import etree
@@ -12,7 +10,7 @@ from lxml import etree
 from hashell.agenttools.errors import ToolError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.input_limits import MAX_XML_BYTES, read_stream
-from hashell.model.text.xml_format import decompress_cib, parse, pretty
+from hashell.model.text.xml_format import decompress_cib, parse
 from hashell.stack.limited_reads import read_file
 
 
@@ -31,15 +29,3 @@ def read_xml(*, file: str | None = None, text: str | None = None, code: ExitCode
         )
     except (OSError, ValueError, etree.XMLSyntaxError) as error:
         raise ToolError(f"cannot read XML from {origin}: {error}", code) from None
-
-
-def print_result(command: Sequence[str], content: Iterable[etree._Element], error: ToolError | None = None) -> None:
-    """Print a tool's output and exit status as Pacemaker's `<pacemaker-result>` XML document."""
-    from hashell.status.crm_mon.xml_report import API_VERSION
-
-    root = etree.Element("pacemaker-result", {"api-version": API_VERSION, "request": shlex.join(command)})
-    root.extend(content)
-    status = etree.SubElement(root, "status", code=str(int(error.code) if error else 0), message=str(error or "OK"))
-    if error:
-        etree.SubElement(etree.SubElement(status, "errors"), "error").text = f"{command[0]}: {error}"
-    sys.stdout.write(pretty(root))

@@ -13,10 +13,13 @@ from hashell.ra.bundled_agents import TOOLS
 
 SBIN = Path("/usr/sbin")
 NAMES = (
-    "attrd_updater", "cibadmin", "corosync-cmapctl", "corosync-quorumtool", "crm_attribute", "crm_diff", "crm_master",
-    "crm_mon", "crm_node", "crm_resource", "crm_simulate", "crm_ticket", "crmadmin", "drbd_fence_peer", "pacemakerd",
-    "stonith_admin",
+    "attrd_updater", "cibadmin", "cibsecret", "corosync-cfgtool", "corosync-cmapctl", "corosync-quorumtool",
+    "crm_attribute", "crm_diff", "crm_error", "crm_failcount", "crm_master", "crm_mon", "crm_node", "crm_report",
+    "crm_resource", "crm_rule", "crm_shadow", "crm_simulate", "crm_standby", "crm_ticket", "crm_verify", "crmadmin",
+    "drbd_fence_peer", "iso8601", "pacemakerd", "stonith_admin",
 )  # fmt: skip
+#: pcs and crmsh run these with the argument `metadata`, in Pacemaker's daemon directory.
+DAEMONS = ("pacemaker-based", "pacemaker-controld", "pacemaker-fenced", "pacemaker-schedulerd")
 #: Identifies launchers that are already installed, so it must never change.
 _HEADER = "#!/bin/sh\n# hashell tool launcher"
 _PACKAGED = ", owned by the package hashell-tools"

@@ -1,10 +1,12 @@
 #!/bin/sh
-# Print data/session.txt with the results of the real tools. In this directory: peerlab tool sh record_session.sh
-CIB_file=$(mktemp)
-export CIB_file
-cp data/cib.xml "$CIB_file"
-sed -n 's/^\$ //p' data/session.txt | while read -r call; do
+# Print a session in data/ with the results of the real tools.
+# In this directory: peerlab tool sh record_session.sh [SESSION CIB]
+CIB_shadow_dir=$(mktemp -d)
+CIB_file=$CIB_shadow_dir/cib.xml
+export CIB_file CIB_shadow_dir
+cp "data/${2:-cib.xml}" "$CIB_file"
+sed -n 's/^\$ //p' "data/${1:-session.txt}" | while read -r call; do
     printf '$ %s\n' "$call"
     sh -c "$call" </dev/null 2>/dev/null || echo "exit $?"
 done
-rm "$CIB_file"
+rm -r "$CIB_shadow_dir"

@@ -4,32 +4,13 @@ from __future__ import annotations
 
 import shlex
 import shutil
-from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
 from lxml import etree
 
-from hashell.agenttools.__main__ import main
-
-DATA = Path(__file__).with_name("data")
-Run = Callable[[str], tuple[int, str, str]]
-
-
-@pytest.fixture
-def run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Run:
-    monkeypatch.chdir(tmp_path)
-    monkeypatch.setenv("CIB_file", str(shutil.copy(DATA / "cib.xml", tmp_path)))
-
-    def run(call: str) -> tuple[int, str, str]:
-        try:
-            code = main(shlex.split(call))
-        except SystemExit as end:
-            code = int(end.code or 0)
-        return int(code), *capsys.readouterr()
-
-    return run
+from tests.agenttools.conftest import DATA, Run
 
 
 def test_session_matches_pacemaker(run: Run) -> None:
@@ -89,11 +70,21 @@ def test_ban_lasts_for_its_lifetime(run: Run, lifetime: str, hours: int) -> None
         ("crm_resource -r ip --delete fake", 64),
         ("crm_resource -r ip --force-start", 64),
         ("crm_resource -r ip --ban --lifetime soon", 1),
-        ("crm_mon -1 --node beta", 64),
+        ("crm_mon -1 --external-agent x", 64),
         ("crm_mon -1 --include nonsense", 64),
         ("stonith_admin --register x", 64),
-        ("corosync-cmapctl -s a str b", 64),
+        ("corosync-cmapctl -s a str", 64),
         ("corosync-quorumtool -e 0", 64),
+        ("crm_resource -r ip --cleanup --expired", 64),
+        ("crm_resource --cleanup resource=ip", 64),
+        ("crm_resource -r ip --force-check -N beta", 64),
+        ("crm_resource -r ip --element -d type", 78),
+        ("crm_resource -r ip --element -p 'a b' -v c", 78),
+        ("crm_shadow -b -c ../escape", 64),
+        ("crm_ticket -t a --grant --info", 64),
+        ("crm_failcount -G -r ip -N nowhere", 105),
+        ("crm_node --remove beta", 64),
+        ("pacemaker-fenced", 64),
         ("pacemakerd", 64),
         ("pacemakerd --features", 64),
     ],
@@ -137,12 +128,7 @@ def test_validation_can_be_disabled(run: Run) -> None:
 
 
 @pytest.mark.parametrize(
-    ("call", "command"),
-    [
-        ("crm_resource -r ip --why", "why"),
-        ("crm_resource --list-agents=ocf", "ra list"),
-        ("stonith_admin -M -a x", "ra info"),
-    ],
+    ("call", "command"), [("corosync-cfgtool -H", "cluster stop"), ("stonith_admin -R x", "configure primitive")]
 )
 def test_unsupported_option_names_the_shell_command(run: Run, call: str, command: str) -> None:
     code, _, errors = run(call)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 import os
 import shlex
+import tarfile
 from collections.abc import Iterator
 from contextlib import redirect_stdout
 from pathlib import Path
@@ -28,7 +29,8 @@ acl_target guest reader
 acl_target admin writer
 property enable-acl=true
 """
-READ_ONLY = {"corosync-cmapctl", "crm_diff", "crm_mon", "crm_node", "crmadmin", "pacemakerd", "ping_hosts"}
+READ_ONLY = {"crm_diff", "crm_mon", "crm_node", "crmadmin", "pacemakerd", "ping_hosts"}
+READ_ONLY |= {"crm_error", "crm_rule", "crm_verify", "iso8601"}
 CIB_EDITS = [
     """cibadmin -M -X '<primitive id="web" description="changed"/>'""",
     "crm_attribute -n batch-limit -v 7",
@@ -37,6 +39,9 @@ CIB_EDITS = [
     "crm_resource -r web --meta -p priority -v 7",
     "crm_resource -r web --ban -N node2",
     "crm_ticket -t site --grant --force",
+    "crm_ticket -t site --standby",
+    "crm_resource -r web --element -p description -v other",
+    "crm_standby -N node2 -v off",
 ]
 FILE_EDITS = [
     *CIB_EDITS,
@@ -44,11 +49,18 @@ FILE_EDITS = [
     "crm_master -r web -N node1 -l reboot -v 7",
     "crm_simulate --live-check --in-place --ticket-grant other",
 ]
+COMMIT = "crm_shadow --force --commit draft"
 HANDLER = "drbd_fence_peer --unfence"
 DAEMON_REQUESTS = [
     *(f"attrd_updater -n rack {change}" for change in ("-U 7", "-B 7 -d 1", "-Y -d 1", "-D", "-R")),
-    *(f"crm_resource -r web --{change}" for change in ("cleanup", "refresh", "fail", "restart")),
+    *(f"crm_resource -r web --{change}" for change in ("cleanup", "refresh", "fail", "restart", "force-stop")),
     "set_attributes",
+    "cibsecret set web passwd 7",
+    "corosync-cfgtool -R",
+    "corosync-cmapctl -s quorum.cancel_wait_for_all u8 1",
+    "crm_failcount -D -r web -N node1",
+    "crm_node --force --remove node3",
+    "crm_report -f 1H",
     "corosync-quorumtool -e 2",
     *(f"stonith_admin {change} node2" for change in ("--cleanup -H", "-U", "-C", "-B", "-F")),
     "dlm_stonith -n 2",
@@ -97,7 +109,9 @@ def copy() -> Path:
 
 
 def test_every_tool_is_covered() -> None:
-    assert READ_ONLY | {call.split()[0] for call in FILE_EDITS + DAEMON_REQUESTS + [HANDLER]} == set(os.listdir(TOOLS))
+    assert READ_ONLY | {call.split()[0] for call in FILE_EDITS + DAEMON_REQUESTS + [HANDLER, COMMIT]} == set(
+        os.listdir(TOOLS)
+    )
 
 
 def test_handler_of_drbd_refuses_a_copy_and_a_restricted_user(copy: Path) -> None:
@@ -152,6 +166,46 @@ def test_caller_who_cannot_act_as_the_user_can_only_read() -> None:
     with patch("hashell.agenttools.cib_access.may_act_as", return_value=False):
         assert run("cibadmin -Q", CIB_user="admin")[0] == 0
         assert run("crm_attribute -n batch-limit -v 8", CIB_user="admin")[0] == 4
+
+
+def test_shadow_is_committed_to_the_selected_file_and_as_the_selected_user(copy: Path) -> None:
+    assert run("crm_shadow --batch --create draft")[0] == 0
+    assert run("crm_attribute -n migration-limit -v 3", CIB_shadow="draft")[0] == 0
+    live = read_live()
+    assert run(COMMIT, CIB_user="guest")[0] == 4
+    assert run(COMMIT, CIB_file=str(copy))[0] == 0
+    assert read_live() == live and "migration-limit" in copy.read_text()
+    assert run(COMMIT, CIB_shadow="draft")[0] == 0
+    assert run("crm_attribute -n migration-limit -q") == (0, "3\n")
+
+
+def test_only_a_stopped_node_is_removed() -> None:
+    assert run("crm_node --force --remove NODE2")[0] == 107
+    assert run("""cibadmin -C -o nodes -X '<node id="9" uname="old"/>'""")[0] == 0
+    assert run("crm_node --force --remove old")[0] == 0
+    assert run("crmadmin -qN")[1].split() == ["node1", "node2"]
+
+
+def test_links_are_reported() -> None:
+    code, output = run("corosync-cfgtool -s")
+    states = [line.split()[-1] for line in output.splitlines() if "nodeid:" in line]
+    assert (code, states) == (0, ["localhost", "connected"])
+    assert run("corosync-cfgtool -s -i 5")[0] == 1
+
+
+def test_secret_that_looks_like_an_option_stays_out_of_the_cib(capfd: pytest.CaptureFixture[str]) -> None:
+    assert run("cibsecret set web passwd '--s3 cret'")[0] == 0
+    assert run("crm_resource -r web -g passwd")[1] == "lrm://\n"
+    capfd.readouterr()
+    assert run("cibsecret get web passwd")[0] == 0
+    assert capfd.readouterr().out == "--s3 cret\n"
+
+
+def test_report_has_the_name_that_pcs_expects(tmp_path: Path) -> None:
+    assert run(f"crm_report -f '2020-01-31 14:30' {tmp_path}/site")[0] == 0
+    with tarfile.open(tmp_path / "site.tar.bz2", "r:bz2") as archive:
+        assert "site/node2/cib.xml" in archive.getnames()
+    assert run(f"crm_report -f 1H {tmp_path}/site")[0] == 1
 
 
 def test_permitted_user_makes_changes(copy: Path) -> None:

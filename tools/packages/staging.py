@@ -105,6 +105,10 @@ def _write_launchers(release: Release, root: Path) -> None:
         (pages / f"{name}.8.gz").symlink_to(f"{_TOOLS_PAGE}.8.gz")
         script = tool_wrappers.build_launcher(name, f"/{HOME}/bin/python3", code, packaged=True)
         write(root / tool_wrappers.SBIN.relative_to("/") / name, script, 0o755)
+    daemons = root / ("usr/lib/pacemaker" if release.is_debian else "usr/libexec/pacemaker")
+    for name in tool_wrappers.DAEMONS:
+        write(daemons / name, tool_wrappers.build_launcher(name, f"/{HOME}/bin/python3", code, packaged=True), 0o755)
+    (root / "etc/corosync/uidgid.d").mkdir(parents=True)  # `pcs config` fails without it
 
 
 def _lay(origin: Path, target: Path, packages: Sequence[Package]) -> None:

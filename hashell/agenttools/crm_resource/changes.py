@@ -7,8 +7,10 @@ import os
 
 from lxml import etree
 
+from hashell.agenttools.cib_access import open_cib
 from hashell.agenttools.crm_resource.queries import locate
 from hashell.agenttools.errors import ToolError
+from hashell.agenttools.output import Output
 from hashell.client.cluster import Cluster
 from hashell.client.sources import find_source
 from hashell.grammar.edit import meta_attributes, nvpairs, relocation
@@ -16,13 +18,15 @@ from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.ids import base_name
+from hashell.settings import NodeSettings
 from hashell.stack.launcher import python_command, with_hashell_pythonpath
 
 _WAIT_SECONDS = 3600.0
+_ELEMENT_ATTRIBUTES = ("description", "class", "provider", "type", "template")
 _CLONES = ("clone", "master")
 
 
-async def perform_change(cluster: Cluster, cib: Cib, given: argparse.Namespace) -> list[str]:
+async def perform_change(cluster: Cluster, cib: Cib, given: argparse.Namespace, out: Output) -> list[str]:
     """Run a modifying `crm_resource` command, such as --cleanup or --move, and return its output lines."""
     report: list[str] = []
     match given.command:
@@ -39,13 +43,74 @@ async def perform_change(cluster: Cluster, cib: Cib, given: argparse.Namespace) 
         case "restart":
             _exec_restart(cluster, cib, given.resource)
         case _:
+            change = _edit_parameter if given.command.endswith("-parameter") else _edit_placement
+            if given.element or given.expired:
+                change = _edit_element if given.element else _clear_expired
 
             def edit(current: Cib) -> None:
-                change = _edit_parameter if given.command.endswith("-parameter") else _edit_placement
                 report[:] = change(current, given)
 
-            await cluster.change(edit)
+            _, changed = await cluster.change(edit)
+            if given.command == "set-parameter" and not given.element:
+                _add_settings(changed, given, out.add("resource-settings"))
     return report
+
+
+async def delete_resource(settings: NodeSettings, given: argparse.Namespace) -> None:
+    """Delete a resource, if it exists. The request fails if a constraint or tag still refers to it."""
+    from hashell.agenttools.schema_validation import validate_request
+
+    data = etree.Element(given.resource_type, id=given.resource)
+    async with open_cib(settings, "crm_resource") as cib:
+        await validate_request(cib, "cib_delete", "resources", data)
+        await cib.call("cib_delete", section="resources", data=data)
+
+
+def _add_settings(cib: Cib, given: argparse.Namespace, parent: etree._Element) -> None:
+    """Add each nvpair that --set-parameter has written to the XML output, within its set and resource."""
+    for owner in _select_owners(cib.resource(base_name(given.resource)), given):
+        pair = nvpairs.find_pair(owner, given.tag, given.operand)
+        if pair is not None:
+            resource = etree.SubElement(parent, owner.tag, id=owner.get("id", ""))
+            block = etree.SubElement(resource, given.tag, id=next(pair.iterancestors()).get("id", ""))
+            etree.SubElement(block, "nvpair", id=pair.get("id", ""), value=given.parameter_value, name=given.operand)
+
+
+def _edit_element(cib: Cib, given: argparse.Namespace) -> list[str]:
+    from hashell.agenttools.schema_validation import list_violations
+
+    resource, name = cib.resource(base_name(given.resource)), given.operand
+    if name not in _ELEMENT_ATTRIBUTES:
+        raise ToolError(f"--element changes only {', '.join(_ELEMENT_ATTRIBUTES)}", ExitCode.CONFIG)
+    existing = list_violations(cib.root)
+    if given.command == "set-parameter":
+        resource.set(name, given.parameter_value)
+        report = f"Set attribute: name={name} value={given.parameter_value}"
+    else:
+        resource.attrib.pop(name, "")
+        report = f"Deleted attribute: {name}"
+    if added := [violation for violation in list_violations(cib.root) if violation not in existing]:
+        raise ToolError("; ".join(added), ExitCode.CONFIG)
+    return [report]
+
+
+def _clear_expired(cib: Cib, given: argparse.Namespace) -> list[str]:
+    from hashell.agenttools.crm_rule import check_date
+    from hashell.status.time_formats import host_now
+
+    expired = []
+    for location in cib.section("constraints").iter("rsc_location"):
+        name, end = location.get("id", ""), location.find("rule/date_expression[@end]")
+        if end is None or not name.startswith("cli-") or given.resource not in ("", location.get("rsc")):
+            continue
+        if given.node and given.node not in location.xpath("rule/expression[@attribute='#uname']/@value"):
+            continue
+        if given.promoted and location.get("role") not in ("Promoted", "Master"):
+            continue
+        if check_date(end, host_now()) == ExitCode.EXPIRED:
+            expired.append(name)
+    relocation.remove_constraints(cib, expired)
+    return [f"Removing constraint: {name}" for name in expired]
 
 
 async def _forget_history(cluster: Cluster, cib: Cib, given: argparse.Namespace) -> str:
@@ -83,7 +148,7 @@ def _edit_parameter(cib: Cib, given: argparse.Namespace) -> list[str]:
             f"{name} is set as a meta attribute; add --meta to change it, or --force to set a parameter",
             ExitCode.MULTIPLE,
         )
-    for owner in _meta_owners(resource, name) if given.tag == "meta_attributes" and not given.force else [resource]:
+    for owner in _select_owners(resource, given):
         owner_id = owner.get("id", "")
         if _count_pairs(owner, given.tag, name) > 1:
             raise ToolError(
@@ -104,6 +169,10 @@ def _edit_parameter(cib: Cib, given: argparse.Namespace) -> list[str]:
     if not report:
         raise ToolError(f"{name} is not set for {given.resource}", ExitCode.NOSUCH)
     return report
+
+
+def _select_owners(resource: etree._Element, given: argparse.Namespace) -> list[etree._Element]:
+    return _meta_owners(resource, given.operand) if given.tag == "meta_attributes" and not given.force else [resource]
 
 
 def _count_pairs(owner: etree._Element, tag: str, name: str) -> int:

@@ -253,9 +253,22 @@ _RANGE = re.compile(r"\s*(\d*)\s*(-?)\s*(\d*)\s*", re.ASCII)
 def _date_spec(spec: _Element, now: DateTime) -> bool:
     if not spec.get("id"):
         return False
+    return all(_matches_range(spec.get(name), value) for name, value in _split_date(now).items())
+
+
+def precedes_date_spec(spec: _Element, now: DateTime) -> bool:
+    """Return whether a time is too early for the first field of a `date_spec` that it does not match."""
+    for name, value in _split_date(now).items():
+        if not _matches_range(spec.get(name), value):
+            match = _RANGE.fullmatch(spec.get(name, ""))
+            return match is not None and value < int(match[1] or 0)
+    return False
+
+
+def _split_date(now: DateTime) -> dict[str, int]:
     date = now.date()
     week_year, week, weekday = date.isocalendar()
-    values = {
+    return {
         "years": date.year,
         "months": date.month,
         "monthdays": date.day,
@@ -267,7 +280,6 @@ def _date_spec(spec: _Element, now: DateTime) -> bool:
         "weeks": week,
         "weekdays": weekday,
     }
-    return all(_matches_range(spec.get(name), value) for name, value in values.items())
 
 
 def _matches_range(text: str | None, value: int) -> bool:

@@ -69,20 +69,29 @@ def write_summary(facts: Facts, out: Outline) -> None:
             out.end()
             out.blank()
         return
+    omitted = facts.display.omitted
     out.begin("Cluster Summary")
-    _write_field(out, "Stack", head.stack, *((" (", f"Pacemaker is {head.daemons}", ")") if head.daemons else ()))
-    _write_dc(facts, head, out)
+    if "stack" not in omitted:
+        _write_field(out, "Stack", head.stack, *((" (", f"Pacemaker is {head.daemons}", ")") if head.daemons else ()))
+    if "dc" not in omitted or facts.ws.dc_node is None:
+        _write_dc(facts, head, out)
+    if "times" not in omitted:
+        _write_times(facts, head, out)
+    if "counts" not in omitted:
+        _write_counts(facts, out)
+    out.end()
+    if not out.is_page and "maint-mode" not in omitted:
+        _write_mode(facts, out)
+    out.blank()
+
+
+def _write_times(facts: Facts, head: SummaryFields, out: Outline) -> None:
     _write_field(out, "Last updated", head.updated, *((" on ", facts.host) if facts.host else ()))
     changed = head.changed
     for word, value in (("by", head.user), ("via", head.client), ("on", head.origin)):
         if value:
             changed += f" {word} {value}"
     _write_field(out, "Last change", changed, gap="  ")
-    _write_counts(facts, out)
-    out.end()
-    if not out.is_page:
-        _write_mode(facts, out)
-    out.blank()
 
 
 def _write_mode(facts: Facts, out: Outline) -> None:

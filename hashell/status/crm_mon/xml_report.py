@@ -17,6 +17,7 @@ from hashell.status.crm_mon.xml_resources import add_primitive, add_resources, b
 from hashell.status.listing.failures import format_ctime, iso_time, nodes_with_state, shown_failures
 from hashell.status.listing.node_attributes import expected_value, shown_attributes
 from hashell.status.listing.node_list import feature_set
+from hashell.status.listing.resource_line import list_shown
 
 if TYPE_CHECKING:
     from hashell.stack.pengine import Entry
@@ -36,7 +37,7 @@ def report_xml(facts: Facts) -> etree._Element:
     _add_histories(facts, root)
     _add_failures(facts, root)
     add_fencing(facts, root)
-    _add_tickets(facts, root)
+    add_tickets(facts, root)
     _add_bans(facts, root)
     _add_outcome(facts, root)
     return root
@@ -112,6 +113,8 @@ def _add_nodes(facts: Facts, root: etree._Element) -> None:
         return
     nodes = etree.SubElement(root, "nodes")
     for node in ws.nodes:
+        if node.name in facts.display.hidden_nodes:
+            continue
         attributes = {
             "name": node.name,
             "id": node.id,
@@ -138,7 +141,7 @@ def _add_nodes(facts: Facts, root: etree._Element) -> None:
             attributes["id_as_resource"] = node.remote.launcher.id
         element = etree.SubElement(nodes, "node", attributes)
         if facts.display.by_node:
-            for rsc in node.running_rsc:
+            for rsc in list_shown(node.running_rsc, facts.display):
                 add_primitive(facts, element, rsc, described=True)
 
 
@@ -146,7 +149,7 @@ def _add_attributes(facts: Facts, root: etree._Element) -> None:
     section = etree.Element("node_attributes")
     for node in facts.ws.nodes:
         shown = shown_attributes(node)
-        if not node.online or not shown:
+        if not node.online or not shown or node.name in facts.display.hidden_nodes:
             continue
         element = etree.SubElement(section, "node", name=node.name)
         for name, value in shown.items():
@@ -233,7 +236,8 @@ def _add_failures(facts: Facts, root: etree._Element) -> None:
             element.set("task", entry.task)
 
 
-def _add_tickets(facts: Facts, root: etree._Element) -> None:
+def add_tickets(facts: Facts, root: etree._Element) -> None:
+    """Add the `tickets` section to an XML report, unless there are no tickets."""
     tickets = sorted(facts.ws.tickets.values(), key=lambda ticket: ticket.id)
     if not tickets:
         return

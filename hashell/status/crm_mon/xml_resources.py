@@ -8,7 +8,7 @@ from lxml import etree
 
 from hashell.model.query.agent import read_agent
 from hashell.stack.pengine import Role, Variant, is_active, is_disabled
-from hashell.status.listing.resource_line import is_lost, pending_word, shown_role
+from hashell.status.listing.resource_line import is_lost, list_shown, pending_word, shown_role
 from hashell.status.listing.resource_list import configured_role_text, is_wanted
 
 if TYPE_CHECKING:
@@ -29,7 +29,7 @@ def add_resources(facts: Facts, root: etree._Element) -> None:
     for rsc in facts.ws.resources:
         if is_wanted(rsc, facts.display, brief=False):
             add_resource(facts, resources, rsc)
-    if len(resources):
+    if len(resources) or facts.display.hidden_resources:
         root.append(resources)
 
 
@@ -63,7 +63,7 @@ def _add_group(facts: Facts, parent: etree._Element, rsc: Resource) -> None:
         },
     )
     _describe(facts, element, rsc)
-    for child in rsc.children:
+    for child in list_shown(rsc.children, facts.display):
         add_resource(facts, element, child)
 
 
@@ -86,7 +86,7 @@ def _add_clone(facts: Facts, parent: etree._Element, rsc: Resource) -> None:
     if target:
         element.set("target_role", target)
     _describe(facts, element, rsc)
-    for child in rsc.children:
+    for child in list_shown(rsc.children, facts.display):
         add_resource(facts, element, child)
 
 
@@ -108,9 +108,9 @@ def _add_bundle(facts: Facts, parent: etree._Element, rsc: Resource) -> None:
     )
     _describe(facts, element, rsc)
     for replica in data.replicas:
-        inner = etree.SubElement(element, "replica", id=str(replica.offset))
-        for part in (replica.ip, replica.child, replica.container, replica.remote):
-            if part is not None:
+        if parts := list_shown((replica.ip, replica.child, replica.container, replica.remote), facts.display):
+            inner = etree.SubElement(element, "replica", id=str(replica.offset))
+            for part in parts:
                 add_resource(facts, inner, part)
 
 

@@ -27,7 +27,9 @@ class Display:
     bans: bool = False  #: negative location constraints (-L)
     ban_prefix: str = ""  # show only bans with this id prefix
     headers: bool = True  # if False, omit the summary except for a missing DC (-D)
-    omitted: tuple[str, ...] = ()  #: any of summary, nodes, resources, failures, and locations of primitives
+    omitted: tuple[str, ...] = ()  #: names of crm_mon's sections, and `locations` (of primitives)
+    hidden_nodes: frozenset[str] = frozenset()  #: names of the nodes that --node leaves out
+    hidden_resources: frozenset[str] = frozenset()  #: ids of the resources that --node or --resource leaves out
     fencing_level: int = 1  #: 0 none, 1 failed and pending, 2 last successes too, 3 everything (-m)
     description: bool = False  #: descriptions of resources (--show-description)
     lost: bool = False  # show resources on lost nodes as Lost, where crm_mon shows Started

@@ -107,7 +107,7 @@ def _technical(ws: WorkingSet, entry: Entry) -> str:
 
 def _friendly(ws: WorkingSet, entry: Entry) -> str:
     xml = entry.xml
-    rsc, task, interval = _parts(entry)
+    rsc, task, interval = split_operation_key(entry)
     text = f"{rsc} {readable_interval(interval)}-interval " if interval else f"{rsc} "
     text += "probe" if task == "monitor" and not interval else task
     text += f" on {xml.get('uname')}"
@@ -126,7 +126,7 @@ def _friendly(ws: WorkingSet, entry: Entry) -> str:
     return text + (f" after {readable_interval(exec_ms)}" if exec_ms > 0 else "")
 
 
-def _parts(entry: Entry) -> tuple[str, str, int]:
+def split_operation_key(entry: Entry) -> tuple[str, str, int]:
     """Split an operation key into resource, action and interval in ms."""
     head, _, interval = entry.key.rpartition("_")
     for task in (entry.task, head.rpartition("_")[2]):

@@ -51,7 +51,7 @@ def write_attributes(ws: WorkingSet, out: Outline, display: Display) -> None:
     start = out.begin_optional_list("Node Attributes", blank=True)
     for node in ws.nodes:
         shown = shown_attributes(node)
-        if not node.online or not shown:
+        if not node.online or not shown or node.name in display.hidden_nodes:
             continue
         title = node_title(node, display)
         out.begin(f"Node: {title}", html=f"{title}:")

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from hashell.stack.pengine import current_node, health_class
 from hashell.status.listing.resource_counts import write_briefly
-from hashell.status.listing.resource_line import is_hidden, primitive_line, resource_class
+from hashell.status.listing.resource_line import is_hidden, list_shown, primitive_line, resource_class
 
 if TYPE_CHECKING:
     from hashell.stack.pengine import Node, WorkingSet
@@ -83,13 +83,14 @@ def write_nodes(ws: WorkingSet, out: Outline, display: Display, voters: Mapping[
     Quorum-only nodes are not in the CIB, so they are passed in `voters`. It maps each of their names to whether the
     node is online.
     """
-    if not ws.nodes:
+    nodes = [node for node in ws.nodes if node.name not in display.hidden_nodes]
+    if not nodes:
         return False
     out.begin("Node List")
     groups: dict[str, list[str]] = {
         name: [] for name in ("Online", "OFFLINE", "RemoteOnline", "RemoteOFFLINE", "GuestOnline", "GuestOFFLINE")
     }
-    for node in ws.nodes:
+    for node in nodes:
         health = health_class(ws, node)
         kind = node_kind(node)
         if display.by_node:
@@ -134,7 +135,8 @@ def _status_spans(node: Node, health: int, display: Display) -> list[tuple[str, 
 
 
 def _write_node_with_resources(ws: WorkingSet, node: Node, health: int, out: Outline, display: Display) -> None:
-    running = [rsc for rsc in node.running_rsc if display.detail or display.brief or not is_hidden(rsc)]
+    shown = list_shown(node.running_rsc, display)
+    running = [rsc for rsc in shown if display.detail or display.brief or not is_hidden(rsc)]
     if display.brief and not running and not out.is_page:
         return
     out.begin(_line(node, health, display), html=f"{node_title(node, display)}:")

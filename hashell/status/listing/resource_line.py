@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from hashell.model.query.agent import read_agent
@@ -145,6 +146,11 @@ def primitive_line(
     if several and not display.by_node:
         text += f" [ {' '.join(each.name for each in rsc.active_nodes)} ]"
     return text
+
+
+def list_shown(resources: Iterable[Resource | None], display: Display) -> list[Resource]:
+    """Return the resources that exist and that the display's node and resource filters let through."""
+    return [rsc for rsc in resources if rsc is not None and rsc.id not in display.hidden_resources]
 
 
 def is_hidden(rsc: Resource) -> bool:

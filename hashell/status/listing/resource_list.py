@@ -19,7 +19,7 @@ from hashell.stack.pengine import (
     single_location,
 )
 from hashell.status.listing.resource_counts import write_briefly
-from hashell.status.listing.resource_line import failed_probe, is_hidden, primitive_line, resource_class
+from hashell.status.listing.resource_line import failed_probe, is_hidden, list_shown, primitive_line, resource_class
 
 if TYPE_CHECKING:
     from hashell.stack.pengine import Resource, WorkingSet
@@ -36,7 +36,7 @@ def write_resources(ws: WorkingSet, out: Outline, display: Display) -> None:
     start = out.count()
     inside = replace(display, by_node=False)
     if display.brief and not display.by_node:
-        singles = [r for r in ws.resources if r.variant == Variant.PRIMITIVE]
+        singles = [r for r in ws.resources if r.variant == Variant.PRIMITIVE and r.id not in display.hidden_resources]
         write_briefly(singles, out, display, totals=display.inactive)
     for rsc in ws.resources:
         if is_wanted(rsc, display):
@@ -51,7 +51,7 @@ def is_wanted(rsc: Resource, display: Display, *, brief: bool | None = None) -> 
     if (display.brief if brief is None else brief) and not display.by_node and rsc.variant == Variant.PRIMITIVE:
         return False
     partly = is_active(rsc, False)
-    if (rsc.removed and not partly) or _is_active_nowhere(rsc):
+    if (rsc.removed and not partly) or _is_active_nowhere(rsc) or rsc.id in display.hidden_resources:
         return False
     if display.by_node:
         return not is_active(rsc, True)
@@ -90,10 +90,11 @@ def _description(rsc: Resource, display: Display) -> str:
 def _write_group(ws: WorkingSet, rsc: Resource, out: Outline, display: Display) -> None:
     words = _attributes(rsc, _hidden_members(rsc, display)) + _description(rsc, display)
     start = out.begin_optional_list(f"Resource Group: {rsc.id}{words}")
+    members = list_shown(rsc.children, display)
     if display.brief:
-        write_briefly(rsc.children, out, display, totals=True)
+        write_briefly(members, out, display, totals=True)
     else:
-        for child in rsc.children:
+        for child in members:
             if display.inactive or is_active(child, False):
                 write_resource(ws, child, out, display)
     out.end_optional_list(start)
@@ -121,7 +122,7 @@ def _write_clone(ws: WorkingSet, rsc: Resource, out: Outline, display: Display) 
     out.begin(f"Clone Set: {rsc.id} [{child_id}]{_attributes(rsc, words)}{_description(rsc, display)}")
     promoted: list[str] = []
     started: list[str] = []
-    for instance in rsc.children:
+    for instance in list_shown(rsc.children, display):
         if _needs_own_lines(rsc, instance, promoted, started, display) and not _is_active_nowhere(instance):
             write_resource(ws, instance, out, display)
     if not display.detail:
@@ -197,7 +198,7 @@ def _write_stopped(ws: WorkingSet, rsc: Resource, out: Outline, display: Display
     groups: dict[str, list[str]] = {}
     for entry in sorted(table.values(), key=lambda each: name_key(each.node.name)):
         node = entry.node
-        if node in rsc.active_nodes:
+        if node in rsc.active_nodes or node.name in display.hidden_nodes:
             continue
         probe = failed_probe(ws, rsc, node.name)
         state = f"Unknown ({display.unknown[rsc.id]})" if rsc.id in display.unknown else "Stopped"
@@ -224,8 +225,11 @@ def _write_bundle(ws: WorkingSet, rsc: Resource, out: Outline, display: Display)
         text += " (unmanaged)"
     out.begin(text + _description(rsc, display))
     for replica in data.replicas:
-        parts = [part for part in (replica.ip, replica.child, replica.container, replica.remote) if part is not None]
-        if display.detail:
+        everything = (replica.ip, replica.child, replica.container, replica.remote)
+        parts = list_shown(everything, display)
+        if not parts:
+            continue
+        if display.detail or len(parts) < len(everything) - everything.count(None):
             out.begin_part(f"Replica[{replica.offset}]" if len(data.replicas) > 1 else "")
             for part in parts:
                 out.item(primitive_line(ws, part, display=display), css=resource_class(part))

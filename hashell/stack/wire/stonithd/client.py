@@ -259,6 +259,10 @@ class FencerClient:
     async def cleanup_history(self, target: str = "") -> FenceOutcome:
         return _outcome(await self._call("st_fence_history", self._history_data(target), options=CallOption.CLEANUP))
 
+    async def broadcast_history(self) -> FenceOutcome:
+        """Have all fencers merge their histories."""
+        return _outcome(await self._call("st_fence_history", None, options=CallOption.BROADCAST))
+
     @staticmethod
     def _history_data(target: str) -> etree._Element | None:
         return etree.Element("stonith_api_history", st_target=target) if target else None

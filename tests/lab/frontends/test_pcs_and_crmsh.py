@@ -1,0 +1,166 @@
+"""Debian's pcs and crmsh build and operate a web cluster on hosts whose only cluster tools are in `hashell-tools`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+import pytest
+from lxml import etree
+
+from tests.lab.databases.cluster import Cluster
+from tests.lab.harness.packaged import build_image
+from tests.lab.harness.peerlab import Host, wait_for
+from tests.lab.harness.redfish import PASSWORD, SYSTEMS, USER
+from tests.lab.harness.web_service import ADDRESS, NGINX
+
+pytestmark = pytest.mark.timeout(1800)
+#: pacemaker-common has no programs. crmsh reads its schemas, and pcs validates the tools' XML against them.
+PACKAGES = ("hashell", "hashelld", "hashell-tools", "pacemaker-common", "pcs", "crmsh")
+TOKEN_MS = 10_000
+
+
+@dataclass(frozen=True)
+class Commands:
+    """One front end's commands for each step."""
+
+    device: str
+    build: tuple[str, ...]
+    move: str
+    maintenance: str
+    fail_count: str
+    cleanup: str
+    configuration: str
+    others: dict[str, str]  #: further commands, each with a part of its output
+    fence: str
+
+
+PCS = Commands(
+    device="pcs stonith create {name} fence_redfish {parameters} --agent-validation",
+    build=(
+        "pcs property set stonith-enabled=true stonith-timeout=PT2M",
+        "pcs resource defaults update resource-stickiness=100",
+        "pcs cluster cib web.xml",
+        f"pcs -f web.xml resource create ip IPaddr2 ip={ADDRESS} cidr_netmask=24",
+        "pcs -f web.xml resource create web ocf:heartbeat:nginx op monitor interval=5s",
+        "pcs -f web.xml resource group add site ip web",
+        "pcs cluster cib-push web.xml --config",
+    ),
+    move="pcs resource move site {node}",
+    maintenance="pcs property set maintenance-mode={value}",
+    fail_count="pcs resource failcount show web node={node}",
+    cleanup="pcs resource cleanup web",
+    configuration="pcs config",
+    others={
+        "pcs status --full": "Resource Group: site",
+        "pcs resource status web": "Started",
+        "pcs property config --all": "no-quorum-policy=stop",
+        "pcs cluster verify --full": "",
+        "pcs stonith history show": "0 events",
+        "pcs resource debug-monitor ip || true": "Operation force-check",
+        "pcs constraint location site rule 'date lt 2001-01-01' && pcs constraint --all": "expired",
+    },
+    fence="pcs stonith fence {node}",
+)
+CRMSH = Commands(
+    device="crm configure primitive {name} stonith:fence_redfish params {parameters}",
+    build=(
+        "crm configure property stonith-enabled=true",
+        "crm configure rsc_defaults resource-stickiness=100",
+        "crm cib new web",
+        f"crm -c web configure primitive ip IPaddr2 params ip={ADDRESS} cidr_netmask=24",
+        "crm -c web configure primitive web ocf:heartbeat:nginx op monitor interval=5s",
+        "crm -c web configure group site ip web",
+        "crm cib commit web",
+    ),
+    move="crm resource move site {node}",
+    maintenance="crm maintenance {value}",
+    fail_count="crm resource failcount web show {node}",
+    cleanup="crm resource cleanup web",
+    configuration="crm configure show",
+    others={
+        "crm status": "Resource Group: site",
+        "crm configure verify": "",
+        "crm resource constraints site": "cli-prefer-site",
+        "crm resource clear site": "",
+        "crm ra info stonith:fence_redfish": "pcmk_host_list",
+        "crm corosync reload": "",
+    },
+    fence="crm --force node fence {node}",
+)
+
+
+def run(host: Host, command: str) -> str:
+    done = host.run("sh", "-c", f"cd /root; {command}", timeout=300)
+    output = done.stdout + done.stderr
+    print(f"{host.name}# {command}\n{output}", flush=True)
+    assert done.returncode == 0 and "Traceback" not in output and "ERROR" not in output, output
+    return output
+
+
+def read_status(host: Host) -> etree._Element:
+    return etree.fromstring(host.run("crm_mon", "--output-as=xml", check=True).stdout)
+
+
+def visit(host: Host) -> str:
+    """Return the name of the node that serves the site, or ""."""
+    return host.run("curl", "-s", "-m", "2", f"http://{ADDRESS}/").stdout.strip()
+
+
+@pytest.fixture(scope="module")
+def image(lab: None) -> str:
+    return build_image("nginx-light", PACKAGES)
+
+
+@pytest.fixture
+def cluster(image: str) -> Iterator[Cluster]:
+    """Two nodes without resources or fencing, which refuse SSH logins as root."""
+    with Cluster.start(2, image, TOKEN_MS) as started:
+        for host in started.hosts:
+            host.write("/etc/nginx/nginx.conf", NGINX % host.name)
+            host.write("/etc/ssh/sshd_config.d/no-root.conf", "PermitRootLogin no\n")
+            host.run("systemctl", "reload", "ssh", check=True)
+        run(started.hosts[0], "crm_attribute -n stonith-enabled -v false && cibadmin -R -o resources -X '<resources/>'")
+        yield started
+
+
+def build(cluster: Cluster, commands: Commands) -> None:
+    first, controller = cluster.hosts[0], cluster.controller
+    for host in cluster.hosts:
+        parameters = (
+            f"pcmk_host_list={host.name} ip={controller.address} ipport={controller.port} ssl_insecure=1 "
+            f"systems_uri={SYSTEMS}/{host.number} username={USER} password={PASSWORD}"
+        )
+        run(first, commands.device.format(name=f"fence-{host.name}", parameters=parameters))
+    for command in commands.build:
+        run(first, command)
+
+
+@pytest.mark.parametrize("commands", [PCS, CRMSH], ids=["pcs", "crmsh"])
+def test_front_end_builds_and_operates_the_web_cluster(cluster: Cluster, commands: Commands) -> None:
+    build(cluster, commands)
+    name = wait_for("the site", lambda: visit(cluster.hosts[0]))
+    admin, server = sorted(cluster.hosts, key=lambda host: host.name != name)
+
+    run(admin, commands.move.format(node=server.name))
+    wait_for("the move", lambda: visit(admin) == server.name)
+
+    for value, managed in (("on", "false"), ("off", "true")):
+        run(admin, commands.maintenance.format(value=value))
+        assert read_status(admin).xpath("//resource[@id='web']/@managed") == [managed]
+
+    run(server, "crm_resource --wait && nginx -s stop")
+    wait_for("the failure", lambda: read_status(admin).xpath("//resource_history[@fail-count]"), step=2)
+    wait_for("the recovery", lambda: visit(admin) == server.name)
+    assert run(admin, commands.fail_count.format(node=server.name)).strip().endswith((": 1", "=1"))
+    run(admin, commands.cleanup)
+    wait_for("the clean-up", lambda: not read_status(admin).xpath("//failure | //*[@fail-count]"), step=2)
+
+    configuration = run(admin, commands.configuration)
+    assert all(part in configuration for part in (ADDRESS, "fence_redfish", "stonith-enabled=true"))
+    for command, expected in commands.others.items():
+        assert expected in run(admin, command)
+
+    run(admin, commands.fence.format(node=server.name))
+    wait_for("the failover", lambda: visit(admin) == admin.name)
+    assert cluster.list_fenced() == [server.name]

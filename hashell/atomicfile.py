@@ -6,6 +6,7 @@ The CIB manager must update several related files in order, and uses `hashell.st
 from __future__ import annotations
 
 import contextlib
+import errno
 import os
 import stat
 from typing import TYPE_CHECKING
@@ -45,6 +46,40 @@ def write_atomically(path: Path, content: str | bytes, *, mode: int | None = Non
         raise
     if durable:
         sync_directory(target.parent)
+
+
+def write_keeping_inode(path: Path, content: str | bytes) -> None:
+    """Replace a file's content so that a process that holds the file open also sees the change. Raises OSError.
+
+    pcs reads the results of Pacemaker's tools in that way. While the original file is rewritten under a second name, a
+    complete copy takes its place. Only on a file system without hard links is the write not atomic.
+    """
+    if not path.is_file() or _is_untrusted(path) or not os.access(path, os.W_OK):
+        write_atomically(path, content)
+        return
+    data = content.encode() if isinstance(content, str) else content
+    target = path.resolve()
+    original = target.with_name(f".{target.name}.{os.urandom(4).hex()}")
+    try:
+        os.link(target, original)
+    except OSError as error:
+        if error.errno not in (errno.EPERM, errno.EOPNOTSUPP):
+            raise
+        _overwrite(target, data)
+        return
+    try:
+        write_atomically(target, data)
+        _overwrite(original, data)
+        os.replace(original, target)
+    finally:
+        original.unlink(missing_ok=True)
+
+
+def _overwrite(path: Path, data: bytes) -> None:
+    with os.fdopen(os.open(path, os.O_WRONLY | os.O_NOFOLLOW | os.O_CLOEXEC), "wb") as file:
+        file.write(data)
+        file.truncate()
+        os.fsync(file.fileno())
 
 
 def sync_directory(path: Path) -> None:

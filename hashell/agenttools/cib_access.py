@@ -17,7 +17,7 @@ from lxml import etree
 
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.xml_io import read_xml
-from hashell.atomicfile import write_atomically
+from hashell.atomicfile import write_keeping_inode
 from hashell.client.sources import FileSource, LiveSource, Source, find_source
 from hashell.model.cib.document import CallOption, Rc, move_to_new_document
 from hashell.model.exit_codes import ExitCode
@@ -76,7 +76,7 @@ class FileClient:
             raise CibError(op, outcome.rc, outcome.output)
         if not is_query:
             self._cib = outcome.document
-            write_atomically(self._path, pretty(self._cib))
+            write_keeping_inode(self._path, pretty(self._cib))
         return outcome.output
 
 

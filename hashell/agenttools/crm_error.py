@@ -5,11 +5,11 @@ from __future__ import annotations
 import errno
 import os
 
+from hashell.agenttools.errors import describe_status
 from hashell.agenttools.options import Options
 from hashell.agenttools.output import Output
 from hashell.model.cib.document import Rc, rc_text
 from hashell.model.exit_codes import ExitCode
-from hashell.model.result_codes import describe_exit_code
 from hashell.settings import NodeSettings
 
 #: Pacemaker's legacy codes, from 201 upwards.
@@ -63,7 +63,7 @@ def run(settings: NodeSettings, words: list[str]) -> int:
 
 def _look_up(known: Codes, code: int, kind: str | None) -> tuple[str, str]:
     if kind == "exit":
-        return known.get(code, ("CRM_EX_UNKNOWN", describe_exit_code(code)))
+        return known.get(code, ("CRM_EX_UNKNOWN", describe_status(code)))
     number = code if kind else abs(code)
     return known.get(number, ("Unknown", "Error" if number < 0 else f"Unknown error {number}"))
 
@@ -71,7 +71,7 @@ def _look_up(known: Codes, code: int, kind: str | None) -> tuple[str, str]:
 def _list_exit_codes() -> Codes:
     names = {int(code): code.name for code in ExitCode if code not in (ExitCode.DRIFT, ExitCode.REFUSED)}
     names |= {190: "DEGRADED", 191: "DEGRADED_PROMOTED", 193: "NONE"}
-    return {code: (f"CRM_EX_{name}", describe_exit_code(code)) for code, name in names.items()}
+    return {code: (f"CRM_EX_{name}", describe_status(code)) for code, name in names.items()}
 
 
 def _list_return_codes(*, legacy: bool) -> Codes:

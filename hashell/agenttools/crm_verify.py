@@ -23,6 +23,9 @@ from hashell.settings import NodeSettings
 from hashell.stack.pengine import schedule, upgrade
 from hashell.status.time_formats import host_now
 
+#: These scheduler messages are about the cluster's state. crmsh would refuse every commit until they were gone.
+_STATE_PROBLEMS = ("failed", "fencing", "multiple", "no-quorum", "orphan", "threshold")
+
 
 def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
     """Return no variable, because this tool never changes the cluster."""
@@ -75,6 +78,6 @@ def _find_problems(cib: etree._Element) -> list[tuple[Severity, str]]:
         return [(Severity.ERROR, violation) for violation in violations]
     upgrade(cib)
     for message in schedule(cib, now=host_now()).messages:
-        if message.severity is not Severity.NOTE:
+        if message.severity is not Severity.NOTE and getattr(message, "kind", "") not in _STATE_PROBLEMS:
             problems.append((message.severity, message.text()))
     return list(dict.fromkeys(problems))

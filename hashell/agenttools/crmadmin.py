@@ -19,6 +19,14 @@ from hashell.stack.wire.crmd.client import CrmdClient
 from hashell.status.membership.queries import connected
 
 _DEFAULT_TIMEOUT = 30.0
+_KINDS = ("cluster", "guest", "remote")
+
+
+def _parse_kinds(text: str) -> list[str]:
+    names = (text or "all").split(",")
+    if not set(names) <= {"all", *_KINDS}:
+        raise argparse.ArgumentTypeError(f"expected a comma-separated list of all, {', '.join(_KINDS)}")
+    return [kind for kind in _KINDS if kind in names or "all" in names]
 
 
 def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
@@ -30,15 +38,14 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
     options = Options("crmadmin", "Query the controllers, and list the nodes.")
     options.command("-S", "--status", operand="NODE", text="show the state of a node's controller")
     options.command("-D", "--dc_lookup", text="show the name of the DC")
-    kinds = ("all", "cluster", "guest", "remote")
     options.add_argument(
         "-N",
         "--nodes",
         nargs="?",
         const="all",
-        type=lambda kind: kind or "all",
-        choices=kinds,
-        help="list the nodes in the CIB, optionally only those of one type",
+        type=_parse_kinds,
+        metavar="TYPES",
+        help="list the nodes in the CIB, optionally only those of some types: cluster,guest,remote",
     )
     options.switch("-B", "--bash-export", text="with --nodes: print the nodes as shell export statements")
     options.value("-t", "--timeout", text="time to wait for the reply, such as 5s or 100ms", type=duration)
@@ -77,9 +84,11 @@ async def _print_controller(settings: NodeSettings, given: argparse.Namespace, o
 def _print_nodes(cib: etree._Element, given: argparse.Namespace, out: Output) -> None:
     kinds = {node.name: node.kind.value for part in cib.iterfind("configuration") for node in remote_nodes(part)}
     parent = out.add("nodes")
-    for node in list_nodes(cib):
-        kind = kinds.get(node.name, "remote" if node.remote else "cluster")
-        if kind != "bundle" and given.nodes in ("all", kind):
+    nodes = list_nodes(cib)
+    for kind in given.nodes:
+        for node in nodes:
+            if kind != kinds.get(node.name, "remote" if node.remote else "cluster"):
+                continue
             line = f"export {node.name}={node.id}" if given.bash_export else f"{kind} node: {node.name} ({node.id})"
             etree.SubElement(parent, "node", type=kind, name=node.name, id=node.id)
             out.print(node.name if given.quiet else line)

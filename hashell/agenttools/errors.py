@@ -7,6 +7,7 @@ import errno
 from hashell.model.cib.document import Rc, rc_text
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.model.result_codes import describe_exit_code
 from hashell.stack.wire.cib.client import CibError
 from hashell.stack.wire.corosync.ipc_clients import CorosyncError
 from hashell.stack.wire.crmd.client import CrmdError
@@ -28,6 +29,39 @@ _EXIT_CODES: dict[int, ExitCode] = {
     Rc.SCHEMA_VALIDATION: ExitCode.CONFIG,
     Rc.TRANSFORM_FAILED: ExitCode.CONFIG,
     Rc.UNKNOWN_FORMAT: ExitCode.NOSUCH,
+}
+#: The values of the `message` attribute in XML results, for the exit codes that agents do not use.
+_STATUS_NAMES: dict[int, str] = {
+    ExitCode.USAGE: "Incorrect usage",
+    ExitCode.DATAERR: "Invalid data given",
+    ExitCode.NOINPUT: "Input file not available",
+    ExitCode.NOUSER: "User does not exist",
+    ExitCode.NOHOST: "Host does not exist",
+    ExitCode.UNAVAILABLE: "Necessary service unavailable",
+    ExitCode.SOFTWARE: "Internal software bug",
+    ExitCode.OSERR: "Operating system error occurred",
+    ExitCode.OSFILE: "System file not available",
+    ExitCode.CANTCREAT: "Cannot create output file",
+    ExitCode.IOERR: "I/O error occurred",
+    ExitCode.TEMPFAIL: "Temporary failure, try again",
+    ExitCode.PROTOCOL: "Protocol violated",
+    ExitCode.NOPERM: "Insufficient privileges",
+    ExitCode.CONFIG: "Invalid configuration",
+    ExitCode.FATAL: "Fatal error occurred, will not respawn",
+    ExitCode.PANIC: "System panic required",
+    ExitCode.DISCONNECT: "Not connected",
+    ExitCode.OLD: "Update was older than existing configuration",
+    ExitCode.DIGEST: "Digest mismatch",
+    ExitCode.NOSUCH: "No such object",
+    ExitCode.QUORUM: "Quorum required",
+    ExitCode.UNSAFE: "Operation not safe",
+    ExitCode.EXISTS: "Requested item already exists",
+    ExitCode.MULTIPLE: "Multiple items match request",
+    ExitCode.EXPIRED: "Requested item has expired",
+    ExitCode.NOT_YET_IN_EFFECT: "Requested item is not yet in effect",
+    ExitCode.INDETERMINATE: "Could not determine status",
+    ExitCode.UNSATISFIED: "Not applicable under current conditions",
+    ExitCode.TIMEOUT: "Timeout occurred",
 }
 
 
@@ -60,6 +94,11 @@ def explain_error(error: Exception) -> tuple[str, ExitCode]:
         case TimeoutError():
             return "the cluster did not reply in time", ExitCode.TIMEOUT
     return str(error), ExitCode.ERROR
+
+
+def describe_status(code: int) -> str:
+    """Return the standard name of a tool's exit code, such as `No such object`."""
+    return _STATUS_NAMES.get(code) or describe_exit_code(code)
 
 
 def exit_code_for(rc: int) -> ExitCode:

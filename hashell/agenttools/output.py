@@ -10,9 +10,8 @@ from typing import Self
 
 from lxml import etree
 
-from hashell.agenttools.errors import EXPECTED_ERRORS, explain_error
+from hashell.agenttools.errors import EXPECTED_ERRORS, describe_status, explain_error
 from hashell.model.exit_codes import ExitCode
-from hashell.model.result_codes import describe_exit_code
 from hashell.model.text.xml_format import replace_invalid_xml
 
 
@@ -73,7 +72,7 @@ class Output:
 
         self.root.set("api-version", API_VERSION)
         self.root.set("request", shlex.join(self._command))
-        status = self.add("status", code=str(int(self.code)), message=describe_exit_code(self.code))
+        status = self.add("status", code=str(int(self.code)), message=describe_status(self.code))
         if self._errors:
             errors = etree.SubElement(status, "errors")
             for message in self._errors:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from lxml import etree
@@ -81,8 +81,6 @@ def narrow(facts: Facts, node: str | None, resource: str | None) -> None:
         events = [event for event in events if event.target in names]
         _keep_nodes(facts, names)
     facts.beside = replace(facts.beside, fencing=tuple(events))
-    hidden = facts.display.hidden_resources
-    facts.ws.location_constraints[:] = [each for each in facts.ws.location_constraints if each.rsc.id not in hidden]
 
 
 def _expand_tag(cib: etree._Element, name: str) -> set[str]:
@@ -105,11 +103,20 @@ def _keep_resources(facts: Facts, names: set[str]) -> None:
     members = {part.id for each in named for part in _list_parts(each)}
     hidden = frozenset(each.id for each in everything if members.isdisjoint(part.id for part in _list_parts(each)))
     facts.display = replace(facts.display, hidden_resources=hidden)
-    recorded = members | set(map(base_name, members))
+    # Pacemaker selects each of the following sections by a rule of its own.
+    related = [each if each.top().variant == Variant.GROUP else each.top(include_bundle=True) for each in named]
+    recorded = {name for each in related for part in _list_parts(each) for name in (part.id, base_name(part.id))}
     for history in ws.cib.findall("status//lrm_resource"):
         if history.get("id") not in recorded:
             detach(history)
-    ws.failed[:] = [entry for entry in ws.failed if split_operation_key(Entry(entry))[0] in recorded]
+    ws.location_constraints[:] = [each for each in ws.location_constraints if each.rsc.id in members]
+    _keep_failures(facts, lambda entry: split_operation_key(entry)[0] in names)
+
+
+def _keep_failures(facts: Facts, is_wanted: Callable[[Entry], bool]) -> None:
+    # A masked probe is never listed, but explains why a resource is stopped.
+    entries = map(Entry, facts.ws.failed)
+    facts.ws.failed[:] = [entry.xml for entry in entries if entry.is_masked_probe() or is_wanted(entry)]
 
 
 def _keep_nodes(facts: Facts, names: set[str]) -> None:
@@ -130,7 +137,7 @@ def _keep_nodes(facts: Facts, names: set[str]) -> None:
     for state in ws.cib.findall("status/node_state"):
         if state.get("uname") not in names:
             detach(state)
-    ws.failed[:] = [entry for entry in ws.failed if entry.get("uname") in names]
+    _keep_failures(facts, lambda entry: entry.xml.get("uname") in names)
 
 
 def _is_elsewhere(resource: Resource, names: set[str]) -> bool:

@@ -25,6 +25,7 @@ class CibFile(Cluster):
     def __init__(self, source: FileSource, user: str = "") -> None:
         super().__init__(source)
         self.path = source.path
+        self.keeps_inode = False  #: whether changes must reach a process that holds the file open
         self._user = user  # whose ACLs apply to changes
         # The file's signature and the CIB that `open` read, until the first caller takes it.
         self._opened: tuple[tuple[int, ...], etree._Element] | None = None
@@ -103,10 +104,11 @@ class CibFile(Cluster):
     def _write(self, root: etree._Element) -> None:
         import bz2
 
-        from hashell.atomicfile import write_atomically
+        from hashell.atomicfile import write_atomically, write_keeping_inode
 
+        write = write_keeping_inode if self.keeps_inode else write_atomically
         try:
-            write_atomically(self.path, bz2.compress(pretty(root).encode()) if self._is_compressed else pretty(root))
+            write(self.path, bz2.compress(pretty(root).encode()) if self._is_compressed else pretty(root))
         except OSError as error:
             raise HashellError(UnwritableCib(path=str(self.path), reason=error.strerror or str(error))) from None
 

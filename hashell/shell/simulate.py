@@ -8,7 +8,7 @@ import sys
 from collections.abc import Callable, Collection, Sequence
 from typing import TYPE_CHECKING, ClassVar
 
-from hashell.atomicfile import write_atomically
+from hashell.atomicfile import write_keeping_inode
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.query import CibQuery
@@ -386,7 +386,7 @@ def write_file(name: str, text: str) -> None:
     from pathlib import Path
 
     try:
-        write_atomically(Path(name), text)
+        write_keeping_inode(Path(name), text)
     except OSError as error:
         raise _fail(name, error.strerror or str(error), "choose another path", ExitCode.CANTCREAT) from None
 

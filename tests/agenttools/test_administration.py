@@ -31,7 +31,8 @@ echo "$1 $OCF_RESOURCE_INSTANCE $OCF_RESKEY_word $OCF_RESKEY_CRM_meta_timeout $O
 FENCE_AGENT = """#!/bin/sh
 input=$(cat)
 case "$input $*" in
-*metadata*) echo '<resource-agent name="fence_echo"><parameters><parameter name="plug"/></parameters></resource-agent>';;
+*metadata*)
+    echo '<resource-agent name="fence_echo"><parameters><parameter name="plug"/></parameters></resource-agent>';;
 *) echo "$input" >&2;;
 esac
 """
@@ -56,7 +57,8 @@ def test_results_match_pacemaker(run: Run) -> None:
         with patch.dict(os.environ, CIB_shadow=shadow):
             code, output, _ = run(command)
         transcript += f"$ {call}\n{output}" + (f"exit {code}\n" if code else "")
-    assert [pair for pair in zip(read_results(transcript), expected, strict=True) if pair[0] != pair[1]] == []
+    for actual, recorded in zip(read_results(transcript), expected, strict=True):
+        assert actual == recorded
 
 
 def test_agent_is_listed_and_described(run: Run) -> None:
@@ -64,6 +66,12 @@ def test_agent_is_listed_and_described(run: Run) -> None:
     assert run("crm_resource --list-ocf-alternatives Echo")[1] == "test\n"
     assert run("crm_resource --list-agents ocf:test")[1] == "Echo\n"
     assert etree.fromstring(run("crm_resource --show-metadata ocf:test:Echo")[1]).get("name") == "Echo"
+
+
+def test_short_name_of_a_bundled_agent_is_unambiguous(run: Run) -> None:
+    providers = run("crm_resource --list-ocf-providers")[1].split()
+    owners = [name for name in providers if "IPaddr2" in run(f"crm_resource --list-agents ocf:{name}")[1].split()]
+    assert owners == ["heartbeat"]
 
 
 @pytest.mark.parametrize(("option", "code"), [("", 6), ("--option word=a=b", 0)])
@@ -105,6 +113,29 @@ def test_pcs_finds_a_feature_in_the_help(run: Run, tool: str, option: str) -> No
     assert option in run(f"{tool} --help-all")[1]
 
 
+@pytest.mark.parametrize(
+    "call", ["crm_attribute -n owner -v me", "crm_resource --ban -r ip", "crm_simulate -LS --save-output cib.xml"]
+)
+def test_caller_that_holds_the_file_open_sees_every_change(run: Run, call: str) -> None:
+    with open("cib.xml") as held:
+        for change in (call, "crm_resource -D -r far -t primitive"):
+            before = Path("cib.xml").read_text()
+            assert run(change)[0] == 0
+            held.seek(0)
+            assert before != held.read() == Path("cib.xml").read_text()
+    assert not list(Path().glob(".cib.xml*"))
+
+
+def test_failed_rewrite_leaves_a_complete_file(run: Run) -> None:
+    def tear(path: Path, data: bytes) -> None:
+        path.write_bytes(data[:10])
+        raise OSError("disk full")
+
+    with patch("hashell.atomicfile._overwrite", tear):
+        assert run("crm_attribute -n owner -v me")[0] == 1
+    assert run("crm_verify -L")[0] == 0
+
+
 def test_unreadable_status_is_an_xml_error(run: Run) -> None:
     Path("cib.xml").unlink()
     code, output, _ = run("crm_mon --output-as xml")
@@ -117,6 +148,12 @@ def test_shadow_diff_lists_the_changes(run: Run, monkeypatch: pytest.MonkeyPatch
     run("crm_resource -D -r web -t primitive")
     code, output, _ = run("crm_shadow --diff")
     assert code == 1 and "-- /cib/configuration/resources/group[@id='site']/primitive[@id='web']\n" in output
+
+
+def test_failure_and_lost_quorum_leave_the_configuration_valid(run: Run) -> None:
+    failed = Path("cib.xml").read_text().replace('rc-code="0"', 'rc-code="1"', 1)
+    Path("cib.xml").write_text(failed.replace('have-quorum="1"', 'have-quorum="0"'))
+    assert run("crm_verify --live-check") == (0, "", "")
 
 
 def test_invalid_shadow_is_not_committed(run: Run) -> None:

@@ -76,4 +76,5 @@ def _files(root: Path) -> list[str]:
         if not path.is_dir() and not any(path.is_relative_to(folder) for folder in own)
     ]
     found = [f"/{path.relative_to(root)}" for path in (*own, *single)]
-    return [f"%config(noreplace) {path}" if path.startswith("/etc/") else path for path in found]
+    empty = [f"%dir /{path.relative_to(root)}" for path in root.glob("etc/corosync/uidgid.d")]
+    return empty + [f"%config(noreplace) {path}" if path.startswith("/etc/") else path for path in found]

@@ -11,6 +11,7 @@ from hashell.agenttools.errors import ToolError
 from hashell.agenttools.node_lookup import require_node
 from hashell.agenttools.options import Options, assignment, duration
 from hashell.agenttools.output import Output
+from hashell.client.cib_file import CibFile
 from hashell.client.factory import connect
 from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import RESOURCES
@@ -190,6 +191,8 @@ async def _use_cluster(settings: NodeSettings, given: argparse.Namespace, out: O
         analyses.get(given.command, placement.show_constraints)(cib, given, out)
     else:
         async with connect(select_source(settings), select_user()) as cluster:
+            if isinstance(cluster, CibFile):
+                cluster.keeps_inode = True
             cluster.purpose = f"crm_resource --{given.command} {given.resource}"
             report = await perform_change(cluster, cib, given, out)
         if not given.quiet:

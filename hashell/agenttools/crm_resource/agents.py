@@ -67,6 +67,11 @@ def _list_agents(registry: AgentRegistry, prefix: str, out: Output) -> None:
     standard, _, provider = prefix.partition(":")
     providers = registry.providers(standard) if standard == "ocf" and not provider else [provider]
     names = [name for each in providers for name in registry.types(standard, each)]
+    if provider == "hashell":
+        # pcs rejects a short name such as IPaddr2 if two providers list it.
+        others = [each for each in registry.providers(standard) if each != provider]
+        taken = {name for each in others for name in registry.types(standard, each)}
+        names = [name for name in names if name not in taken]
     if not names:
         raise ToolError(f"no agents are installed for {prefix}", ExitCode.ERROR)
     out.print(*names)

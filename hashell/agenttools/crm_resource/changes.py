@@ -101,7 +101,11 @@ def _clear_expired(cib: Cib, given: argparse.Namespace) -> list[str]:
     expired = []
     for location in cib.section("constraints").iter("rsc_location"):
         name, end = location.get("id", ""), location.find("rule/date_expression[@end]")
-        if end is None or not name.startswith("cli-") or given.resource not in ("", location.get("rsc")):
+        if (
+            end is None
+            or not end.get("id", "").startswith(("cli-ban-", "cli-prefer-"))
+            or given.resource not in ("", location.get("rsc"))
+        ):
             continue
         if given.node and given.node not in location.xpath("rule/expression[@attribute='#uname']/@value"):
             continue

@@ -139,7 +139,7 @@ def _build_operation(operation: etree._Element, history: etree._Element, node: s
         "rc": operation.get("rc-code", ""),
         "status": describe_exec_status(integer_of(operation, "op-status")),
         "rsc": history.get("id", ""),
-        "agent": read_agent(history).spec,
+        "agent": ":".join(read_agent(history)),
     }
     if changed := integer_of(operation, "last-rc-change"):
         attributes |= {"last-rc-change": time.ctime(changed), "exec-time": operation.get("exec-time", "0")}

@@ -99,7 +99,7 @@ def _write_report(facts: Facts, out: Outline) -> Outline:
         out.item(facts.stale, css="warning")
         out.end()
         out.blank()
-    if "summary" not in display.omitted:
+    if "summary" not in display.omitted or ws.dc_node is None:
         write_summary(facts, out)
     if "nodes" not in display.omitted:
         write_nodes(ws, out, display, facts.beside.voters)

@@ -61,7 +61,7 @@ def _parse(words: list[str]) -> argparse.Namespace:
     options.value("--resource", text="show only this resource, or the resources with this tag")
     given = options.parse(words)
     is_batch = given.one_shot or given.daemonize or given.as_xml or given.output_as or given.output_to
-    given.interactive = not is_batch and sys.stdin.isatty() and sys.stdout.isatty()
+    given.interactive = not is_batch and os.isatty(0) and sys.stdout.isatty()
     given.output_as = "xml" if given.as_xml else given.output_as or "text"
     if given.output_as == "json" and given.sections:
         options.error("--include and --exclude are not supported for json")

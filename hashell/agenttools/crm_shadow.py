@@ -71,7 +71,8 @@ def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
 def run(settings: NodeSettings, words: list[str]) -> int:
     given = _parse(words)
     with Output(_TOOL, words, given) as out:
-        name = given.operand or os.environ.get("CIB_shadow")  # noqa: SIM112
+        active = os.environ.get("CIB_shadow")  # noqa: SIM112
+        name = given.operand or active
         if not name:
             raise ToolError("no shadow CIB is active; select one with `export CIB_shadow=NAME`", ExitCode.NOSUCH)
         if given.command in _LOSSES and not given.force:
@@ -88,7 +89,8 @@ def run(settings: NodeSettings, words: list[str]) -> int:
                 asyncio.run(_commit(settings, _read(path), whole=given.all))
             case "delete":
                 path.unlink(missing_ok=True)
-                _instruct(out, "If this shadow CIB is active, leave it with:\n\tunset CIB_shadow")
+                if name == active:
+                    _instruct(out, "Leave the deleted shadow CIB with:\n\tunset CIB_shadow")
             case "edit":
                 out.code = _edit(path)
             case _:

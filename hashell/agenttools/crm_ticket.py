@@ -17,7 +17,7 @@ from hashell.agenttools.cib_access import CibAccess, find_all, open_cib, query_a
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.options import Options
 from hashell.agenttools.output import Output
-from hashell.model.cib.document import CallOption, Rc
+from hashell.model.cib.document import CallOption, Rc, attributes
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import pretty
 from hashell.model.values.scalars import integer_of, is_true
@@ -132,7 +132,7 @@ def _build_xpath(ticket: str | None) -> str:
 
 async def _show_attribute(client: CibAccess, given: argparse.Namespace, out: Output) -> None:
     states = await find_all(client, _build_xpath(given.ticket))
-    value = dict(states[0].attrib).get(given.operand, given.default) if states else given.default
+    value = attributes(states[0]).get(given.operand, given.default) if states else given.default
     if value is None:
         raise ToolError(f"ticket {given.ticket} has no attribute {given.operand}", ExitCode.NOSUCH)
     out.print(value)
@@ -182,4 +182,4 @@ async def _use_state(client: CibAccess, given: argparse.Namespace, out: Output) 
     else:
         # booth skips the first two lines.
         out.print("State XML:", "", pretty(state).rstrip())
-        out.add("tickets").extend(etree.Element("ticket", dict(each.attrib)) for each in state.iter("ticket_state"))
+        out.add("tickets").extend(etree.Element("ticket", attributes(each)) for each in state.iter("ticket_state"))

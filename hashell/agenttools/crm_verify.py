@@ -24,7 +24,7 @@ from hashell.stack.pengine import schedule, upgrade
 from hashell.status.time_formats import host_now
 
 #: These scheduler messages are about the cluster's state. crmsh would refuse every commit until they were gone.
-_STATE_PROBLEMS = ("failed", "fencing", "multiple", "no-quorum", "orphan", "threshold")
+_STATE_PROBLEMS = ("failed", "fencing", "multiple", "no-quorum", "orphan", "threshold", "unclean")
 
 
 def list_ignored_variables(words: list[str]) -> tuple[str, ...]:

@@ -10,6 +10,8 @@ from lxml import etree
 from hashell.agenttools.errors import ToolError
 from hashell.grammar.syntax_tree import detach
 from hashell.lightclass import replace
+from hashell.model.cib.document import nodes_matching
+from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.ids import base_name
 from hashell.stack.pengine import Entry, Resource, Variant
 from hashell.status.crm_mon.facts import Facts
@@ -84,7 +86,8 @@ def narrow(facts: Facts, node: str | None, resource: str | None) -> None:
 
 
 def _expand_tag(cib: etree._Element, name: str) -> set[str]:
-    return set(cib.xpath("configuration/tags/tag[@id=$name]/obj_ref/@id", name=name)) or {name}
+    members = nodes_matching(cib, f"/cib/configuration/tags/tag[@id={xpath_literal(name)}]/obj_ref")
+    return {member.get("id", "") for member in members} or {name}
 
 
 def _list_parts(resource: Resource) -> list[Resource]:

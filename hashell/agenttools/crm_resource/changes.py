@@ -107,7 +107,8 @@ def _clear_expired(cib: Cib, given: argparse.Namespace) -> list[str]:
             or given.resource not in ("", location.get("rsc"))
         ):
             continue
-        if given.node and given.node not in location.xpath("rule/expression[@attribute='#uname']/@value"):
+        nodes = [each.get("value") for each in location.iterfind("rule/expression[@attribute='#uname']")]
+        if given.node and given.node not in nodes:
             continue
         if given.promoted and location.get("role") not in ("Promoted", "Master"):
             continue

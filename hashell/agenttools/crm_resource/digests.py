@@ -11,8 +11,10 @@ from hashell.agenttools.crm_resource.queries import require_resource
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.output import Output
 from hashell.grammar.editable_cib import Cib
+from hashell.model.cib.document import nodes_matching
 from hashell.model.exit_codes import ExitCode
 from hashell.model.operation.digest import parameters_digest, select_digest_parameters
+from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer, integer_of
 from hashell.stack.pengine import Variant, find_op, op_meta, parameters
@@ -44,8 +46,8 @@ def show_digests(cib: Cib, given: argparse.Namespace, out: Output) -> None:
 
 def _find_entry(cib: Cib, resource: str, node: str) -> etree._Element:
     """Return the history entry that records a resource's parameters on a node, or a default one."""
-    path = "status/node_state[@uname=$node]//lrm_resource[@id=$resource]/lrm_rsc_op"
-    entries: list[etree._Element] = cib.root.xpath(path, node=node, resource=resource)
+    state = f"/cib/status/node_state[@uname={xpath_literal(node)}]"
+    entries = nodes_matching(cib.root, f"{state}//lrm_resource[@id={xpath_literal(resource)}]/lrm_rsc_op")
 
     def rank(entry: etree._Element) -> tuple[bool, bool, bool, bool, int]:
         is_failure = entry.get("id", "").endswith("_last_failure_0")

@@ -57,7 +57,7 @@ def _print_parameter(cib: Cib, given: argparse.Namespace, out: Output) -> None:
     resource = cib.resource(base_name(given.resource))
     values: Mapping[str, str]
     if given.element:
-        values = dict(resource.attrib)
+        values = {str(name): str(value) for name, value in resource.items()}
     elif given.tag == "meta_attributes":
         values = cib.query.meta(resource)
     elif given.tag == "utilization":

@@ -14,6 +14,7 @@ from typing import NamedTuple
 from hashell.client.host import Host
 from hashell.lightclass import replace
 from hashell.model.text.control_characters import strip_controls
+from hashell.ra.secrets import secrets_folder
 from hashell.status.history.evidence import LOOKBACK, Window
 from hashell.status.history.fetcher import log_directories
 from hashell.status.history.log_forms import DATED, normalize_lines
@@ -39,6 +40,9 @@ search() {
 }
 journal() { timeout 3 journalctl -qr --no-pager -o short-iso-precise "$@" | cut -c -2000 | tr -d '\0'; }
 general='^/var/log/(hashell|pacemaker|corosync|cluster|audit|auth|kern|daemon|user|cron)'
+for file in "$secrets"/*/*; do
+    [ -r "$file" ] && [ "$file" = "${file%.sign}" ] && section secret 0 - && cat "$file"
+done
 echo "$cluster" | show system 1048576
 {
     echo "$log"
@@ -64,6 +68,7 @@ class NodeLogs(NamedTuple):
     lines: list[LogLine]
     own_files: set[str]
     unread: list[str]
+    secrets: list[str]  #: the node's CIB secrets, which the caller must mask
 
 
 def read_logs(host: Host, window: Window, log: str = "", paths: Sequence[str] = ()) -> NodeLogs:
@@ -79,12 +84,13 @@ def read_logs(host: Host, window: Window, log: str = "", paths: Sequence[str] = 
         "end": int(window.end) + 1,
         "cluster": "\n".join(str(folder / name) for folder, name in zip(log_directories(host.settings), names)),
         "log": log,
+        "secrets": secrets_folder(host.settings.state_dir),
         "unit": log.partition("journalctl -u ")[2],
         "embedded": "yes" if host.settings.embedded else "",
     }
     script = "".join(f"{name}={shlex.quote(str(value))}\n" for name, value in variables.items()) + _SCRIPT
     output = host.run(f"exec sh -s -- {shlex.join(paths)}", script.encode()).stdout.decode(errors="replace")
-    logs = NodeLogs([], set(), [])
+    logs = NodeLogs([], set(), [], [])
     for section in output.split("\0")[1:]:
         heading, _, text = section.partition("\n")
         with suppress(ValueError):  # the transfer was cut off
@@ -94,6 +100,8 @@ def read_logs(host: Host, window: Window, log: str = "", paths: Sequence[str] = 
             lines = normalize_lines(text.rstrip())
             if kind == "denied":
                 logs.unread.append(f"{name} on {host.name}, which this user cannot read")
+            elif kind == "secret":
+                logs.secrets.append(text)
             elif kind == "system":
                 for line in read_numbered_lines(enumerate(lines), host.name, clock, float(changed), name):
                     logs.lines.append(replace(line, node=host.name))

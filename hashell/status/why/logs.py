@@ -13,7 +13,7 @@ from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.query.agent import read_agent
 from hashell.model.secrets import is_secret
-from hashell.ra.redaction import redact_log_line
+from hashell.ra.redaction import redact_log_line, redact_values
 from hashell.stack.pengine import find_resource, parameters
 from hashell.status.history.evidence import Window, find_usual, list_words, read_message, select_evidence
 from hashell.status.history.log_parser import LogLine
@@ -71,7 +71,7 @@ def add_evidence(explanation: Explanation, cib: _Element, hosts: Sequence[Host])
         quotes = []
         for line in sorted(lines, key=lambda line: (line.when, line.number)):
             text = line.text.removeprefix(f"{line.file.rpartition('/')[2]}: ")
-            text = redact_log_line(" ".join(text.split()), secrets)
+            text = " ".join(redact_log_line(text, secrets).split())
             quotes.append(Quote(line.when, line.node, line.file, text[:_LONGEST_QUOTE]))
         answers[index] = replace(answers[index], evidence=tuple(quotes), unread=tuple(unread))
     return replace(explanation, answers=tuple(answers))
@@ -87,6 +87,7 @@ def _search(
     paths = [path for name, path in params.items() if re.fullmatch(r"/\S+", path) and not is_secret(name)]
     lines: list[LogLine] = []
     unread: list[str] = []
+    secrets: list[str] = []
     own = {_OUTPUT}
     for node in occasion.nodes if hosts else ():
         if node not in hosts:
@@ -99,9 +100,11 @@ def _search(
             continue
         lines += logs.lines
         unread += logs.unread
+        secrets += logs.secrets
         own |= logs.own_files
     usual = find_usual(lines, (window.start, window.end, *(line.when for line in lines if line.failure)))
     for number, text in enumerate(answer.output):
         lines.append(LogLine(window.end - 1, occasion.nodes[0], f"{_OUTPUT}: {text}", file=_OUTPUT, number=number))
     best = select_evidence(lines, window._replace(files=own), usual, 2 * _MOST_QUOTES)
+    best = [replace(line, text=redact_values(line.text, {}, secrets)) for line in best]
     return [line for line in best if read_message(line.text).body not in answer.text], unread

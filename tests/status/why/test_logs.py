@@ -10,6 +10,7 @@ from lxml import etree
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host
+from hashell.ra.secrets import secrets_folder
 from hashell.settings import NodeSettings
 from hashell.status.why import build_explanation, render_explanation
 from hashell.status.why.explanation import Explanation
@@ -31,7 +32,7 @@ CIB = """<cib validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoc
 
 def explain(path: Path, name: str = "logfile", *, may_read: bool = True) -> Explanation:
     cib = etree.fromstring(CIB.format(name=name, path=path, began=BEGAN))
-    host = Host("n1", NodeSettings(embedded=True, log_dir=path.parent / "cluster"), local=True)
+    host = Host("n1", NodeSettings(embedded=True, log_dir=path.parent / "cluster", state_dir=path.parent), local=True)
     return add_evidence(build_explanation(cib, "db"), cib, [host] if may_read else [])
 
 
@@ -72,6 +73,14 @@ def test_secrets_and_control_characters_are_removed(tmp_path: Path) -> None:
     log = write_log(tmp_path / "x", (1, "ERROR: \x1b[2Jlogin -phunter22 password=abcd PASSWORD 'ef gh'"))
     (quote,) = list_quotes(explain(log))
     assert not any(secret in quote for secret in ("hunter22", "abcd", "gh", "\x1b"))
+
+
+@pytest.mark.parametrize("value", ["xyzzy", "xy  $(zzy)*", "plugh\nxyzzy"])
+def test_stored_secret_is_masked_in_the_log_of_a_service(value: str, tmp_path: Path) -> None:
+    (folder := secrets_folder(tmp_path) / "db").mkdir(parents=True)
+    (folder / "pin").write_text(f"{value}\n")
+    (quote,) = list_quotes(explain(write_log(tmp_path / "x", (1, f"ERROR: pin_{value.splitlines()[-1]} is refused"))))
+    assert "refused" in quote and "zzy" not in quote
 
 
 def test_no_log_is_read_without_hosts(tmp_path: Path) -> None:

@@ -176,7 +176,9 @@ def _list_leftovers(
 def _list_further_errors(timeline: Timeline, incident: Incident, causes: list[Document]) -> list[Document]:
     """Return the worst errors during an incident that its causes do not quote."""
     quoted = [each["text"] for cause in causes for each in cause["evidence"]]
-    quoted += [each.evidence.text for each in incident.triggers]
+    # The summary covers the events of an incident, but not that a daemon gave up over one.
+    events = (each.evidence.text for each in incident.triggers)
+    quoted += [text for text in events if read_message(text).severity < Severity.FATAL]
     reasons = {each.reason for each in incident.failures} - {""}
     lines = timeline.lines_between(incident.start - _LEAD, incident.end)
     lines = [

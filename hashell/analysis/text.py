@@ -46,7 +46,7 @@ def locate(evidence: Document, *, with_date: bool = False) -> str:
     place = f"{evidence['file']}:{evidence['line']}" if evidence["line"] else evidence["file"]
     time = format_time(evidence["time"] or "")
     if evidence.get("count", 1) > 1:
-        until = f" until {format_time(evidence['last'])}" if with_date and evidence["last"] else ""
+        until = f" until {format_time(evidence['last'])}" if with_date and evidence["last"] != evidence["time"] else ""
         place += f" ({evidence['count']} times{until})"
     return f"{time if with_date else time[11:]} {place}".strip()
 

@@ -64,6 +64,8 @@ def test_log_of_a_service_can_be_added(tmp_path: Path) -> None:
         "May  6 10:00:00 n1 crmd: [4]: WARN: do_it: <quux>",
         "May  6 10:00:00 n1 pengine[4]: warning: Forcing <quux> away from n1 after 3 failures",
         "pacemaker-based[4]: error: <quux>",
+        "ocf-exit-reason:<quux>",
+        f"May  6 10:00:00 {IDLE}\nMay 06 10:00:01 ERROR: <quux>",
     ],
 )
 def test_trouble_outside_an_incident_is_printed(text: str, tmp_path: Path, hashell: Hashell) -> None:
@@ -92,6 +94,15 @@ def test_every_planned_move_is_listed_with_its_constraint() -> None:
     document = analyze_paths(find_recording("healthy"))
     assert sum(1 + len(each["repeats"]) for each in document["interruptions"]) == 10 and not document["inconclusive"]
     assert all("cli-prefer-erp" in each["causes"][0]["text"] for each in document["interruptions"])
+
+
+def test_fatal_line_is_quoted_although_it_repeats_an_event(tmp_path: Path) -> None:
+    lines = (
+        "00:00 n1 pengine[8]: warning: Node n2 will be fenced because termination was requested",
+        "00:09 n2 crmd[4]: crit: We were allegedly just fenced by n1 for n1!",
+    )
+    (incident,) = analyze_log(tmp_path, *lines)["incidents"]
+    assert [each["node"] for each in incident["errors"]] == ["n2"]
 
 
 def test_restart_loop_is_counted(tmp_path: Path) -> None:

@@ -49,7 +49,8 @@ _MANAGER = re.compile(r"pacemaker|crmd|pengine|schedulerd|tengine|cib|attrd|lrmd
 _STACK = re.compile(r"corosync|membership|hashell|sbd|booth|dlm|heartbeat|openais|crm[_-]|fenced|cman|qdisk|ccm")
 _COROSYNC = re.compile(r"\[(?:TOTEM|KNET|QUORUM|VOTEQ|MAIN|CPG|QB) *\]")
 _HASHELL = re.compile(r"[a-z-]+\[\d+\] (?:NOTICE|WARNING|ERROR|CRITICAL): ")
-_OCF_LOG = re.compile(r"[\w-]+\[\d+\]:\s+(?:ERROR|WARNING): \S")  # older agents do not name their resource
+#: Older agents do not name their resource, and on standard error no agent names itself.
+_OCF_LOG = re.compile(r"(?:[\w-]+\[\d+\]:\s+)?(?:ERROR|WARNING): \S")
 _HOST = re.compile(r"kernel|multipath|iscsi|drbd|lvm|watchdog|NetworkManager|dhclient|systemd-(?:logind|networkd|oomd)")
 _REACTION = re.compile(
     r"Failed with result|Failed to start |entered failed state|has no active links|[Tt]ransition \S* ?aborted"
@@ -103,6 +104,7 @@ class Window(NamedTuple):
 
 def read_message(text: str) -> Message:
     """Determine the origin and the severity of a log line."""
+    text = text.replace("ocf-exit-reason:", "ERROR: ")
     head = _PROGRAM.match(text)
     assert head is not None  # every part is optional
     program, resource, body = head[1], head[2] or "", text[head.end() :]
@@ -123,7 +125,6 @@ def read_message(text: str) -> Message:
         origin = "agent"
     elif _HOST.match(program):
         origin = "host"
-    body = body.replace("ocf-exit-reason:", "ERROR: ")
     level = ""
     if label := _LEVEL.search(body, 0, 80):
         level = label[0].rstrip(":]> \t").lower()

@@ -159,7 +159,8 @@ _WORDS = (
 )  # fmt: skip
 _VERBOSE = re.compile(r"\s(?:info|debug|trace): ")
 _CLUSTER = ("pacemaker", "corosync", "crmd", "pengine", "stonith", "lrmd", "attrd", " cib", "sbd", "fence", "dlm_",
-            "booth", "drbd", "[TOTEM", "[KNET", "[QUORUM", "[MAIN", ")[", "]: ERROR: ", MARKER)  # fmt: skip
+            "booth", "drbd", "[TOTEM", "[KNET", "[QUORUM", "[MAIN", ")[", "]: ERROR: ", "ocf:", "ocf-",
+            MARKER)  # fmt: skip
 _STACK = re.compile(r"(?:pacemaker|corosync|crmd|pengine|stonith|lrmd)")
 _CALCULATED = re.compile(r"Calculated [Tt]ransition .*\b(pe-(?:input|warn|error)-\d+)")
 _OPERATED = re.compile(r"Result of \w+ operation for \S+ on (\S+): |Operation \S+_\d+: .* \(node=([^\s,]+),")

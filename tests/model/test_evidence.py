@@ -91,5 +91,5 @@ def test_traceback_is_summarized_by_its_exception(depth: int) -> None:
     frames = "".join(f'  File "/usr/sbin/agent", line {n}, in f\n    g({n})\n    ~^^^\n' for n in range(depth))
     excerpt = extract_excerpt(f"Traceback (most recent call last):\n{frames}KeyError: 'Members'")
     summary = summarize("", excerpt)
-    assert summary == "the agent crashed with KeyError: 'Members'"
+    assert summary == "the program crashed with KeyError: 'Members'"
     assert summarize(summary, excerpt) == summary

@@ -25,8 +25,6 @@ _LABEL = r"^(?:ocf-exit-reason|ERROR): ?"
 _FRAME = r' +File ".*", line \d+'
 _EXCEPTION = r"[\w.]+(?:Error|Exception|error|timeout)(?::|$)"
 _TRACEBACK_HEADINGS = ("Traceback (most", "During handling of", "The above exception")
-#: Precedes the exception in the summary of an agent that ended with a traceback.
-CRASHED = "the agent crashed with"
 
 
 def extract_excerpt(output: str, redact: Callable[[str], str] = str) -> str:
@@ -80,7 +78,7 @@ def _drop_tracebacks(excerpt: str) -> list[str]:
         return lines
     # An excerpt lacks the traceback's heading if the traceback was long.
     kept = [line for line in lines if not line.startswith((" ", *_TRACEBACK_HEADINGS))]
-    return [f"{CRASHED} {line}" if re.match(_EXCEPTION, line) else line for line in kept]
+    return [f"the program crashed with {line}" if re.match(_EXCEPTION, line) else line for line in kept]
 
 
 def _repeats(line: str, reason: str) -> bool:

@@ -12,7 +12,6 @@ from hashell.model.operation.timeouts import Timeouts
 from hashell.model.query.agent import read_agent
 from hashell.model.result_codes import ExecStatus, OcfCode, describe_agent_result
 from hashell.model.secrets import HIDDEN, SECRET_PARAMETERS, is_secret, redact_named_values
-from hashell.model.text.excerpts import CRASHED
 from hashell.model.values.durations import readable_interval
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer, integer_of
@@ -46,7 +45,7 @@ def failures_of(ws: WorkingSet) -> Iterator[FailureView]:
             refused=Entry(entry).is_masked_probe(),
             parameter=_find_blamed_parameters(params, reason),
             settings=" ".join(_format_parameter(*each) for each in params.items() if not each[0].startswith("pcmk_")),
-            hint=_interpret(ws, entry, read_reason(entry)),
+            hint=_interpret(ws, entry),
             log=find_service_log(read_agent(rsc.xml).spec, params) if rsc is not None else "",
             over=latest.get(base_name(name), 0) > integer(entry.get("last-rc-change")) + _RECOVERY_SECONDS
             and not _is_banned(ws, rsc, node),
@@ -104,15 +103,13 @@ def _format_parameter(name: str, value: str) -> str:
     return f"{name}={HIDDEN if is_secret(name) else redact_named_values(value, SECRET_PARAMETERS, '=')}"
 
 
-def _interpret(ws: WorkingSet, entry: etree._Element, reason: str) -> str:
-    """Return what a timeout or an agent's crash usually means, or "" for any other failure."""
+def _interpret(ws: WorkingSet, entry: etree._Element) -> str:
+    """Return what a timeout usually means, or "" for any other failure."""
     name, action = base_name(entry.get("rsc_id", "")), entry.get("operation", "")
     if integer_of(entry, "op-status") == ExecStatus.TIMEOUT:
         limit = readable_interval(Timeouts(ws.cib, ws.now).of(name, action, integer_of(entry, "interval")))
         advice = f"raising it with `configure edit {name}` helps only if the {action} is slow rather than stuck"
         return f"its configured {action} timeout is {limit}: {advice}"
-    if CRASHED in reason:
-        return "a crash often follows an unexpected answer, such as a rejected login"
     return ""
 
 

@@ -21,13 +21,16 @@ def check_distress(context: Context) -> list[Check]:
 
 
 def inspect_distress(context: Context, hosts: Mapping[str, Host], seconds: float = 60) -> list[Check]:
-    """Return the signs of distress of the hosts, and of the services that are active on them."""
+    """Return the signs of distress of the hosts, and of the services that are active or have failed on them."""
     services, prober = list(list_services(context, hosts)), Prober(_ID, hosts, seconds)
 
     def list_tasks(node: str) -> Iterator[tuple[str, list[Any]]]:
         active = {each.id: each.nodes[node] for each in services if node in each.active}
         yield from (("processes", ["find_blocked", active]), ("limits", ["find_exhausted", active]))
         yield "file systems", ["find_full"]
+        for each in services:
+            if node in each.failed and node in each.nodes:
+                yield f"files of {each.id}", ["find_holders", each.id, each.nodes[node]]
 
     answers = prober.ask({node: dict(list_tasks(node)) for node in hosts})
     found = list(prober.gaps)

@@ -135,6 +135,12 @@ def show_unit(unit: str, properties: str) -> "list[tuple[str, str]]":
     return re.findall(r"(?m)^(\w+)=(.*)", run(["systemctl", "show", "-p", properties, "--", unit])["output"])
 
 
+def list_required(unit: str) -> "list[str]":
+    """Return a unit and the services without which it does not start."""
+    names = [name for _, value in show_unit(unit, "Requires,Requisite,BindsTo") for name in value.split()]
+    return [unit, *(name for name in names if name.endswith(".service"))]
+
+
 @lru_cache(maxsize=1)
 def read_marks() -> "dict[str, set[str]]":
     """Map each /proc directory to its units and, unless another unit owns it, its program and agent variables."""
@@ -172,7 +178,8 @@ def list_needs(service: Any) -> Any:
     agents = [path for path in service["agents"] if os.path.isfile(path)][:1]
     defaults = re.findall(r"(?m)^\s*OCF_RESKEY_(\w+)_default=\"?([\w/.-]+)\"?$", "".join(map(read, agents)))
     values = [*{**dict(defaults), **service["values"]}.items()]
-    values += show_unit(service["unit"], UNIT_FILES) if service["unit"] else []
+    units = list_required(service["unit"]) if service["unit"] else []
+    values += [value for unit in units for value in show_unit(unit, UNIT_FILES)]
     values = [(name.lower(), value) for name, value in values if not re.search("pass|secret|token", name)]
     needs = {("unit", service["unit"])} if service["unit"] else set()
     needs |= {("user", value) for name, value in values if re.fullmatch("(run_?)?user|pgdba|system_user|owner", name)}
@@ -279,6 +286,25 @@ def find_exhausted(services: Any) -> Any:
             if int(share) >= threshold:
                 found.append(["", False, f"{name} pressure: tasks were stalled for {share} % of the last 10 s"])
     return found
+
+
+def find_holders(id: str, service: Any) -> Any:
+    """Return (resource, False, text) for other processes that lock a service's files or keep its mount point busy."""
+    paths = {os.path.realpath(name) for kind, name in list_needs(service) if kind == "file"}
+    paths -= {os.path.dirname(path) for path in paths}
+    mounts = tuple(os.path.realpath(each) + "/" for each in service["mounts"] if each in service["values"].values())
+    found: Any = {}
+    for process in sorted(read_marks().keys() - list_processes(service)):
+        unit = os.path.basename(read(process + "/cgroup").strip()) or "no unit"
+        holder = f"process {process[6:]} ({read(process + '/comm').strip()}, in {unit})"
+        for link in [process + "/cwd", *glob(process + "/fd/*")]:
+            with suppress(OSError):
+                path = os.readlink(link)
+                if (path + "/").startswith(mounts):
+                    found.setdefault(unit, [id, False, f"{holder} uses {path}"])
+                elif paths & {path, os.path.dirname(path)} and "lock:" in read(link.replace("/fd/", "/fdinfo/")):
+                    found.setdefault(unit, [id, False, f"{holder} holds a lock on {path}"])
+    return list(found.values())[:3]
 
 
 def find_full() -> Any:

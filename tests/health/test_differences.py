@@ -67,6 +67,14 @@ def test_other_uid_excludes_a_node_only_if_the_account_owns_shared_data() -> Non
     assert check.excludes_node and check.node == "node2"
 
 
+def test_files_of_a_required_service_are_compared(monkeypatch: pytest.MonkeyPatch) -> None:
+    units = {"app.service": {"Requires": "system.slice keys.service"}, "keys.service": {"ExecStart": "path=/opt/keys"}}
+    monkeypatch.setattr(
+        probe_script, "show_unit", lambda unit, names: [p for p in units[unit].items() if p[0] in names]
+    )
+    assert ("file", "/opt/keys") in probe_script.list_needs({**BLANK, "unit": "app.service"})
+
+
 def test_difference_of_a_whole_directory_is_reported_once() -> None:
     paths = ("/etc/app", "/etc/app/conf.d", "/etc/app/conf.d/a")
     (check,) = compare(*([(path, {"owner": owner}) for path in paths] for owner in ("app", "root")))

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import fcntl
 import os
 import resource
 import signal
 import subprocess
+from pathlib import Path
 
 import pytest
 
@@ -29,6 +31,21 @@ def test_service_that_is_stopped_or_out_of_descriptors_is_a_problem(monkeypatch:
         finally:
             process.kill()
     assert "stopped" in blocked and "3 of 3" in exhausted
+
+
+@pytest.mark.parametrize("named", ["data", "data/table"])
+def test_process_that_locks_a_file_or_uses_a_mount_point_is_named(named: str, tmp_path: Path) -> None:
+    path = str(tmp_path / named)
+    service = {"unit": "", "variable": "-", "agents": [], "programs": [], "mounts": [], "values": {"path": path}}
+    (tmp_path / "data").mkdir()
+    probe_script.read_marks.cache_clear()
+    with (tmp_path / "data/table").open("w") as file:
+        assert not probe_script.find_holders("app", service)
+        (user,) = probe_script.find_holders("app", {**service, "mounts": [path]})
+        fcntl.flock(file, fcntl.LOCK_EX)
+        (holder,) = probe_script.find_holders("app", service)
+    for _, is_problem, text in (user, holder):
+        assert not is_problem and f" {os.getpid()} " in text and file.name in text
 
 
 def test_pressure_is_never_a_problem(monkeypatch: pytest.MonkeyPatch) -> None:

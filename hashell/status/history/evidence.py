@@ -53,7 +53,8 @@ _HASHELL = re.compile(r"[a-z-]+\[\d+\] (?:NOTICE|WARNING|ERROR|CRITICAL): ")
 _OCF_LOG = re.compile(r"(?:[\w-]+\[\d+\]:\s+)?(?:ERROR|WARNING): \S")
 _HOST = re.compile(r"kernel|multipath|iscsi|drbd|lvm|watchdog|NetworkManager|dhclient|systemd-(?:logind|networkd|oomd)")
 _REACTION = re.compile(
-    r"Failed with result|Failed to start |entered failed state|has no active links|[Tt]ransition \S* ?aborted"
+    r"Failed with result|Failed to start |entered failed state|has no active links|[Tt]ransition \S* ?aborted|"
+    r"NOTICE: \w+ of \S+ failed on |\[\d+ lines omitted\]"
 )
 _VAGUE = ("", "ocf", "heartbeat", "pacemaker", "service", "systemd", "server", "rsc", "res", "true", "false", "yes")
 #: The programs behind the agents that are named otherwise.
@@ -193,6 +194,8 @@ def _score(line: LogLine, message: Message, window: Window, *, is_named: bool) -
     origin, severity = message.origin, message.severity
     if _REACTION.search(line.text) or (origin == "stack" and line.match(EventId.TOKEN_LOST, EventId.MEMBERS_FAILED)):
         return 0
+    if not window.resource and line.match(EventId.FENCE_AGENT_FAILED):
+        return Severity.FATAL
     if origin == "manager" and line.event:
         return Severity.FATAL if line.match(EventId.DAEMON_EXITED) else 0
     if origin == "manager":

@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from hashell.client.fencing.history import FencingEvent
 
 _OUTPUT = "output"  # the source of the lines that the CIB records
+_NAMED = r"[\w@.-]+\.(?:service|mount|socket|device)\b|(?:/[\w.@-]+){2,}"  # the units and paths in a failure's reason
 _MOST_QUOTES, _MOST_LATER_QUOTES = 5, 3
 _LONGEST_QUOTE = 300
 _SECONDS, _SECONDS_IF_ABSENT = 8.0, 3.0
@@ -38,13 +39,14 @@ def mark_loss(explanation: Explanation, fencing: Sequence[FencingEvent]) -> Expl
     """Mark the answer about a node's fencing or absence as needing evidence, unless a failure explains it."""
     node, answers = explanation.node, list(explanation.answers)
     events = [each for each in fencing if each.target == node and each.action != "on" and each.when]
+    fencers = tuple({each.origin for each in fencing if each.target == node and each.state == "pending"})
     for index, answer in enumerate(answers):
         if any(each.occasion for each in answers):
             break
-        if answer.question == "fencing" and events:
+        if answer.question == "fencing" and events and not fencers:
             answers[index] = replace(answer, occasion=Occasion.of_fencing(max(events, key=lambda each: each.when)))
         elif any(cause.kind in ("unclean", "offline") for cause in answer.causes):
-            answers[index] = replace(answer, occasion=Occasion((node,), time.time() - _RECENT, time.time()))
+            answers[index] = replace(answer, occasion=Occasion((node, *fencers), time.time() - _RECENT, time.time()))
     return replace(explanation, answers=tuple(answers))
 
 
@@ -83,6 +85,7 @@ def _search(
     """Return the lines that an answer does not quote yet, the best first, and the logs that could not be read."""
     resource, own_log = occasion.resource, find_service_log(agent, params) if agent else ""
     words = list_words(resource, agent, params) if resource else frozenset(("hashelld", "corosync", "pacemaker"))
+    words |= set(re.findall(_NAMED, answer.text))
     window = Window(occasion.start, occasion.end, resource, words)
     paths = [path for name, path in params.items() if re.fullmatch(r"/\S+", path) and not is_secret(name)]
     lines: list[LogLine] = []

@@ -9,12 +9,13 @@ import pytest
 from lxml import etree
 
 from hashell.client.diagnostics import failed
+from hashell.client.fencing.history import FencingEvent
 from hashell.client.host import Host
 from hashell.ra.secrets import secrets_folder
 from hashell.settings import NodeSettings
 from hashell.status.why import build_explanation, render_explanation
-from hashell.status.why.explanation import Explanation
-from hashell.status.why.logs import add_evidence
+from hashell.status.why.explanation import Answer, Cause, Explanation
+from hashell.status.why.logs import add_evidence, mark_loss
 
 BEGAN = int(time.time()) - 30
 CIB = """<cib validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0" have-quorum="1" dc-uuid="1">
@@ -81,6 +82,20 @@ def test_stored_secret_is_masked_in_the_log_of_a_service(value: str, tmp_path: P
     (folder / "pin").write_text(f"{value}\n")
     (quote,) = list_quotes(explain(write_log(tmp_path / "x", (1, f"ERROR: pin_{value.splitlines()[-1]} is refused"))))
     assert "refused" in quote and "zzy" not in quote
+
+
+def test_pending_fencing_shows_its_failed_attempts_and_no_unrelated_failure(tmp_path: Path) -> None:
+    event = "event=fence-agent.failed resource=pdu action=reboot node=n2 rc=1"
+    attempt = f"n1 stonithd[3] WARNING: reboot of n2 with pdu failed: quux | {event}"
+    unrelated = "n1 hashelld[4] NOTICE: start of db failed on n3 (Error occurred)"
+    write_log(tmp_path / "hashell.log", (1, unrelated), (2, attempt), stamp="%F %T,000")
+    state = Answer(question="state", text="n2 is lost", causes=(Cause(kind="unclean", text=""),))
+    pending = FencingEvent("n2", "reboot", "pending", "", "n1", "crmd.4", 0)
+    explanation = mark_loss(Explanation(resource="", node="n2", answers=(state,)), [pending])
+    cib = etree.fromstring(CIB.format(name="a", path="b", began=BEGAN))
+    host = Host("n1", NodeSettings(embedded=True, log_dir=tmp_path, state_dir=tmp_path), local=True)
+    (quote,) = list_quotes(add_evidence(explanation, cib, [host]))
+    assert "quux" in quote
 
 
 def test_no_log_is_read_without_hosts(tmp_path: Path) -> None:

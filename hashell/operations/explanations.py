@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from hashell.client.dc_waits import read_waits
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.fencing.history import FencingEvent
-from hashell.client.sources import LiveSource
+from hashell.client.sources import FileSource, LiveSource
 from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import replace
 from hashell.operations.context import Context
@@ -88,6 +88,9 @@ def _warn_of_timeouts(context: Context, cib: Cib, subject: str, explanation: Exp
     from hashell.grammar.checks.timeouts import check_timeouts
 
     if is_partial(cib.root):  # ACLs may hide the defaults
+        return
+    source = context.cluster().source
+    if isinstance(source, FileSource) and source.when:  # a report must not select programs to run on this host
         return
     names = {subject, *(answer.occasion.resource for answer in explanation.answers if answer.occasion)}
     resources = [

@@ -54,7 +54,7 @@ _OCF_LOG = re.compile(r"(?:[\w-]+\[\d+\]:\s+)?(?:ERROR|WARNING): \S")
 _HOST = re.compile(r"kernel|multipath|iscsi|drbd|lvm|watchdog|NetworkManager|dhclient|systemd-(?:logind|networkd|oomd)")
 _REACTION = re.compile(
     r"Failed with result|Failed to start |entered failed state|has no active links|[Tt]ransition \S* ?aborted|"
-    r"NOTICE: \w+ of \S+ failed on |\[\d+ lines omitted\]"
+    r"NOTICE: \w+ of \S+ failed on |WARNING: Failure of \w+ of |\[\d+ lines omitted\]"
 )
 _VAGUE = ("", "ocf", "heartbeat", "pacemaker", "service", "systemd", "server", "rsc", "res", "true", "false", "yes")
 #: The programs behind the agents that are named otherwise.

@@ -39,14 +39,17 @@ def mark_loss(explanation: Explanation, fencing: Sequence[FencingEvent]) -> Expl
     """Mark the answer about a node's fencing or absence as needing evidence, unless a failure explains it."""
     node, answers = explanation.node, list(explanation.answers)
     events = [each for each in fencing if each.target == node and each.action != "on" and each.when]
-    fencers = tuple({each.origin for each in fencing if each.target == node and each.state == "pending"})
+    fencers = {each.origin for each in fencing if each.target == node and each.state == "pending"}
+    if fencers:
+        fencers |= {each.delegate for each in events if each.state == "failed" and each.delegate}
     for index, answer in enumerate(answers):
         if any(each.occasion for each in answers):
             break
         if answer.question == "fencing" and events and not fencers:
             answers[index] = replace(answer, occasion=Occasion.of_fencing(max(events, key=lambda each: each.when)))
         elif any(cause.kind in ("unclean", "offline") for cause in answer.causes):
-            answers[index] = replace(answer, occasion=Occasion((node, *fencers), time.time() - _RECENT, time.time()))
+            nodes = (node, *sorted(fencers - {node}))
+            answers[index] = replace(answer, occasion=Occasion(nodes, time.time() - _RECENT, time.time()))
     return replace(explanation, answers=tuple(answers))
 
 

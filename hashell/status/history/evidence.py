@@ -49,10 +49,12 @@ _MANAGER = re.compile(r"pacemaker|crmd|pengine|schedulerd|tengine|cib|attrd|lrmd
 _STACK = re.compile(r"corosync|membership|hashell|sbd|booth|dlm|heartbeat|openais|crm[_-]|fenced|cman|qdisk|ccm")
 _COROSYNC = re.compile(r"\[(?:TOTEM|KNET|QUORUM|VOTEQ|MAIN|CPG|QB) *\]")
 _HASHELL = re.compile(r"[a-z-]+\[\d+\] (?:NOTICE|WARNING|ERROR|CRITICAL): ")
-_OCF_LOG = re.compile(r"[\w-]+\[\d+\]:\s+(?:ERROR|WARNING): \S")  # older agents do not name their resource
+#: Older agents do not name their resource, and on standard error no agent names itself.
+_OCF_LOG = re.compile(r"(?:[\w-]+\[\d+\]:\s+)?(?:ERROR|WARNING): \S")
 _HOST = re.compile(r"kernel|multipath|iscsi|drbd|lvm|watchdog|NetworkManager|dhclient|systemd-(?:logind|networkd|oomd)")
 _REACTION = re.compile(
-    r"Failed with result|Failed to start |entered failed state|has no active links|[Tt]ransition \S* ?aborted"
+    r"Failed with result|Failed to start |entered failed state|has no active links|[Tt]ransition \S* ?aborted|"
+    r"NOTICE: \w+ of \S+ failed on |WARNING: Failure of \w+ of |\[\d+ lines omitted\]"
 )
 _VAGUE = ("", "ocf", "heartbeat", "pacemaker", "service", "systemd", "server", "rsc", "res", "true", "false", "yes")
 #: The programs behind the agents that are named otherwise.
@@ -103,6 +105,7 @@ class Window(NamedTuple):
 
 def read_message(text: str) -> Message:
     """Determine the origin and the severity of a log line."""
+    text = text.replace("ocf-exit-reason:", "ERROR: ")
     head = _PROGRAM.match(text)
     assert head is not None  # every part is optional
     program, resource, body = head[1], head[2] or "", text[head.end() :]
@@ -123,7 +126,6 @@ def read_message(text: str) -> Message:
         origin = "agent"
     elif _HOST.match(program):
         origin = "host"
-    body = body.replace("ocf-exit-reason:", "ERROR: ")
     level = ""
     if label := _LEVEL.search(body, 0, 80):
         level = label[0].rstrip(":]> \t").lower()
@@ -192,6 +194,8 @@ def _score(line: LogLine, message: Message, window: Window, *, is_named: bool) -
     origin, severity = message.origin, message.severity
     if _REACTION.search(line.text) or (origin == "stack" and line.match(EventId.TOKEN_LOST, EventId.MEMBERS_FAILED)):
         return 0
+    if not window.resource and line.match(EventId.FENCE_AGENT_FAILED):
+        return Severity.FATAL
     if origin == "manager" and line.event:
         return Severity.FATAL if line.match(EventId.DAEMON_EXITED) else 0
     if origin == "manager":

@@ -13,7 +13,7 @@ from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.query.agent import read_agent
 from hashell.model.secrets import is_secret
-from hashell.ra.redaction import redact_log_line
+from hashell.ra.redaction import redact_log_line, redact_values
 from hashell.stack.pengine import find_resource, parameters
 from hashell.status.history.evidence import Window, find_usual, list_words, read_message, select_evidence
 from hashell.status.history.log_parser import LogLine
@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from hashell.client.fencing.history import FencingEvent
 
 _OUTPUT = "output"  # the source of the lines that the CIB records
+_NAMED = r"[\w@.-]+\.(?:service|mount|socket|device)\b|(?:/[\w.@-]+){2,}"  # the units and paths in a failure's reason
 _MOST_QUOTES, _MOST_LATER_QUOTES = 5, 3
 _LONGEST_QUOTE = 300
 _SECONDS, _SECONDS_IF_ABSENT = 8.0, 3.0
@@ -38,13 +39,17 @@ def mark_loss(explanation: Explanation, fencing: Sequence[FencingEvent]) -> Expl
     """Mark the answer about a node's fencing or absence as needing evidence, unless a failure explains it."""
     node, answers = explanation.node, list(explanation.answers)
     events = [each for each in fencing if each.target == node and each.action != "on" and each.when]
+    fencers = {each.origin for each in fencing if each.target == node and each.state == "pending"}
+    if fencers:
+        fencers |= {each.delegate for each in events if each.state == "failed" and each.delegate}
     for index, answer in enumerate(answers):
         if any(each.occasion for each in answers):
             break
-        if answer.question == "fencing" and events:
+        if answer.question == "fencing" and events and not fencers:
             answers[index] = replace(answer, occasion=Occasion.of_fencing(max(events, key=lambda each: each.when)))
         elif any(cause.kind in ("unclean", "offline") for cause in answer.causes):
-            answers[index] = replace(answer, occasion=Occasion((node,), time.time() - _RECENT, time.time()))
+            nodes = (node, *sorted(fencers - {node}))
+            answers[index] = replace(answer, occasion=Occasion(nodes, time.time() - _RECENT, time.time()))
     return replace(explanation, answers=tuple(answers))
 
 
@@ -71,7 +76,7 @@ def add_evidence(explanation: Explanation, cib: _Element, hosts: Sequence[Host])
         quotes = []
         for line in sorted(lines, key=lambda line: (line.when, line.number)):
             text = line.text.removeprefix(f"{line.file.rpartition('/')[2]}: ")
-            text = redact_log_line(" ".join(text.split()), secrets)
+            text = " ".join(redact_log_line(text, secrets).split())
             quotes.append(Quote(line.when, line.node, line.file, text[:_LONGEST_QUOTE]))
         answers[index] = replace(answers[index], evidence=tuple(quotes), unread=tuple(unread))
     return replace(explanation, answers=tuple(answers))
@@ -83,10 +88,12 @@ def _search(
     """Return the lines that an answer does not quote yet, the best first, and the logs that could not be read."""
     resource, own_log = occasion.resource, find_service_log(agent, params) if agent else ""
     words = list_words(resource, agent, params) if resource else frozenset(("hashelld", "corosync", "pacemaker"))
+    words |= set(re.findall(_NAMED, answer.text))
     window = Window(occasion.start, occasion.end, resource, words)
     paths = [path for name, path in params.items() if re.fullmatch(r"/\S+", path) and not is_secret(name)]
     lines: list[LogLine] = []
     unread: list[str] = []
+    secrets: list[str] = []
     own = {_OUTPUT}
     for node in occasion.nodes if hosts else ():
         if node not in hosts:
@@ -99,9 +106,11 @@ def _search(
             continue
         lines += logs.lines
         unread += logs.unread
+        secrets += logs.secrets
         own |= logs.own_files
     usual = find_usual(lines, (window.start, window.end, *(line.when for line in lines if line.failure)))
     for number, text in enumerate(answer.output):
         lines.append(LogLine(window.end - 1, occasion.nodes[0], f"{_OUTPUT}: {text}", file=_OUTPUT, number=number))
     best = select_evidence(lines, window._replace(files=own), usual, 2 * _MOST_QUOTES)
+    best = [replace(line, text=redact_values(line.text, {}, secrets)) for line in best]
     return [line for line in best if read_message(line.text).body not in answer.text], unread

@@ -17,7 +17,7 @@ EQUIVALENTS = {
     "(resource|stonith) debug-monitor": "maintenance action RESOURCE monitor",
     "resource debug-promote": "maintenance action RESOURCE promote",
     "resource debug-demote": "maintenance action RESOURCE demote",
-    "(resource|stonith) (delete|remove)": "configure delete RESOURCE",
+    "(resource|stonith) (delete|remove)": "resource delete RESOURCE",
     "(resource|stonith) (update|update-scsi-devices)": "resource param RESOURCE set NAME VALUE",
     "resource config|stonith (config|show)": "configure show",
     "(resource|stonith) describe": "ra info AGENT",

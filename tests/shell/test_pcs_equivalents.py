@@ -19,8 +19,8 @@ from tests.hashellcommand import CIB, Hashell, parse_words
         ("resource enable web --wait", "resource start RESOURCE"),
         ("pcs resource disable web", "resource stop web"),
         ("resource debug-start web", "maintenance action web start"),
-        ("resource delete web", "configure delete web"),
-        ("resource remove web", "configure delete web"),
+        ("pcs resource delete web", "resource delete web"),
+        ("resource remove web", "resource delete web"),
         ("stonith status", "resource status"),
         ("stonith", "resource status"),
         ("node unstandby node1", "node online node1"),
@@ -60,3 +60,8 @@ def test_every_equivalent_is_a_valid_command(hashell: Hashell) -> None:
         meaning = classify_command(line.split())
         assert meaning.name and line.startswith(meaning.name), line
         parse_words(meaning.name, list(meaning.arguments))
+
+
+@pytest.mark.parametrize("word", ["de", "dt", "dee", "det", "dte"])
+def test_an_abbreviation_of_demote_does_not_delete(word: str) -> None:
+    assert classify_command(["resource", word, "web"]).name == "resource demote"

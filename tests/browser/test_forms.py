@@ -52,6 +52,16 @@ def test_a_conflicting_edit_from_a_second_browser_is_refused_and_keeps_its_input
     assert "300:" in site.shell("configure", "show", "mail-on-node1")
 
 
+def test_a_pause_does_not_rewrite_a_partly_typed_score(console):
+    console.button("mail").click()
+    console.button("Edit mail-on-node1").click()
+    expect(console.form).to_contain_text("00 points")
+    console.field("score").fill("INF")
+    expect(console.form).not_to_contain_text("00 points")
+    expect(console.field("score")).to_have_value("INF")
+    console.form.get_by_role("button", name="Cancel").click()
+
+
 def test_a_new_resource_is_validated_planned_and_started(site, console):
     console.button("Add…").click()
     expect(console.button("website")).to_be_visible()

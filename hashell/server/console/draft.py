@@ -150,7 +150,8 @@ def _fill_sentence(sentence: Sentence, edit: FormEdit) -> Sentence:
         if field is None or (key == MORE and not value):
             continue
         if field.kind == "choice" and value not in (choice.value for choice in field.choices):
-            raise failed(f"{field.name} cannot be '{value}'", "open the form again", reason="invalid-value")
+            message = f"{sentence.label(field)} cannot be '{value}'"
+            raise failed(message, "open the form again", reason="invalid-value")
         sentence = sentence.with_value(key, value)
     return sentence
 

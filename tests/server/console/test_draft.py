@@ -98,3 +98,15 @@ def test_every_offered_form_opens_and_every_choice_of_a_constraint_gives_a_form(
 def test_an_impossible_edit_gives_a_diagnostic(cluster, edit):
     with pytest.raises(api.HashellError):
         describe(cluster, edit)
+
+
+@pytest.mark.parametrize("score", ["inf", "+INFINITY", "Infinity"])
+def test_a_score_accepts_the_spellings_of_infinity(cluster, score):
+    edits = stage(cluster, [], {"points": score}, subject="home")
+    assert apply(cluster, edits) == {"home": "location home mail inf: node1"}
+
+
+def test_errors_name_fields_by_their_labels(cluster):
+    form = describe(cluster, FormEdit((("points", "lots"),), kind="colocation"))
+    labels = tuple(f"{field['label']} " for section in form["sections"] for field in section["fields"])
+    assert [error.text.startswith(labels) for error in form["errors"]] == [True] * 3

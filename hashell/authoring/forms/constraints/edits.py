@@ -104,6 +104,8 @@ def _apply_slot_change(values: Values, slot: str, value: str) -> dict[str, str]:
     new = {**values, slot: value}
     if name == "relation":
         return _change_relation(values, slot, value)
+    if name == "points" and value.lower().removeprefix("+") in ("inf", "infinity"):
+        return new | {slot: INFINITY}
     if name == "where":
         return _change_location(new, slot.removesuffix("where"), value)
     if name == "attribute":

@@ -148,7 +148,7 @@ class Sentence:
         for each in self.fields:
             value = self.values.get(each.key, "")
             if value != self.before.get(each.key) and (problem := each.problem(value)):
-                found[each.key] = f"{each.name} {problem}"
+                found[each.key] = f"{self.label(each)} {problem}"
         names = edits.referenced_resources(self.values) if self.values["keyword"] != "location" else []
         if twice := next((name for name in names if names.count(name) > 1), ""):
             found.setdefault("2.resources", f"{twice} cannot depend on itself")

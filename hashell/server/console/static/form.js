@@ -75,7 +75,9 @@ export class FormDialog {
       return null;
     }
     const hasChanged = Boolean(edit.revision) && edit.revision !== answer.revision;
-    Object.assign(state, { form: answer, typed: new Map(), hasConflict: state.hasConflict || hasChanged });
+    // The server normalizes values, which must not rewrite the text that the user is still typing.
+    const typed = new Map(state.isTyping ? values.slice(-1) : []);
+    Object.assign(state, { form: answer, typed, hasConflict: state.hasConflict || hasChanged });
     edit.revision = answer.revision;
     if (isFirst) this.#focus(state);
     else this.draw();
@@ -88,8 +90,8 @@ export class FormDialog {
     state.isEdited = true;
     if (form.is_sentence) {
       // An entry can change other fields, so the server repeats them all in order. Keystrokes count as one.
-      const isRetyped = field.kind !== "choice" && field.kind !== "resources" && state.typed.has(field.key)
-        && edit.values.at(-1)[0] === field.key;
+      state.isTyping = field.kind !== "choice" && field.kind !== "resources";
+      const isRetyped = state.isTyping && state.typed.has(field.key) && edit.values.at(-1)[0] === field.key;
       edit.values = [...(isRetyped ? edit.values.slice(0, -1) : edit.values), [field.key, value]];
       state.typed.set(field.key, value);
       clearTimeout(state.timer);

@@ -66,7 +66,7 @@ def test_score_help_names_the_resource_stickiness() -> None:
 
 def test_incomplete_sentence_reports_the_missing_slot(config: Configuration) -> None:
     rule = new_sentence(config, "app")
-    assert rule.faults() == {"2.resources": "resources is missing"}
+    assert rule.faults() == {"2.resources": "with resource is missing"}
     with pytest.raises(HashellError, match="is missing"):
         rule.statement()
     assert rule.with_value("2.resources", "web").statement() == "colocation app-with-web-2 inf: app web"

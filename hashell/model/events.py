@@ -93,6 +93,7 @@ class EventId(StrEnum):
     DC_LOST = "dc.lost", "cluster", "", "The partition has no DC"
     MAINTENANCE_STARTED = "maintenance.started", "cluster", "", "Maintenance mode was enabled"
     MAINTENANCE_ENDED = "maintenance.ended", "cluster", "", "Maintenance mode was disabled"
+    TICKET_CHANGED = "ticket.changed", "cluster", "ticket status", "A ticket is now granted, revoked or in standby"
     CONFIGURATION_CHANGED = "configuration.changed", "cluster", "version", "The configuration was changed"
 
     def create(self, text: str = "", *, when: float = 0.0, bad: bool = False, **values: object) -> Event:

@@ -265,6 +265,7 @@ class Board:
     stop_all: bool = False  # stop-all-resources
     no_quorum: str = ""  # no-quorum-policy
     confined: tuple[ConfinedView, ...] = ()
+    granted_tickets: tuple[str, ...] = ()
     resting_tickets: tuple[str, ...] = ()  # granted tickets that are in standby
     # The fence devices of each UNCLEAN node, and of all online nodes if a device has failed.
     fencers: tuple[tuple[str, tuple[str, ...]], ...] = ()

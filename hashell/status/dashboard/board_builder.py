@@ -50,6 +50,7 @@ from hashell.status.dashboard.disabled_resources import find_demoted_clones, fin
 from hashell.status.dashboard.failures import failures_of
 from hashell.status.dashboard.hung_controller import with_hung_controller
 from hashell.status.dashboard.inactive_resources import (
+    find_awaited_tickets,
     find_inactive_parts,
     find_unscored_replicas,
     lacks_promoted_instance,
@@ -175,7 +176,8 @@ def board_of(working_set: WorkingSet, cib: etree._Element, beside: DaemonState) 
     dc = working_set.dc_node
     rests = find_disabled_resources(working_set)
     users = device_users(cib, working_set.now.epoch())
-    idle = find_inactive_parts(working_set, rests).difference(
+    awaited = find_awaited_tickets(working_set)
+    idle = find_inactive_parts(working_set, rests | awaited).difference(
         find_unplaced_devices(working_set, users) if working_set.quorate else ()
     )
     unled = {top.id for top in find_demoted_clones(working_set)}
@@ -211,7 +213,7 @@ def board_of(working_set: WorkingSet, cib: etree._Element, beside: DaemonState) 
         resources=tuple(
             replace(view, rests=rests.get(view.key, ""), demoted=view.key in unled, ended=ends.get(view.id, 0))
             if view.key in rests or view.key in unled
-            else view
+            else _with_ticket(view, awaited.get(view.key, ""))
             for rsc in working_set.resources
             for view in (map(mark_hidden, _resource(rsc, 0, idle)) if partial else _resource(rsc, 0, idle))
         ),
@@ -221,6 +223,7 @@ def board_of(working_set: WorkingSet, cib: etree._Element, beside: DaemonState) 
         no_quorum=working_set.no_quorum_policy,
         confined=tuple(find_confined_resources(working_set, rests)),
         unscored=tuple(find_unscored_replicas(working_set)),
+        granted_tickets=tuple(one.id for one in working_set.tickets.values() if one.granted),
         resting_tickets=tuple(one.id for one in working_set.tickets.values() if one.granted and one.standby),
         fencers=tuple(fencers_of(cib, doubted).items()) if doubted and working_set.fencing_enabled else (),
         turns=tuple(find_rolling_markers(cib)),
@@ -338,6 +341,10 @@ def _resource(rsc: Resource, depth: int, idle: Collection[str]) -> Iterator[Reso
         anonymous_spare = rsc.variant == Variant.CLONE and not rsc.unique and not _active_anywhere(child)
         if not anonymous_spare:
             yield from _resource(child, depth + 1, idle)
+
+
+def _with_ticket(view: ResourceView, ticket: str) -> ResourceView:
+    return replace(view, ticket=ticket) if ticket and not view.nodes else view
 
 
 def _find_stop_times(ws: WorkingSet, rests: Collection[str], unled: Collection[str]) -> dict[str, int]:

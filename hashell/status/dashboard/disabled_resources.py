@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from hashell.model.values.scores import score
@@ -42,8 +42,14 @@ def find_disabled_resources(ws: WorkingSet) -> dict[str, str]:
     for needing, needed in _constraint_dependencies(ws, of_primary=True) if unled else ():
         for part in needing.walk() if needed.top().id in unled else ():
             found.setdefault(part.id, needed.top().display_id())
-    if not found:
+    return add_dependents(ws, found)
+
+
+def add_dependents(ws: WorkingSet, causes: Mapping[str, str]) -> dict[str, str]:
+    """Extend the causes that keep resources down, by resource id, to all resources that depend on them."""
+    if not causes:
         return {}
+    found = dict(causes)
     needs = list(list_dependencies(ws))
     before = 0
     while before != len(found):  # propagate to dependent resources

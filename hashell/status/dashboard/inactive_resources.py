@@ -19,6 +19,7 @@ from hashell.stack.pengine import (
     threshold_reached,
 )
 from hashell.status.dashboard.board import Board, ResourceView
+from hashell.status.dashboard.disabled_resources import add_dependents
 from hashell.status.dashboard.problem import Problem, abbreviate_names
 
 #: Agents that score a replica only once the primary is gone. With others, no score means "not in sync".
@@ -129,6 +130,14 @@ def _count_failed_instances(ws: WorkingSet, rsc: Resource) -> int:
     parts = list(spares[0].leaves()) if spares and here else []
     failed = [node for node in free if any(threshold_reached(ws, part, node) is not None for part in parts)]
     return min(len(spares), len(failed)) * len(parts)
+
+
+def find_awaited_tickets(ws: WorkingSet) -> dict[str, str]:
+    """Map resource ids to the missing ticket that keeps the resource, or one of its dependencies, stopped."""
+    if not ws.tickets:
+        return {}
+    stopped = (leaf for top in ws.resources for leaf in top.leaves() if not _is_active(leaf))
+    return add_dependents(ws, {leaf.id: ticket for leaf in stopped if (ticket := missing_ticket(leaf))})
 
 
 def missing_ticket(leaf: Resource, promoted: bool = False) -> str:

@@ -55,7 +55,11 @@ def find_excluded_nodes(ws: WorkingSet, board: Board) -> Iterator[Problem]:
 
     eligible, missing = find_eligible_nodes(ws), dict(find_missing_replicas(ws))
     tops = {base_name(leaf.id): top for top in ws.resources if not top.removed for leaf in top.leaves()}
+    members = [each.name for each in board.nodes if each.kind == "member" and each.state != "offline"]
+    active = {base_name(view.id) for view in board.resources if view.nodes}
     for (name, node), failure in refusals.items():
+        if name not in active and all((name, member) in refusals for member in members):
+            continue  # reported as not running, with the same failures
         top = tops.get(name)
         if top is not None and node in eligible[top.id] and any(leaf.active_nodes for leaf in top.leaves()):
             effect = f"{top.id} lacks an instance" if node in missing.get(top, ()) else "it cannot fail over there"

@@ -39,7 +39,8 @@ def events_between(old: Board, new: Board, when: float, cib: etree._Element | No
     CIB of the newer snapshot. If it is given, an instance whose history was merely erased, as by `resource refresh`, is
     not reported as stopped.
     """
-    found = [*_cluster(old, new, when), *_nodes(old, new, when), *_resources(old, new, when, cib)]
+    found = [*_cluster(old, new, when), *_tickets(old, new, when), *_nodes(old, new, when)]
+    found += _resources(old, new, when, cib)
     known = {(f.resource, f.node, f.operation, f.when) for f in old.failures}
     for f in new.failures:
         if (f.resource, f.node, f.operation, f.when) not in known:
@@ -115,6 +116,19 @@ def _cluster(old: Board, new: Board, when: float) -> Iterator[Event]:
         yield EventId.CONFIGURATION_CHANGED.create(
             f"configuration changed to version {version}", when=when, version=version
         )
+
+
+def _tickets(old: Board, new: Board, when: float) -> Iterator[Event]:
+    for name in sorted({*old.granted_tickets, *new.granted_tickets}):
+        was, now = _describe_ticket(old, name), _describe_ticket(new, name)
+        if was != now:
+            yield EventId.TICKET_CHANGED.create(f"ticket {name}: {was} → {now}", when=when, ticket=name, status=now)
+
+
+def _describe_ticket(board: Board, name: str) -> str:
+    if name in board.resting_tickets:
+        return "standby"
+    return "granted" if name in board.granted_tickets else "revoked"
 
 
 def _nodes(old: Board, new: Board, when: float) -> Iterator[Event]:

@@ -193,6 +193,8 @@ def _merge_boards(old: Board, part: Board, tops: list[str]) -> Board | None:
         return None
     if any(view.idle for view in part.resources) and any(view.rests or view.demoted for view in old.resources):
         return None  # it may depend on a disabled resource outside `part`
+    if any(view.idle or view.ticket for view in part.resources) and any(view.ticket for view in old.resources):
+        return None  # a missing ticket also keeps dependent resources stopped
     fresh = _blocks(part.resources)
     known = _blocks(old.resources)
     if any(top not in fresh or top not in known for top in tops) or len(fresh) != len(tops):

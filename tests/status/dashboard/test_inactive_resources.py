@@ -14,7 +14,7 @@ from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.metrics import collect_metrics
 from tests.hashellcommand import Hashell
-from tests.stack.pengine.cibs import cib, clone, primitive, ran, state
+from tests.stack.pengine.cibs import cib, clone, group, primitive, ran, state
 from tests.status.clusters import cluster
 from tests.status.why.situations import failcount, failed
 
@@ -161,3 +161,23 @@ def test_permanently_failed_clone_instances_count_as_missing() -> None:
     board = build_board(etree.fromstring(cib(clone("all", primitive("web")), nodes=3, states=states)))
     assert board.resources[0].state == "Started 1/3" and board.resources[0].problem
     assert board.count_running()[1] == 3
+
+
+@pytest.mark.parametrize("is_frozen", [False, True])
+def test_a_dependent_resource_waits_for_the_ticket_unless_its_dependency_runs(is_frozen: bool) -> None:
+    constraints = (
+        '<rsc_ticket id="t" rsc="ip" ticket="paris" loss-policy="freeze"/>'
+        '<rsc_colocation id="c" rsc="web" with-rsc="ip" score="INFINITY"/>'
+    )
+    states = state(1, ran("ip", "start" if is_frozen else "stop"), ran("web", "stop"))
+    root = etree.fromstring(cib(primitive("ip") + primitive("web"), constraints, nodes=1, states=states))
+    web = next(view for view in build_board(root, now=NOW).resources if view.id == "web")
+    assert (web.idle, web.ticket) == ((True, "") if is_frozen else (False, "paris"))
+
+
+def test_a_group_member_that_no_node_can_run_is_one_problem() -> None:
+    refused = ran("web", "monitor", 5).replace("1:1:5:", "1:1:7:").replace("_last_0", "_last_failure_0")
+    states = state(1, ran("ip"), refused) + state(2, ran("ip", "stop"), refused)
+    root = etree.fromstring(cib(group("site", primitive("ip"), primitive("web")), states=states))
+    problems = problems_of(build_board(root, now=NOW))
+    assert [(each.subject, each.down) for each in problems if each.kind == "resource"] == [("web", True)]

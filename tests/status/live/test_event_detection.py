@@ -136,3 +136,15 @@ def test_start_of_a_fence_device_is_not_reported_as_fencing() -> None:
     next(root.iter("lrm_resource")).set("class", "stonith")
     next(root.iter("lrm_rsc_op")).set("last-rc-change", str(int(NOW)))
     assert events_of(root, build_board(root, now=NOW))[0].text == "start of the device fencing on n1: OK"
+
+
+def test_each_change_of_a_ticket_is_an_event() -> None:
+    def look(attributes: str) -> Board:
+        tickets = f'<tickets><ticket_state id="site" {attributes}/></tickets>'
+        return build_board(parse(cib(primitive("db"), states=state(1) + tickets)), now=NOW)
+
+    revoked, granted, standby = map(look, ("", 'granted="true"', 'granted="true" standby="true"'))
+    steps = (revoked, granted), (granted, granted), (granted, standby), (standby, revoked)
+    events = [event for old, new in steps for event in events_between(old, new, NOW)]
+    assert [event["status"] for event in events] == ["granted", "standby", "revoked"]
+    assert {(event.id, event["ticket"]) for event in events} == {("ticket.changed", "site")}

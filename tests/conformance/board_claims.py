@@ -111,10 +111,10 @@ def _of_leaf(ws: WorkingSet, leaf: Resource, cells: dict[str, str] | None) -> It
 def _of_needs(cib: etree._Element, board: Board) -> Iterator[str]:
     """Yield a fault for each inactive resource that the scheduler would start and that is not shown as a problem.
 
-    A blocked start may be a notice instead, if its dependency was stopped deliberately.
+    A blocked start may be a notice instead, if its dependency was stopped deliberately or lacks a ticket.
     """
     idle = {view.key for view in board.resources if view.idle}
-    rests = {view.key for view in board.resources if view.rests}
+    rests = {view.key for view in board.resources if view.rests or view.ticket}
     told = " ".join(problem.what for problem in problems_of(board))
     ws = _decided(cib)
     for top in ws.resources:

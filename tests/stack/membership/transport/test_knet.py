@@ -71,6 +71,21 @@ def test_the_absence_of_a_node_is_no_loss_on_its_link() -> None:
     assert link.loss(wire.now) == 0
 
 
+def test_a_quick_reboot_is_no_loss_on_the_link() -> None:
+    wire = Wire()
+    wire.run(4)
+    (link,) = wire.cores[1].peers[2].links.values()
+    wire.drop = lambda *packet: True
+    for _ in range(20):
+        if link.connected:
+            wire.run(0.5)
+    assert not link.connected
+    wire.drop = lambda *packet: False
+    wire.run(6)
+    assert link.connected
+    assert link.loss(wire.now) == 0
+
+
 @pytest.mark.parametrize("policy", ["passive", "active", "rr"])
 def test_another_link_takes_over(policy: str) -> None:
     wire = Wire(2, 2, policy=policy)

@@ -54,6 +54,7 @@ class Link:
         "counters",
         "_history",
         "_repeats",
+        "_up_at",
     )
 
     def __init__(self, node: int, config: LinkConfig, target: tuple[str, int], mtu: int) -> None:
@@ -78,6 +79,7 @@ class Link:
         self._history: deque[list[float]] = deque(maxlen=_HISTORY)
         # Retried pings. They cluster when a link is at its worst, so the statistics exclude them.
         self._repeats: deque[list[float]] = deque(maxlen=_HISTORY)
+        self._up_at = 0.0
 
     @property
     def pong_timeout(self) -> float:
@@ -156,6 +158,8 @@ class Link:
     def loss(self, now: float) -> float:
         """Return the fraction of recent pings that got no reply, excluding past outages of the peer."""
         settled = [entry for entry in self._history if now - entry[0] > max(_SETTLED, 4 * self.counters.latency)]
+        if self.connected:  # A quick reboot costs fewer than _ABSENCE pings.
+            settled = [entry for entry in settled if not self.counters.failed_at < entry[0] < self._up_at]
         runs = [(answered, len([*run])) for answered, run in groupby(bool(entry[1]) for entry in settled)]
         if self.connected:
             runs = [(ok, count) for place, (ok, count) in enumerate(runs) if ok or (place and count < _ABSENCE)]
@@ -166,7 +170,7 @@ class Link:
         self.connected = True
         self.is_urgent = False
         self.counters.ups += 1
-        self.last_pong = self.backoff_at = now
+        self.last_pong = self.backoff_at = self._up_at = now
         self.unanswered = 0
         if self.shunned_until is not None:
             self.shunned_until = now + _SHUNNED

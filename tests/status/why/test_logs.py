@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import time
 from pathlib import Path
 
@@ -65,6 +66,7 @@ def test_new_message_outranks_the_errors_of_healthy_periods(tmp_path: Path) -> N
 
 def test_log_is_found_through_the_configuration_and_the_data_directory(tmp_path: Path) -> None:
     (tmp_path / "server.log").write_text("no licence left\n")
+    os.utime(tmp_path / "server.log", (BEGAN + 5, BEGAN + 5))  # dates its lines
     (tmp_path / "conf").write_text(f"errors = {tmp_path}/server.log\n")
     assert list_quotes(explain(tmp_path / "conf", "config")) == ["no licence left"]
     assert list_quotes(explain(tmp_path, "datadir")) == ["no licence left"]

@@ -33,6 +33,7 @@ def test_database_survives_every_fault(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", RECIPES)
+@pytest.mark.timeout(900)  # This may be the case that builds the image.
 def test_healthy_database_raises_no_alarm(name: str) -> None:
     with Scenario.start(RECIPES[name]) as scenario:
         scenario.check_no_alarm()

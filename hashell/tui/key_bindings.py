@@ -92,7 +92,7 @@ COMMANDS: tuple[Command, ...] = (
     Command("u", "clear", "Clear", "remove the constraints that moves and bans left behind", "Change", changes=True),
     Command("S", "start", "Start", "start the resource, or grant the ticket", "Change", changes=True, footer=5),
     Command("T", "stop", "Stop", "stop the resource, or revoke the ticket", "Change", changes=True, footer=5),
-    Command("R", "restart", "Restart", "stop the resource and start it again", "Change", changes=True),
+    Command("A", "restart", "Restart", "stop the resource and start it again", "Change", changes=True),
     Command(
         "P", "promote", "Promote", "promote the resource, or move its primary to this node", "Change", changes=True
     ),

@@ -44,7 +44,7 @@ def said(app: Monitor) -> str:
     [
         ("disk-clone", "", "T", "ip and www stop, too"),
         ("ip", "", "T", "www stops, too"),
-        ("ip", "", "R", "then the stopped resources start again"),
+        ("ip", "", "A", "then the stopped resources start again"),
         ("www", "", "T", "nothing else changes"),
         ("(nodes)", "node1", "s", "ip and www move to node2"),
         ("(nodes)", "node1", "f", "ip and www move to node2"),

@@ -50,8 +50,8 @@ group by-agent agent-ip agent
 location unit-home by-systemd inf: node1
 location agent-home by-agent inf: node1
 """
-# The workers are killed too, because they would otherwise keep serving.
-_KILL = "master=$(cat /run/{}.pid); kill -KILL $master $(pgrep -P $master)"
+# The workers are killed too, because they would otherwise keep serving. systemd may end them first.
+_KILL = "main=$(cat /run/{}.pid); workers=$(pgrep -P $main); kill -KILL $main || exit; kill -KILL $workers || true"
 
 
 @dataclass(frozen=True)

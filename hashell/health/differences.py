@@ -92,7 +92,7 @@ def _describe(name: str, good: Any, other: Any, service: Service, *, may_quote: 
     own, model = getattr(other, "lines", None), getattr(good, "lines", None if good else [])
     if own is None or model is None or own == model or not (good or may_quote):
         return
-    identity = re.compile("|".join([*map(re.escape, service.nodes), r"\d+(\.\d+){3}"]))
+    identity = re.compile("|".join([*(re.escape(node) for node in service.nodes), r"\d+(\.\d+){3}"]))
     changes = []
     for verb, lines, rest in (("has", own, model), ("lacks", model, own)):
         known = {identity.sub("", line) for line in rest}

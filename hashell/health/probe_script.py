@@ -282,7 +282,7 @@ def find_exhausted(services: Any) -> Any:
             if int(used) >= 0.9 * int(limit) > 0:
                 found.append([id, int(used) >= int(limit), f"{int(used)} of {int(limit)} {name} are in use"])
     for name, kind, threshold in (("cpu", "some", 90), ("io", "full", 40), ("memory", "full", 10)):
-        for share in re.findall(kind + r" avg10=(\d+)", read("/proc/pressure/" + name)):
+        for share in re.findall(re.escape(kind) + r" avg10=(\d+)", read("/proc/pressure/" + name)):
             if int(share) >= threshold:
                 found.append(["", False, f"{name} pressure: tasks were stalled for {share} % of the last 10 s"])
     return found

@@ -167,8 +167,9 @@ def select_evidence(
 
     Of equally ranked lines the earliest wins, because later errors are usually its effects.
     """
-    words = (re.escape(word) + ("" if len(word) > 3 else "d?(?![a-z0-9])") for word in window.words)
-    mention = re.compile(rf"(?<![a-z])(?:{'|'.join(words) or '(?!)'})", re.IGNORECASE)
+    escaped = (re.escape(word) + ("" if len(word) > 3 else "d?(?![a-z0-9])") for word in window.words)
+    alternatives = "|".join(escaped) if window.words else "(?!)"
+    mention = re.compile(rf"(?<![a-z])(?:{alternatives})", re.IGNORECASE)
     ranked = []
     for line in lines:
         if window.start - LOOKBACK <= line.when <= window.end:

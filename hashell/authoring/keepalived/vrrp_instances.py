@@ -6,6 +6,7 @@ Each line that is used is marked as translated, so that the others can be report
 from __future__ import annotations
 
 import ipaddress
+import itertools
 import re
 from collections.abc import Iterator, Sequence
 
@@ -17,6 +18,8 @@ from hashell.model.diagnostics import Place
 _ONE_TO_255 = re.compile(r"[1-9][0-9]?|1[0-9][0-9]|2[0-4][0-9]|25[0-5]")
 _NAME = r"[\w.@+-]+"
 INTERFACE = re.compile(_NAME)
+#: The keywords and addresses that may stand beside the interface's name after `use_vmac` or `use_ipvlan`.
+_NOT_A_NAME = re.compile(r"name|group|netlink_notify_msg|bridge|private|vepa|[0-9./]+|[^:]*:.*")
 #: The IPaddr2 parameter for each option, and a pattern whose group captures its value.
 _OPTIONS = {
     "dev": ("nic", re.compile(f"({_NAME})")),
@@ -57,6 +60,7 @@ class HostConfiguration:
     def __init__(self, host: str, items: Sequence[Item]) -> None:
         self.remarks: list[Warned] = []
         self._scripts = {item.words[0]: item for item in items if item.name == "vrrp_script" and item.words}
+        self._parents = _map_virtual_interfaces(items)
         self.instances: list[Instance] = []
         for item in items:
             if item.name == "vrrp_instance":
@@ -76,6 +80,7 @@ class HostConfiguration:
         interface = _consume_value(item, "interface", INTERFACE)
         for entry in _open_blocks(item, "virtual_ipaddress", "virtual_ipaddress_excluded"):
             if values := convert_address(entry, interface):
+                self._replace_virtual_interface(values, entry)
                 key = values["ip"]
                 # A link-local address such as fe80::1 is a different address on each network.
                 if ipaddress.ip_address(key).is_link_local:
@@ -93,6 +98,24 @@ class HostConfiguration:
             instance.nopreempt = True
         instance.services.update(self._track_services(item))
         self.instances.append(instance)
+
+    def _replace_virtual_interface(self, values: dict[str, str], entry: Item) -> None:
+        """Move an address from a network interface that keepalived creates to the one below it."""
+        name = values.get("nic", "")
+        if name not in self._parents:
+            return
+        parent, seen = name, set()
+        while parent in self._parents and parent not in seen:
+            seen.add(parent)
+            parent = self._parents[parent]
+        if parent not in seen and INTERFACE.fullmatch(parent):
+            values["nic"] = parent
+        else:
+            del values["nic"]
+        used = values.get("nic", "the interface of its subnet")
+        message = f"{name} exists only while keepalived runs, so {values['ip']} uses {used}"
+        hint = f"update any firewall rules and services that name {name}"
+        self.remarks.append(Warned(message=message, hint=hint, place=entry.place))
 
     def _apply_sync_group(self, group: Item) -> None:
         members: list[Instance] = []
@@ -133,6 +156,29 @@ class HostConfiguration:
             hint = f"it must no longer start at boot; on each node: systemctl disable {service}"
             self.remarks.append(Warned(message=message, hint=hint, place=command.place))
             yield service, _consume_value(script, "interval", re.compile("[1-9][0-9]{0,4}")) or "10"
+
+
+def _map_virtual_interfaces(items: Sequence[Item]) -> dict[str, str]:
+    """Map the name of each macvlan and ipvlan interface that keepalived creates to its parent's, or to ""."""
+    prefixes = [item.value("vmac_prefix") for item in items if item.name == "global_defs"]
+    prefix = next(filter(None, prefixes), "vrrp")
+    parents, unnamed = {}, []
+    for instance in items:
+        setting = instance.find("use_vmac") or instance.find("use_ipvlan")
+        if instance.name != "vrrp_instance" or setting is None:
+            continue
+        if name := next((word for word in setting.words if not _NOT_A_NAME.fullmatch(word)), ""):
+            parents[name] = instance.value("interface")
+        else:
+            unnamed.append(instance)
+    for instance in unnamed:
+        # keepalived numbers the prefix if several instances have one router id. For IPv6 it tries 6 first.
+        block = instance.find("virtual_ipaddress")
+        is_ipv6 = block is not None and any(":" in entry.name for entry in block.inside[:1])
+        numbers = itertools.chain(["", "6"] if is_ipv6 else [""], map(str, itertools.count(1)))
+        names = (f"{prefix}{number}.{instance.value('virtual_router_id')}" for number in numbers)
+        parents[next(name for name in names if name not in parents)] = instance.value("interface")
+    return parents
 
 
 def _find_obstacle(command: str, service: str, settings: Sequence[Item]) -> str:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from tests.hashellcommand import Hashell
 
 NODE1 = """global_defs {
@@ -100,3 +102,36 @@ vrrp_instance a { virtual_ipaddress { 192.0.2.1 } }
 vrrp_instance b { virtual_ipaddress { 192.0.2.2 } }
 """)
     assert "group both both-1 both-2\n" in hashell("from-keepalived", str(path)).out
+
+
+@pytest.mark.parametrize(
+    ("defaults", "setting", "name"),
+    [
+        ("", "use_vmac", "vrrp.7"),
+        ("", "use_vmac 02:00:00:00:00:07", "vrrp.7"),
+        ("", "use_vmac front", "front"),
+        ("", "use_vmac name front", "front"),
+        ("", "use_ipvlan 192.0.2.9 bridge", "vrrp.7"),
+        ("", "use_ipvlan front 192.0.2.9", "front"),
+        ("vmac_prefix ha", "use_vmac", "ha.7"),
+    ],
+)
+def test_addresses_do_not_use_an_interface_that_keepalived_creates(hashell, tmp_path, defaults, setting, name):
+    path = tmp_path / "k.conf"
+    path.write_text(f"""global_defs {{ {defaults} }}
+vrrp_instance stacked {{
+    interface {name}
+    virtual_ipaddress {{ 192.0.2.3/24 }}
+}}
+vrrp_instance a {{
+    interface eth0
+    virtual_router_id 7
+    {setting}
+    virtual_ipaddress {{
+        192.0.2.1/24 dev {name}
+        198.51.100.1/24 dev eth1.7
+    }}
+}}""")
+    result = hashell("from-keepalived", f"node1={path}")
+    assert [word for word in result.out.split() if word.startswith("nic=")] == ["nic=eth0", "nic=eth0", "nic=eth1.7"]
+    assert name in result.err

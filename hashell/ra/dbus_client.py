@@ -32,9 +32,10 @@ _OVERLOADED = f"{_BUS}.Error.LimitsExceeded"
 class BusError(Exception):
     """A D-Bus error reply: `name` is the error name, and str() its message."""
 
-    def __init__(self, name: str, text: str) -> None:
+    def __init__(self, name: str, text: str, sender: str = _BUS) -> None:
         super().__init__(text)
         self.name = name
+        self.sender = sender
 
 
 class BusLost(Exception):
@@ -97,8 +98,8 @@ class SystemBus:
             except BusError as error:
                 if error.name.startswith(_ABSENT):
                     self._greeted = False  # the service may come back without its subscriptions
-                elif error.name != _OVERLOADED:
-                    raise
+                elif error.name != _OVERLOADED or error.sender != _BUS:
+                    raise  # A service's own limit, such as systemd's on reloads, can last for hours.
                 self.outage = str(error)
             except (OSError, EOFError, BusLost) as error:
                 self.outage = str(error) or type(error).__name__
@@ -167,7 +168,7 @@ class SystemBus:
         if reply is None:
             raise BusLost("the connection was lost")
         if reply.message_type is MessageType.ERROR:
-            raise BusError(reply.error_name, str(reply.body[0]) if reply.body else reply.error_name)
+            raise BusError(reply.error_name, str(reply.body[0]) if reply.body else reply.error_name, reply.sender)
         return list(reply.body)
 
     def _message(self, message: Any) -> None:

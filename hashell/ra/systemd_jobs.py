@@ -239,13 +239,13 @@ class UnitJobs:
         if await self._property(path, "LoadState") == "not-found":
             return _missing(unit)
         if await self._property(path, "NeedDaemonReload"):
-            await self._manager("Reload")  # otherwise it would start with outdated unit files
+            await reload_drop_ins(self._bus)  # otherwise it would start with outdated unit files
 
         async def take_control() -> None:
             # Reload only after the start has begun, because a reload is slow and would prolong the outage.
             self._write_override(unit, agent)
             await self._property(path, "ActiveState")  # the reply shows that systemd has begun the job
-            await self._manager("Reload")
+            await reload_drop_ins(self._bus)
 
         return await self._run_and_verify("StartUnit", path, unit, look, take_control)
 

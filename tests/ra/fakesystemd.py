@@ -110,7 +110,7 @@ class FakeSystemd:
         return Message.new_method_return(message, "a(sus)", [left])
 
     def do_failreload(self, message: Any) -> Any:
-        """Answer the next reload with an error. Only the tests have this method."""
+        """Answer all further reloads with an error. Only the tests have this method."""
         self.errors.append(message.body[0])
         return Message.new_method_return(message)
 
@@ -126,7 +126,7 @@ class FakeSystemd:
 
     def do_reload(self, message: Any) -> Any:
         if self.errors:
-            return Message.new_error(message, self.errors.pop(), "refused")
+            return Message.new_error(message, self.errors[-1], "refused")
         return Message.new_method_return(message)
 
     def do_loadunit(self, message: Any) -> Any:

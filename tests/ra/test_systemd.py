@@ -201,7 +201,8 @@ async def test_no_operation_fails_during_daemon_reexec(agents: SystemdClass):
 
 
 @needs_bus
-@pytest.mark.parametrize(("action", "error"), [("start", "DBus.Error.LimitsExceeded"), ("stop", "systemd1.DiskFull")])
+@pytest.mark.parametrize("action", ["start", "stop"])
+@pytest.mark.parametrize("error", ["DBus.Error.LimitsExceeded", "systemd1.DiskFull"])
 async def test_a_refused_reload_does_not_fail_the_operation(agents: SystemdClass, action: str, error: str):
     await agents.run(job("good", "monitor"))
     assert agents._jobs is not None

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from pathlib import Path
 
+from hashell.model.values.scalars import is_true
 from hashell.ra.agent_types import AgentJob
 from hashell.ra.bundled_agents import SHELL_FUNCTIONS, TOOLS
 from hashell.ra.exit_status import EXIT_REASON_PREFIX
@@ -28,7 +29,7 @@ def daemon_environment(settings: NodeSettings, inherited: Mapping[str, str], pyt
             "LC_ALL": "C",
             "HA_cluster_type": "corosync",
             "HA_logfacility": env.get("PCMK_logfacility", "daemon"),
-            "HA_debug": "1" if settings.env.get("HASHELL_DEBUG") else "0",
+            "HA_debug": "1" if settings.env.get("HASHELL_DEBUG") or is_true(env.get("PCMK_debug")) else "0",
             "HA_RSCTMP": str(settings.agent_dir),
             "PCMK_service": "pacemaker-execd",
             "PCMK_cluster_type": "corosync",

@@ -13,13 +13,14 @@ import socket
 import sys
 import threading
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Any
 
 from hashell.model.exit_codes import ExitCode
 from hashell.model.faults import RECURRING
+from hashell.model.values.scalars import is_true
 from hashell.settings import NodeSettings
 from hashell.stack import systemd_journal
 from hashell.stack.fault_reports import FaultSender
@@ -37,6 +38,17 @@ _THREADS_AGAIN_SECONDS = 1.0
 # asyncio messages that are not fatal. Unretrieved exceptions come from abandoned connections, for instance; a core's
 # errors are reported by its guard. asyncio retries an accept that ran out of descriptors.
 _HARMLESS = "never retrieved", "out of system resource"
+# The names that select a daemon in PCMK_debug, besides the one in its log lines.
+_OTHER_NAMES = {
+    "attrd": ("pacemaker-attrd",),
+    "cib": ("pacemaker-based",),
+    "crmd": ("pacemaker-controld",),
+    "hashelld": ("pacemakerd",),
+    "lrmd": ("pacemaker-execd",),
+    "remoted": ("hashell-remoted", "pacemaker-remoted", "pacemaker_remote"),
+    "schedulerd": ("pacemaker-schedulerd",),
+    "stonithd": ("pacemaker-fenced",),
+}
 _LEVELS = {
     "debug": logging.DEBUG,
     "info": logging.INFO,
@@ -50,6 +62,13 @@ _LEVELS = {
 def log_level(name: str) -> int:
     """Convert the level name in a state machine's log request (`LogLine`) to a `logging` level."""
     return _LEVELS.get(name, logging.INFO)
+
+
+def is_debug_enabled(environment: Mapping[str, str], daemon: str) -> bool:
+    """Return whether PCMK_debug, a boolean or a comma-separated list of daemons, selects a daemon."""
+    value = environment.get("PCMK_debug", "")
+    listed = {name.strip() for name in value.split(",")}
+    return is_true(value) or not listed.isdisjoint((daemon, *_OTHER_NAMES.get(daemon, ())))
 
 
 def setup_logging(settings: NodeSettings, daemon: str, faults: socket.socket | None = None) -> logging.Logger:
@@ -68,7 +87,8 @@ def setup_logging(settings: NodeSettings, daemon: str, faults: socket.socket | N
     handler.addFilter(RepeatFilter())
     root = logging.getLogger()
     root.handlers[:] = [handler, FaultSender(faults, daemon)] if faults else [handler]
-    root.setLevel(logging.DEBUG if settings.env.get("HASHELL_DEBUG") else logging.INFO)
+    is_debugging = settings.env.get("HASHELL_DEBUG") or is_debug_enabled({**os.environ, **settings.env}, daemon)
+    root.setLevel(logging.DEBUG if is_debugging else logging.INFO)
     # Keep warnings off stderr, where a stalled terminal would block the daemon.
     logging.captureWarnings(True)
     sys.unraisablehook = _log_unraisable

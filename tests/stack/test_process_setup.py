@@ -1,10 +1,14 @@
-"""A daemon process when the system is short of resources."""
+"""A daemon's process setup: worker threads when the system is short of resources, and debug logging."""
 
 from __future__ import annotations
 
 import subprocess
 import sys
 from pathlib import Path
+
+import pytest
+
+from hashell.stack.process_setup import is_debug_enabled
 
 #: Threads cannot be started the first two times, and not any more once the daemon serves.
 SCRIPT = """
@@ -40,3 +44,12 @@ def test_threaded_work_continues_if_no_thread_can_be_started(tmp_path: Path) -> 
     log = (tmp_path / "hashell.log").read_text()
     assert (done.returncode, done.stderr) == (7, ""), log
     assert "cannot start worker threads" in log
+
+
+@pytest.mark.parametrize(
+    ("value", "selected"),
+    [("", ""), ("no", ""), ("yes", "cib crmd lrmd"), ("crmd, pacemaker-execd", "crmd lrmd"), ("pacemaker", "")],
+)
+def test_pcmk_debug_selects_daemons_by_either_name(value, selected):
+    daemons = [name for name in ("cib", "crmd", "lrmd") if is_debug_enabled({"PCMK_debug": value}, name)]
+    assert daemons == selected.split()

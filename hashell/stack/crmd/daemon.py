@@ -22,6 +22,7 @@ from hashell.model.cib.acl import SUPERUSERS
 from hashell.model.cib.version import FEATURE_SET
 from hashell.model.exit_codes import ExitCode
 from hashell.model.release import HASHELL_MARKER
+from hashell.model.values.scalars import scan_integer
 from hashell.settings import NodeSettings
 from hashell.stack.boots import FencingTiming
 from hashell.stack.core_inbox import Input, Started
@@ -178,6 +179,7 @@ class ControllerDaemon(Daemon[Controller]):
             epoch=time.time,
             properties=properties,
             job_limit=2 * (os.cpu_count() or 1),
+            own_job_limit=self._read_own_job_limit(),
             node_list=list(self.link.nodes.items()),
             boot=self.settings.boot,
         )
@@ -232,10 +234,18 @@ class ControllerDaemon(Daemon[Controller]):
             self.deliver(self._update_timing)  # it can change at run time
             self.deliver(self._report_load)
 
+    def _read_own_job_limit(self) -> int | None:
+        """Return the value of PCMK_node_action_limit, or None if it is unset or invalid."""
+        text = {**os.environ, **self.settings.env}.get("PCMK_node_action_limit", "")
+        limit, _ = scan_integer(text)
+        if text and limit is None:
+            log.warning("ignoring PCMK_node_action_limit=%s, which is not a number; correct it and restart", text)
+        return limit
+
     def _report_load(self, core: Controller) -> list[Effect]:
         cores, options = os.cpu_count() or 1, core.ctx.options
         mode = int(load_mode(os.getloadavg()[0], 0.0, cores, options.load_threshold))
-        return core.load(mode, options.node_action_limit or 2 * cores, self.now())
+        return core.load(mode, core.own_load.limit, self.now())
 
     async def _poll_watchdog(self) -> None:
         report = self._make_callback(lambda core: core.watchdog)

@@ -67,6 +67,7 @@ class StateMachine:
         epoch: Callable[[], float] | None = None,
         properties: dict[str, str] | None = None,
         job_limit: int = 4,
+        own_job_limit: int | None = None,
         node_list: Sequence[Member] = (),
         boot: str = "",
     ) -> None:
@@ -79,7 +80,7 @@ class StateMachine:
             self.ctx, lambda message: self.router.local(message), lambda action: self.fencing.request(action)
         )
         self.te.throttle.local_limit = job_limit
-        self.own_load = LoadReporter(self.ctx)
+        self.own_load = LoadReporter(self.ctx, job_limit, own_job_limit)
         self.hosting = RemoteNodeManager(self.ctx, self.lrm, self.te.handle_remote_connected)
         self.fencing = Fencing(self.ctx, self.te, self.lrm.state.active)
         self.join = DcJoin(self.ctx, lambda: not self.te.graph.complete, self.fencing.is_recording)
@@ -88,7 +89,7 @@ class StateMachine:
         self.rejoining = RejoinAfterFencing(self.ctx, self.joiner.announce)
         self.results = Results(self.ctx, self.te)
         self.states = NodeStates(self.ctx, self.te)
-        self.standing = FailoverRunner(self.ctx, self.lrm, self.te.in_flight, job_limit)
+        self.standing = FailoverRunner(self.ctx, self.lrm, self.te.in_flight, self.own_load)
         self.preparation = FailoverPlanner(self.ctx, self.te)
         self.belated = LatePlanner(self.ctx, self.te, self.standing)
         self.scheduling = Scheduling(self.ctx, self.te, self.fencing, self.standing)
@@ -303,10 +304,10 @@ class StateMachine:
     def _confirm(self, message: etree._Element) -> None:
         """Confirm the join by sending the local resource history to the DC, which then manages the resources."""
         self.standing.joined()
+        self.own_load.joined()
         self.lrm.confirm()
         self.joiner.result(message)
         self.startup.joined()
-        self.own_load.joined()
 
     def _join_confirm(self, message: Any) -> None:
         if message.get("crm_task") == "join_confirm":

@@ -28,6 +28,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.effects import Effect, ReplyClient, SendEvent
 from hashell.stack.log_file import LogFile
 from hashell.stack.lrmd.executor_base import ExecutorBase
+from hashell.stack.process_setup import is_debug_enabled
 from hashell.stack.remoted import schemas
 from hashell.stack.remoted.endpoints import Endpoints
 from hashell.stack.remoted.relay import Relay
@@ -41,8 +42,6 @@ from hashell.stack.wire.remote.gnutls import Tls
 from hashell.stack.wire.remote.messages import NOTIFY, PROXY, REPLY, from_remote, number_of, with_remote_header
 
 log = logging.getLogger(__name__)
-# Names that select this daemon in PCMK_debug.
-_NAMES = {"hashell-remoted", "pacemaker-remoted", "pacemaker_remote"}
 
 
 class CannotListen(Diagnostic):
@@ -245,7 +244,7 @@ async def main(settings: NodeSettings, stop: asyncio.Event) -> int:
 def configure_logging(environment: Mapping[str, str], root: logging.Logger) -> None:
     """Reconfigure the `root` logger according to PCMK_logfile, PCMK_stderr and PCMK_debug."""
     (usual,) = root.handlers
-    file, debug = environment.get("PCMK_logfile", ""), environment.get("PCMK_debug", "")
+    file = environment.get("PCMK_logfile", "")
     handlers: list[logging.Handler] = [usual]
     if file:
         handlers = [LogFile(Path(file))] if file != "none" else []
@@ -255,7 +254,7 @@ def configure_logging(environment: Mapping[str, str], root: logging.Logger) -> N
         handler.setFormatter(usual.formatter)
         handler.filters[:] = usual.filters
     root.handlers[:] = handlers or [logging.NullHandler()]
-    if is_true(debug) or _NAMES & {name.strip() for name in debug.split(",")}:
+    if is_debug_enabled(environment, "remoted"):
         root.setLevel(logging.DEBUG)
 
 

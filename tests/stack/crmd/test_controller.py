@@ -592,6 +592,24 @@ def test_changed_job_limit_is_announced_although_the_load_is_unchanged() -> None
         assert [host.core.te.throttle.job_limit("n2") for host in world.hosts.values()] == [limit, limit]
 
 
+@pytest.mark.parametrize(("option", "own", "expected"), [(0, None, 4), (3, None, 3), (3, 1, 1), (3, 9, 9), (3, 0, 4)])
+def test_own_job_limit_overrides_the_cluster_option(option, own, expected) -> None:
+    core = Controller(1, "n1", lambda: (0, 0), str, job_limit=4, own_job_limit=own)
+    core.ctx.options = replace(core.ctx.options, node_action_limit=option)
+    assert core.own_load.limit == expected
+
+
+def test_configured_job_limit_holds_before_the_first_load_measurement(monkeypatch) -> None:
+    world = cluster(2)
+    world.crash(2)
+    world.run_until(world.settled)
+    monkeypatch.setattr("tests.simulation.host.Controller", partial(Controller, own_job_limit=1))
+    world.start(2)
+    world.run_until(world.settled)
+    throttle = next(host.core.te.throttle for host in world.hosts.values() if host.core.ctx.is_dc)
+    assert throttle.job_limit("n2") == 1 < throttle.job_limit("n1")
+
+
 def test_a_dc_that_came_later_learns_the_limit_too() -> None:
     world = PerfectWorld(3)
     world.start(1, 2)

@@ -33,6 +33,8 @@ The systemd unit reads these from `/etc/default/pacemaker`, `/etc/sysconfig/pace
 
     HASHELL_WATCHDOG  the watchdog device that hashelld feeds if sbd is not installed (/dev/watchdog), or `no`
     HASHELL_RELEASE_CLIENTS  with `no`, this node does not reset the connections of a virtual IP that has moved
+    PCMK_debug  `yes` or a comma-separated list of daemons, for debug logging
+    PCMK_node_action_limit  the number of parallel operations on this node; overrides `node-action-limit`
     PCMK_panic_action  how the node fences itself: reboot, crash or off
 """
 NODE_FILES = """\

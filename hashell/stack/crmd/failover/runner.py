@@ -20,6 +20,7 @@ from hashell.stack.crmd.failover.presumed_starts import PresumedStarts
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.graph import Transition
 from hashell.stack.crmd.transition.in_flight import InFlightTable
+from hashell.stack.crmd.transition.throttle import LoadReporter
 from hashell.stack.wire.pacemaker.envelope import payload
 
 _BARRED = frozenset({State.STA, State.REC, State.REL, State.STO, State.TER, State.HLT})
@@ -39,10 +40,10 @@ class _Loss:
 class FailoverRunner:
     """Stores the failover plans received from the DC, and runs this node's starts."""
 
-    def __init__(self, context: Context, lrm: LocalExecutor, in_flight: InFlightTable, job_limit: int) -> None:
+    def __init__(self, context: Context, lrm: LocalExecutor, in_flight: InFlightTable, load: LoadReporter) -> None:
         self.ctx = context
         self.lrm = lrm
-        self._limit = job_limit  #: how many starts at once
+        self._load = load
         self._known: FailoverPlans | None = None
         self._loss: _Loss | None = None
         self._passed_on = False  # the DC has requested an action here since the plans arrived
@@ -192,7 +193,7 @@ class FailoverRunner:
     def _begin_next(self) -> None:
         """Start the failover plan's resources whose dependencies are running, up to the node's parallel job limit."""
         for order in list(self._waiting):
-            if order.after <= self._done and len(self._begun) < self._limit:
+            if order.after <= self._done and len(self._begun) < self._load.limit:
                 self._waiting.remove(order)
                 if self.lrm.start_from_failover_plan(order.request):
                     self._begun[order.resource] = order.id

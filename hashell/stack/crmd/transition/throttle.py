@@ -74,16 +74,32 @@ class NodeLoad:
 
 
 class LoadReporter:
-    """Broadcasts this node's load level and job limit."""
+    """Broadcasts this node's load level and job limit.
 
-    def __init__(self, context: Context) -> None:
+    `own_limit` overrides the cluster's `node-action-limit` on this node. A limit of 0 selects `default_limit`.
+    """
+
+    def __init__(self, context: Context, default_limit: int, own_limit: int | None = None) -> None:
         self.ctx = context
+        self._default_limit = default_limit
+        self._own_limit = own_limit
         self._load: NodeLoad | None = None
         self._told = False
 
+    @property
+    def limit(self) -> int:
+        """The number of operations that this node may run in parallel without load."""
+        configured = self.ctx.options.node_action_limit if self._own_limit is None else self._own_limit
+        return configured if configured > 0 else self._default_limit
+
     def joined(self) -> None:
-        """Make this node report its load again at the next measurement, because a new DC may not know it."""
+        """Make this node report its load again, because a new DC may not know it.
+
+        A configured limit cannot wait for the next measurement, since most operations directly follow a join.
+        """
         self._told = False
+        if self.limit != self._default_limit:
+            self.report_load(NodeLoad((self._load or NodeLoad()).mode, self.limit))
 
     def report_load(self, load: NodeLoad) -> None:
         """Broadcast this node's load level and job limit, unless its peers already have these values."""

@@ -55,7 +55,8 @@ def wheel_digest(wheel: Path) -> str:
 
 def runs_installed_release(host: Host) -> bool:
     """Return whether the node was started after the installed files last changed. Raises HashellError."""
-    since = "systemctl show -p ActiveEnterTimestamp --value hashelld.service"
+    # ActiveEnterTimestamp would be empty or outdated while the node is starting.
+    since = "systemctl show -p InactiveExitTimestamp --value hashelld.service"
     newer = stack_control.run_serialized(host, f'{_FIND}find hashell -name "*.py" -newerct "$({since})" | head -n 1')
     if newer.returncode == 9:
         raise failed(

@@ -319,6 +319,18 @@ def find_full() -> Any:
     return found
 
 
+def list_replaced(units: "list[str]") -> "list[tuple[str, str]]":
+    """Return (unit, file name) for each deleted program or library that a process of one of the units executes."""
+    found = set()
+    for process, marks in read_marks().items():
+        for unit in marks.intersection(units):
+            for path in re.findall(r"(?m)^\S+ r-xp [^/\n]+(/.*) \(deleted\)$", read(process + "/maps")):
+                # Compilers and loaders also execute temporary files, which nothing replaces.
+                if os.path.isfile(path) or path.startswith(("/usr/", "/lib", "/opt/")):
+                    found.add((unit, os.path.basename(path)))
+    return sorted(found)
+
+
 def main(tasks: "list[Any]") -> None:
     """Run each [function, argument…] in parallel, and print JSON results, with the `error` of a failed task."""
     deadline = time.monotonic() + BUDGET

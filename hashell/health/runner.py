@@ -19,6 +19,7 @@ from hashell.health import (
     fence_devices,
     fencing,
     host_checks,
+    libraries,
     network,
     node_loss,
     replication,
@@ -54,6 +55,7 @@ _CHECKS: Mapping[str, Callable[[Context], Iterable[Check]]] = {
     "keys": consistency.check_keys,
     "tokens": consistency.check_tokens,
     "releases": consistency.check_releases,
+    "libraries": libraries.report_replaced_libraries,
     "corosync-conf": consistency.check_corosync_conf,
 }
 #: The checks whose remedies change what the scheduler does. Those of `status` have been tried already.

@@ -72,6 +72,7 @@ def write_unit(host: Host, unit: str, program: str) -> None:
     if host.run(f"systemctl cat {unit} >/dev/null 2>&1").returncode:
         text = (_HERE / unit).read_text().replace(f"/usr/local/bin/{Path(program).name}", program)
         host.write(_UNIT_PATH.with_name(unit), text.encode())
+        _exempt_from_needrestart(host)
         host.run("systemctl daemon-reload")
 
 
@@ -85,6 +86,15 @@ def _write_node_unit(host: Host) -> None:
         place = _UNIT_PATH.with_name(f"{unit}.d") / "with-hashelld.conf"
         host.write(place, (_HERE / f"{name}-with-hashelld.conf").read_bytes())
     _write_generator(host)
+    _exempt_from_needrestart(host)
+
+
+def _exempt_from_needrestart(host: Host) -> None:
+    """Keep library updates from restarting a pip installation. Raises HashellError.
+
+    The file's name differs from the package's, or dpkg would ask about it at a switch to packages.
+    """
+    host.write(Path("/etc/needrestart/conf.d/hashell-pip.conf"), (_HERE / "needrestart.conf").read_bytes())
 
 
 def _write_generator(host: Host) -> None:
@@ -245,6 +255,7 @@ def set_at_boot(progress: ProgressCallback, hosts: Sequence[Host], *, wanted: bo
             _write_node_unit(host)
         elif there and host.run(f"test -e /usr/lib/systemd/system-generators/{GENERATOR}").returncode:
             _write_generator(host)
+            _exempt_from_needrestart(host)
         if there or wanted:
             result = host.run(f"systemctl daemon-reload && systemctl {verb} {UNIT}")
             if result.returncode:

@@ -22,6 +22,7 @@ optional-dependencies = { exporter = [], serve = [], web = [] }
 """
 needs_dpkg = pytest.mark.skipif(not shutil.which("dpkg-deb"), reason="there is no dpkg here")
 needs_rpm = pytest.mark.skipif(not shutil.which("rpmbuild"), reason="there is no rpmbuild here")
+NODE_SETTINGS = "/etc/default/hashell\n/etc/logrotate.d/hashell\n/etc/needrestart/conf.d/hashell.conf\n"
 
 
 @pytest.fixture(scope="module")
@@ -107,7 +108,7 @@ def test_debian_build_produces_packages_and_an_apt_repository(
     assert "tiny 1.2: MIT" in (shell / "usr/share/doc/hashell/copyright").read_text()
     assert f"Depends: hashell (= {version}-1~deb13)" in (node / "DEBIAN/control").read_text()
     assert (node / "usr/share/man/man8/hashelld.8.gz").exists()
-    assert (node / "DEBIAN/conffiles").read_text() == "/etc/default/hashell\n/etc/logrotate.d/hashell\n"
+    assert (node / "DEBIAN/conffiles").read_text() == NODE_SETTINGS
     unit = (node / "usr/lib/systemd/system/hashelld.service").read_text()
     assert "ExecStart=/usr/sbin/hashelld --foreground" in unit and "/usr/local" not in unit
     tools = tmp_path / "hashell-tools"
@@ -130,7 +131,7 @@ def test_rpm_build_has_the_dependencies_and_files(tree: Path, monkeypatch: pytes
     assert "/usr/sbin/hashelld\n" in said("rpm", "-qpl", node)
     assert {"logrotate", "openssh-server", "resource-agents"} <= {*said("rpm", "-qp", "--recommends", node).split()}
     assert "sbd" in said("rpm", "-qp", "--suggests", node).split()
-    assert said("rpm", "-qpc", node) == "/etc/default/hashell\n/etc/logrotate.d/hashell\n"
+    assert said("rpm", "-qpc", node) == NODE_SETTINGS
 
 
 def test_missing_build_tools_are_reported_together(

@@ -1,0 +1,40 @@
+"""The health check for daemons and services that still run code which an update has replaced."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from hashell.health.context import Context
+from hashell.health.prober import Prober
+from hashell.health.results import Check, State
+from hashell.health.services import list_services
+from hashell.model.diagnostics import printable
+
+_ID = "libraries"
+_NAMES_SHOWN = 3
+
+
+def report_replaced_libraries(context: Context) -> Iterator[Check]:
+    """Yield a note for each node that needs a restart, which needrestart leaves to the administrator."""
+    if not context.has_real_hosts:
+        return
+    # The processes of OCF resources belong to the unit of the daemon that started them.
+    units = {"hashelld.service", "hashell-remoted.service"}
+    units.update(each["unit"] for service in list_services(context, context.hosts) for each in service.nodes.values())
+    prober = Prober(_ID, context.hosts)
+    answers = prober.ask({node: {_ID: ["list_replaced", sorted(units - {""})]} for node in context.hosts})
+    yield from prober.gaps
+    for node, results in answers.items():
+        if found := results.get(_ID):
+            users, files = (_abbreviate(set(names)) for names in zip(*found))
+            message = printable(f"{node}: an update has replaced {files}, but the old code still runs in {users}")
+            if node in context.list_online("member"):
+                advice = f"`cluster upgrade --run true {node}` moves the resources away and restarts the node"
+            else:
+                advice = "restart hashell's service on that host while all other nodes are online"
+            yield Check(_ID, State.NOTE, message, advice, node)
+
+
+def _abbreviate(names: set[str]) -> str:
+    text = ", ".join(sorted(names)[:_NAMES_SHOWN])
+    return f"{text} and {len(names) - _NAMES_SHOWN} more" if len(names) > _NAMES_SHOWN else text

@@ -89,7 +89,7 @@ def list_doubts(timeline: Timeline, incidents: list[Incident]) -> Iterator[str]:
 
     if unknown := [each.evidence for each in timeline.operations if each.outcome == "unknown"]:
         place = f"{unknown[0].file}:{unknown[0].line}"
-        yield f"{len(unknown)} operation results have an unknown wording and were ignored, the first at {place}"
+        yield f"operation results with an unknown wording were ignored: {len(unknown)}, the first at {place}"
     known = set(timeline.failed)
     for line, _, fields in timeline.find(0, math.inf, Sign.OLD_FAILURE):
         if (key := (fields["resource"].partition(":")[0], fields["node"])) not in known:

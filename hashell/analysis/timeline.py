@@ -16,8 +16,6 @@ from typing import NamedTuple
 from lxml import etree
 
 from hashell import lightclass
-from hashell.client.diagnostics import failed
-from hashell.model.diagnostics import HashellError
 from hashell.model.events import EventId
 from hashell.model.result_codes import ExecStatus, OcfCode, describe_agent_result
 from hashell.model.values.ids import base_name
@@ -26,12 +24,12 @@ from hashell.status.history import log_clues
 from hashell.status.history.evidence import LOOKBACK, Window, find_usual, list_words, select_evidence
 from hashell.status.history.legacy_logs import judge_result, read_result
 from hashell.status.history.log_clues import Reason, Sign, classify_reason
+from hashell.status.history.log_files import MOST_LINES, build_size_error
 from hashell.status.history.log_parser import LogLine, SampledClock, merge_logs, read_numbered_lines, split_line
 from hashell.status.history.membership_changes import LONGEST_FAILOVER, read_ring
 from hashell.status.history.names import Names
 from hashell.status.history.report_layout import Report, SavedInput, read_cib
 
-MOST_LINES = 400_000  #: relevant lines in memory
 _ALWAYS = (0.0, math.inf)
 _MARGIN = 1800.0  # seconds that are read beyond a chosen period
 _LEAST_SKEW = 2.0  # seconds; syslog's timestamps are whole seconds
@@ -99,7 +97,7 @@ class Timeline:
         self.report, self.clock = report, report.clock
         self.is_clipped = sum(log.relevant for log in report.logs) > MOST_LINES
         if self.is_clipped and period == _ALWAYS:
-            raise _refuse_size()
+            raise build_size_error()
         self._limits = (period[0] - _MARGIN, period[1] + _MARGIN) if self.is_clipped else _ALWAYS
         self._room = MOST_LINES if self.is_clipped else math.inf
         self.periods: dict[str, tuple[float, float]] = {}  #: what each node's cluster logs cover
@@ -197,7 +195,7 @@ class Timeline:
             if self._limits[0] <= split_line(line, clock, latest)[0] <= self._limits[1] and is_relevant(line):
                 self._room -= 1
                 if self._room < 0:
-                    raise _refuse_size()
+                    raise build_size_error()
                 return True
         return False
 
@@ -358,11 +356,6 @@ _NEEDS_FENCING = (
     "status/node_state[@expected='member'][@in_ccm='false' or @in_ccm='0' or @crmd='offline' or @crmd='0']"
     "|status//nvpair[@name='terminate']|status//lrm_rsc_op[@operation='stop'][@rc-code!='0'][@op-status!='-1']"
 )
-
-
-def _refuse_size() -> HashellError:
-    message = f"the logs have more than {MOST_LINES:,} relevant lines, which is too many to analyze at once"
-    return failed(message, "choose a shorter period with --from and --to, such as --from 2d", reason="invalid-period")
 
 
 def _put_in_order(lines: list[LogLine]) -> list[LogLine]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 import os
 import shutil
 import tempfile
@@ -59,10 +60,12 @@ def show_progress(session: Session) -> Iterator[Callable[[str], None]]:
 
 
 @contextmanager
-def open_in_scratch(paths: Iterable[str], progress: Callable[[str], None]) -> Iterator[tuple[Report, Path]]:
+def open_in_scratch(
+    paths: Iterable[str], progress: Callable[[str], None], most_lines: float = math.inf
+) -> Iterator[tuple[Report, Path]]:
     """Yield a report and the temporary directory into which it is unpacked. Raises HashellError."""
     with unwind_on_signals(), tempfile.TemporaryDirectory(prefix="hashell-report-") as scratch:
-        report = open_report((readable_path(path).expanduser() for path in paths), Path(scratch), progress)
+        report = open_report((readable_path(path).expanduser() for path in paths), Path(scratch), progress, most_lines)
         if report.final_cib is None and not any(
             log.is_cluster_log and (log.ends or log.undated_errors) for log in report.logs
         ):

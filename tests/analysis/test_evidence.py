@@ -13,6 +13,8 @@ import pytest
 from hashell.analysis import timeline
 from hashell.analysis.page import render_page
 from hashell.analysis.text import render_text
+from hashell.model.diagnostics import HashellError
+from hashell.status.history.log_files import LogFile
 from tests.analysis.reports import analyze_log, analyze_paths, find_recording, list_causes
 from tests.hashellcommand import Hashell
 
@@ -154,6 +156,14 @@ def test_huge_log_needs_a_period(tmp_path: Path, hashell: Hashell, monkeypatch: 
     (log := tmp_path / "x").write_text(f"2024-05-01T10:00:00Z {IDLE}\n" * 300 + TIMEOUT)
     assert "--from" in hashell("analyze", str(log)).err and hashell("analyze", "--from", "9d", str(log)).code
     assert json.loads(hashell("analyze", "--from", "1d", "--output-as=json", str(log)).out)["incidents"]
+
+
+def test_huge_log_is_refused_before_its_end_is_read(tmp_path: Path) -> None:
+    (path := tmp_path / "x").write_text(f"2024-05-01T10:00:00Z {IDLE}\n" * 50_000)
+    log = LogFile(path, "x")
+    with pytest.raises(HashellError, match="--from"):
+        log.survey(most_lines=100)
+    assert 100 < log.relevant < 25_000
 
 
 def test_real_services_are_explained_by_their_own_lines() -> None:

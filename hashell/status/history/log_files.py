@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import codecs
 import io
+import math
 from collections import Counter, deque
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from datetime import datetime, timedelta
 from pathlib import Path
 
+from hashell.client.diagnostics import failed
 from hashell.lightclass import dataclass, field
+from hashell.model.diagnostics import HashellError
 from hashell.status.history import log_clues
 from hashell.status.history.archives import DAMAGE, open_decompressed
 from hashell.status.history.evidence import Severity, read_message
@@ -19,6 +22,7 @@ from hashell.status.history.log_parser import Clock, SampledClock, split_line
 
 #: The line that begins a section in supportconfig's files.
 SECTION = "#==["
+MOST_LINES = 400_000  #: relevant lines in memory
 _MIXED = ("ha.txt", "boot.txt")  # supportconfig's files that also hold the output of commands
 _CHUNK = 1 << 20
 _LONGEST_LOG = 4 << 30
@@ -28,6 +32,11 @@ _KEPT_RESULTS = 300
 _LEAP_YEAR_END = 978_220_800.0  # any timestamp without a year is valid in 2000
 _KEPT_UNDATED = 50
 _ESTIMATE_STEP = 97
+
+
+def build_size_error() -> HashellError:
+    message = f"the logs have more than {MOST_LINES:,} relevant lines, which is too many to analyze at once"
+    return failed(message, "choose a shorter period with --from and --to, such as --from 2d", reason="invalid-period")
 
 
 def rank_log(path: Path) -> tuple[bool, str]:
@@ -63,8 +72,8 @@ class LogFile:
     damage: str = ""  #: why it could not be read to the end
     _clock: Clock = field(default_factory=lambda: SampledClock(()), repr=False)
 
-    def survey(self) -> None:
-        """Read the file once and fill in the fields."""
+    def survey(self, most_lines: float = math.inf) -> None:
+        """Read the file once and fill in the fields. Raises HashellError beyond `most_lines` relevant lines."""
         first, is_relevant = 1, log_clues.build_relevance_test()
         for text in self._read_chunks():
             self.is_cluster_log = self.is_cluster_log or log_clues.mentions_cluster(text)
@@ -72,6 +81,8 @@ class LogFile:
             for sample in (lines, lines[::-1]):
                 self._sample(sample)
             self.relevant += _ESTIMATE_STEP * sum(bool(is_relevant(line)) for line in lines[::_ESTIMATE_STEP])
+            if self.relevant > most_lines:
+                raise build_size_error()
             for number, line in enumerate(lines, first):
                 if not DATED.match(line):
                     self._skip(number, line)

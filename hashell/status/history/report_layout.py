@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import os
 import re
 import shutil
@@ -150,7 +151,9 @@ class Report:
     `chosen` are directories of loose files that the user named, which count whatever they are called.
     """
 
-    def __init__(self, source: str, folders: Sequence[Path], chosen: Sequence[Path] = ()) -> None:
+    def __init__(
+        self, source: str, folders: Sequence[Path], chosen: Sequence[Path] = (), most_lines: float = math.inf
+    ) -> None:
         self.source = source
         self.places = [place for folder in folders for place in _find_places(folder, is_chosen=folder in chosen)]
         self.unreadable: list[str] = []
@@ -161,9 +164,10 @@ class Report:
         self._aliases: dict[str, str] = {}
         for place in self.places:
             self._learn_nodes(place)
-        self.inputs = self._read_inputs()
         for log in self.logs:
-            log.survey()
+            log.survey(most_lines)
+            most_lines -= log.relevant
+        self.inputs = self._read_inputs()
         self._learn_aliases()
         for place in self.places:
             self._name(place)
@@ -340,8 +344,16 @@ def _find_places(folder: Path, *, is_chosen: bool) -> list[Place]:
     return list(places.values())
 
 
-def open_report(paths: Iterable[Path], scratch: Path, progress: Callable[[str], None] = lambda step: None) -> Report:
-    """Open archives, directories and loose files as one report, unpacking below `scratch`. Raises HashellError."""
+def open_report(
+    paths: Iterable[Path],
+    scratch: Path,
+    progress: Callable[[str], None] = lambda step: None,
+    most_lines: float = math.inf,
+) -> Report:
+    """Open archives, directories and loose files as one report, unpacking below `scratch`.
+
+    Raises HashellError, also as soon as the logs exceed `most_lines` relevant lines.
+    """
     paths, extraction = list(paths), Extraction(is_needed)
     folders: list[Path] = []
     chosen: dict[Path, Path] = {}
@@ -369,8 +381,8 @@ def open_report(paths: Iterable[Path], scratch: Path, progress: Callable[[str], 
         except DAMAGE as error:
             reason = str(getattr(error, "strerror", None) or error)
             raise HashellError(UnreadableFile(path=str(path), reason=reason)) from None
-    progress("reading the scheduler inputs")
-    report = Report(", ".join(map(str, paths)), [*folders, *chosen.values()], list(chosen.values()))
+    progress("scanning the logs and scheduler inputs")
+    report = Report(", ".join(map(str, paths)), [*folders, *chosen.values()], list(chosen.values()), most_lines)
     for folder in folders:
         names = [str(path.relative_to(folder)) for path in _list_files(folder)] + extraction.omitted.get(folder, [])
         if not any(name.endswith((*_NODE_MARKS, "basic-environment.txt")) or "sos_commands/" in name for name in names):

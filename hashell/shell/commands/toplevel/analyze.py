@@ -15,6 +15,7 @@ from hashell.client.diagnostics import failed
 from hashell.shell.command_options import Arguments
 from hashell.shell.report_mode import open_in_scratch, show_progress, use_time_zone
 from hashell.shell.session import Session
+from hashell.status.history.log_files import MOST_LINES
 from hashell.status.time_formats import parse_time
 
 
@@ -24,7 +25,8 @@ def analyze_report(session: Session, words: Arguments) -> None:
         raise failed("analyze has no XML output", "use --output-as=json", reason="unsupported-feature")
     if (page := words.get("--html")) and Path(page).resolve() in {Path(each).expanduser().resolve() for each in words}:
         raise failed(f"--html would overwrite the input {page}", "choose another path", reason="conflicting-arguments")
-    with show_progress(session) as progress, open_in_scratch(words, progress) as (report, scratch):
+    most_lines = math.inf if words.has("--from") or words.has("--to") else MOST_LINES
+    with show_progress(session) as progress, open_in_scratch(words, progress, most_lines) as (report, scratch):
         last = report.find_end() or find_last_time(Timeline(report))
         with use_time_zone(report.clock.offset_at(last)):
             start = parse_time(words.get("--from"), last) if words.has("--from") else 0.0

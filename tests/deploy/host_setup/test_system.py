@@ -53,6 +53,7 @@ def test_a_bare_machine_gets_its_users_and_its_unit() -> None:
     }
     assert all(b"hashelld" in written.pop(path) for path in beside)
     assert written.pop("/etc/systemd/system-generators/hashell-units").startswith(b"#!")
+    assert b"hashelld" in written.pop("/etc/needrestart/conf.d/hashell-pip.conf")
     ((command, packed),) = written.items()
     assert command.endswith("tar -C /usr/local/share/man -xf -")
     with tarfile.open(fileobj=io.BytesIO(packed)) as pages:

@@ -13,6 +13,7 @@ import pytest
 from tests.lab.bundles import containers
 from tests.lab.harness import extras, peerlab
 from tests.lab.harness.fencing import FencedLab, mon
+from tests.lab.harness.health import list_alarms
 from tests.lab.harness.peerlab import NET, Host, wait_for
 from tests.lab.harness.redfish import SYSTEMS
 from tests.lab.harness.remotes import KEY
@@ -82,6 +83,11 @@ def cluster(lab: None) -> Iterator[BundleLab]:
         found.configure("property stonith-enabled=true stonith-timeout=60s\n" + devices + _BUNDLE)
         found.wait_promoted()
         yield found
+
+
+def test_healthy_bundle_raises_no_alarm(cluster: BundleLab) -> None:
+    cluster.wait_promoted()
+    assert not list_alarms(cluster.alive())
 
 
 def test_a_killed_container_is_started_again(cluster: BundleLab) -> None:

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 import pytest
 
 from tests.lab.harness import peerlab
+from tests.lab.harness.health import list_alarms
 from tests.lab.harness.peerlab import wait_for
 from tests.lab.harness.website import EXAMPLES, Website, main_process, process, run, serve
 
@@ -72,6 +73,7 @@ def test_n_plus_one_fails_over_to_the_spare_and_back(site: Website) -> None:
     own_servers(site, N_PLUS_ONE)
     site.load("n-plus-one")
     wait_served(site, N_PLUS_ONE, shop="node1", wiki="node2", blog="node3")
+    assert not list_alarms(site.alive())
     first, second = site.hosts[:2]
     second.kill()
     wait_served(site, N_PLUS_ONE, shop="node1", wiki="node4", blog="node3")

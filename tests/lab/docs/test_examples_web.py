@@ -11,6 +11,7 @@ from collections.abc import Iterator
 import pytest
 
 from tests.lab.harness.fencing import is_on, isolate
+from tests.lab.harness.health import list_alarms
 from tests.lab.harness.peerlab import Host, wait_for
 from tests.lab.harness.website import Website, main_process, process, run, serve
 
@@ -68,6 +69,7 @@ def test_exactly_one_node_of_the_pair_serves(site: Website) -> None:
     active = site.only_server(ADDRESS)
     assert site.page(ADDRESS)[1] == f"this is {active.name}\n"
     assert other(site, active).run("systemctl", "is-active", "nginx").stdout.strip() == "inactive"
+    assert not list_alarms(active)
 
 
 def test_power_loss_fails_over_without_failback(site: Website) -> None:

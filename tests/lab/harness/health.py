@@ -19,3 +19,11 @@ def read_checks(host: Host, id: str = "", user: str = "") -> list[Check]:
 def read_states(host: Host, id: str, user: str = "") -> set[str]:
     """Return the states that the check `id` reports, such as {"ok"}."""
     return {check.state for check in read_checks(host, id, user)}
+
+
+def list_alarms(host: Host) -> list[Check]:
+    """Return the failed and unknown checks of a cluster at rest, except for those that report disabled fencing."""
+    host.run("crm_resource", "--wait", timeout=300, check=True)
+    alarms = [check for check in read_checks(host) if check.state in ("problem", "unknown")]
+    setting = host.run("hashell", "configure", "get_property", "stonith-enabled").stdout.strip()
+    return [check for check in alarms if setting != "false" or "fencing" not in f"{check.id} {check.message}"]

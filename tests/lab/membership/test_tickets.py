@@ -16,6 +16,7 @@ import pytest
 
 from tests.lab.deploy.test_cluster_join import shell
 from tests.lab.harness import admin, extras, oracle, peerlab
+from tests.lab.harness.health import list_alarms
 from tests.lab.harness.oracle import Oracle
 from tests.lab.harness.peerlab import HOME, Host, wait_for
 
@@ -132,6 +133,7 @@ def test_a_ticket_is_granted_and_moved(sites: Sites) -> None:
     sites.booth(sites.paris, "grant", "-w", "shop-ticket")
     sites.holds(sites.paris)
     assert "leader: 192.0.2.10" in sites.booth(sites.arbitrator, "list")
+    assert not list_alarms(sites.paris) + list_alarms(sites.rome)
     sites.booth(sites.paris, "revoke", "-w", "shop-ticket")
     sites.holds()
     sites.booth(sites.rome, "grant", "-w", "shop-ticket")

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 
 from tests.lab.harness import extras, peerlab, stalls, web_service
 from tests.lab.harness.fencing import is_on
-from tests.lab.harness.peerlab import Host, wait_for
+from tests.lab.harness.peerlab import Host, LabError, wait_for
 from tests.lab.harness.web_service import ADDRESS, NGINX, WARM, Ring, WebServiceLab
 
 _VISITS = peerlab.HOME / "visits"
@@ -26,6 +26,7 @@ _DEFAULT_TOKEN_MS, _COROSYNC_TOKEN_MS = 300, 3000
 _SHORT_TOKEN = Ring("knet", 150, ("join: 30", "token_retransmits_before_loss_const: 2"))
 _CALM_SECONDS = 5.0  # before a fault, so that failover plans are ready
 _OBSERVED_SECONDS = 20.0  # after a stall or a dropout, to include late restarts and fencing
+_ANSWER_SECONDS = 30.0  # the longest further wait for keepalived
 _ADVERT_SECONDS = 0.1
 _KEEPALIVED_CONF = """vrrp_instance web {{
     version 3
@@ -47,6 +48,11 @@ class Outage:
     seconds: float
     power_cycles: int  #: requests that reached the fence device
     restarts: int | None  #: of the web servers; None after a power loss, which always restarts one
+    has_ended: bool = True  #: False if the client still had no answer, so that `seconds` is a lower bound
+
+
+class _NoAnswer(LabError):
+    """The client gets no answer from the keepalived host that should have the address."""
 
 
 class _Cluster:
@@ -125,7 +131,8 @@ def format_table(results: dict[str, dict[str, Outage]]) -> str:
     def format_cells(outage: Outage | None) -> str:
         if outage is None:
             return f"{'-':>8}{'-':>7}{'-':>9}"
-        return f"{outage.seconds:8.2f}{outage.power_cycles:7}{'-' if outage.restarts is None else outage.restarts:>9}"
+        gap = f"{outage.seconds:.2f}" if outage.has_ended else f">{outage.seconds:.2f}"
+        return f"{gap:>8}{outage.power_cycles:7}{'-' if outage.restarts is None else outage.restarts:>9}"
 
     lines = [f"{'':<26}" + "".join(f"{stack:<24}" for stack in results).rstrip()]
     lines.append(f"{'':<21}" + f"{'gap':>8}{'fenced':>7}{'restarts':>9}" * len(results))
@@ -157,11 +164,18 @@ def _measure_interruption(stack: _Cluster | _Keepalived, fault: Callable[[float]
     began, cycles = time.monotonic(), stack.count_power_cycles()
     fault(seconds)
     time.sleep(_OBSERVED_SECONDS)
-    stack.restore()
-    gap = _find_longest_gap(began)
+    is_restored = True
+    try:
+        stack.restore()
+    except _NoAnswer:
+        is_restored = False
+    gap, has_ended = (_find_longest_gap(began), True) if is_restored else _find_open_gap(began)
     restarts = sum(host.read("/run/nginx.pid") != pid for host, pid in zip(stack.hosts, servers, strict=True))
     print(f"  {fault.__name__} for {seconds} s: {gap:.2f} s", flush=True)
-    return Outage(gap, stack.count_power_cycles() - cycles, restarts)
+    outage = Outage(gap, stack.count_power_cycles() - cycles, restarts, has_ended)
+    if not is_restored:
+        stack.lose_active()  # A takeover announces the address again, so the next fault starts with a working client.
+    return outage
 
 
 def _measure_power_loss(stack: _Cluster | _Keepalived, runs: int) -> Outage:
@@ -189,10 +203,24 @@ def _start_keepalived() -> Iterator[_Keepalived]:
 
 
 def _wait_for_answer(host: Host) -> None:
-    def has_answered() -> bool:
-        return [visit.host for visit in web_service.read_responses(_VISITS)[-1:]] == [host.name]
+    since = time.monotonic()
 
-    wait_for(f"an answer from {host.name}", has_answered, 30)
+    def has_answered() -> bool:
+        latest = web_service.read_responses(_VISITS)[-1:]
+        return any(visit.host == host.name and visit.answered > since for visit in latest)
+
+    try:
+        wait_for(f"an answer from {host.name}", has_answered, _ANSWER_SECONDS)
+    except LabError as error:
+        raise _NoAnswer(str(error)) from None
+
+
+def _find_open_gap(since: float) -> tuple[float, bool]:
+    """Return the longest time without an answer from `since` until now, and whether an answer ended it."""
+    answers = [visit.answered for visit in web_service.read_responses(_VISITS, sys.maxsize) if visit.answered > since]
+    closed = _find_longest_gap(since) if answers else 0.0
+    current = time.monotonic() - max(answers, default=since)
+    return max(closed, current), closed >= current
 
 
 def _find_longest_gap(since: float) -> float:

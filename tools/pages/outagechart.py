@@ -1,4 +1,4 @@
-"""The chart at the top of the benchmarks page, drawn from the saved table of the client outage benchmark."""
+"""The chart on the benchmarks page, drawn from the saved table of the client outage benchmark."""
 
 from __future__ import annotations
 
@@ -36,6 +36,7 @@ class Bar:
     stack: str
     seconds: float
     power_cycles: int
+    is_lower_bound: bool = False
 
 
 def read_bars(table: str, fault: str) -> list[Bar]:
@@ -46,7 +47,7 @@ def read_bars(table: str, fault: str) -> list[Bar]:
         raise ValueError(f"{TABLE.name} has no row '{fault}'; run: python -m tests.benchmarks --only client_outage")
     cells = row[1].split()
     columns = zip(stacks[1].split(), cells[::3], cells[1::3], strict=True)
-    return [Bar(stack, float(seconds), int(cycles)) for stack, seconds, cycles in columns]
+    return [Bar(stack, float(gap.lstrip(">")), int(cycles), gap.startswith(">")) for stack, gap, cycles in columns]
 
 
 def draw(table: str) -> str:
@@ -75,10 +76,11 @@ def _draw_group(heading: str, bars: list[Bar], top: int, scale: float) -> Iterat
         y = top + _HEADING + index * _ROW + (_ROW - _BAR)
         baseline, width = y + 15, max(1, round(bar.seconds * scale))
         style = "hashell" if bar.stack == "hashell" else "peer"
+        prefix = "over " if bar.is_lower_bound else ""
         yield (
             f'<text x="16" y="{baseline}">{bar.stack}</text>'
             f'<rect x="{_BARS_LEFT}" y="{y}" width="{width}" height="{_BAR}" class="{style}"/>'
-            f'<text x="{_BARS_LEFT + width + 8}" y="{baseline}">{bar.seconds:.2f} s</text>'
+            f'<text x="{_BARS_LEFT + width + 8}" y="{baseline}">{prefix}{bar.seconds:.2f} s</text>'
             f'<text x="{_CYCLES_CENTER}" y="{baseline}" class="middle">{bar.power_cycles}</text>'
         )
 

@@ -30,6 +30,14 @@ def test_bars_are_proportional_and_fit_the_image():
         assert max(int(bar.get(start)) + int(bar.get(extent)) for bar in bars) <= int(image.get(extent))
 
 
+def test_outage_that_did_not_end_is_labelled_as_a_lower_bound():
+    table = format_table(
+        {stack: dict.fromkeys(FAULTS, Outage(50.0, 0, 0, stack == "hashell")) for stack in ("hashell", "keepalived")}
+    )
+    labels = [text for text in etree.fromstring(draw(table)).itertext() if "50.00" in text]
+    assert labels == ["50.00 s", "over 50.00 s"] * 3
+
+
 def test_table_without_a_fault_is_rejected():
     with pytest.raises(ValueError, match="stall"):
         draw(TABLE.replace("stall", "pause"))

@@ -1,7 +1,7 @@
 """`make bench`: run every benchmark, and print tables that compare hashell with Corosync, Pacemaker or crmsh.
 
 Benchmarks that need those programs (root and peerlab) are skipped with a message where they cannot run. The comparisons
-are saved in figures/, from which `make pages` copies them into docs/reference/benchmarks.md.
+are saved in figures/, from which `make pages` copies them into docs/reference/benchmarks.md and the README.
 """
 
 from __future__ import annotations

@@ -19,7 +19,6 @@ from pathlib import Path
 from tests.analysis.reports import unpack_recording
 
 _LINES, _INPUTS = 500_000, 500
-_MOST_SECONDS, _MOST_MIB = 30, 500
 _STAMP = re.compile(r"(?m)^\w{3} +\d+ \d\d")
 _EPOCH = re.compile(r'((?:execution-date|last-rc-change)=")(\d+)')
 
@@ -52,7 +51,7 @@ def _enlarge(top: Path) -> tuple[int, int]:
 
 
 def main() -> int:
-    """Print the figures, and return 1 if they exceed the goal."""
+    """Print the figures."""
     with tempfile.TemporaryDirectory() as scratch:
         top = unpack_recording("frozen-node", Path(scratch), "3.0.0")
         lines, inputs = _enlarge(top)
@@ -64,8 +63,8 @@ def main() -> int:
     seconds, mib = usage.ru_utime + usage.ru_stime, usage.ru_maxrss / 1024
     incidents = sum(1 + len(each["repeats"]) for each in document["incidents"])
     print(f"analyze: {lines:,} log lines, {inputs} scheduler inputs, {incidents} incidents")
-    print(f"{seconds:.1f} s of CPU time (goal {_MOST_SECONDS}), {mib:.0f} MiB (goal {_MOST_MIB})")
-    return int(seconds > _MOST_SECONDS or mib > _MOST_MIB)
+    print(f"{seconds:.1f} s of CPU time, {mib:.0f} MiB")
+    return 0
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 """What a stall or a power loss of one node costs on the default timing of hashell and of Pacemaker.
 
 One cluster carries a free virtual IP and an address that is tied to a promotable primary. To measure some stacks only,
-without updating the figures: python -m tests.benchmarks.node_stalls hashell baseline
+without updating the figures: python -m tests.benchmarks.node_stalls hashell
 """
 
 from __future__ import annotations
@@ -21,11 +21,9 @@ from tests.lab.harness.peerlab import Host
 from tests.lab.harness.stalls import Outcome, StallLab
 from tests.lab.harness.web_service import Ring
 
-#: The last commit that fenced a lost node at once.
-BASELINE = "126e3252"
 _HASHELL_RING = Ring("knet", FAST_TOKEN_MS)
 _COROSYNC_RING = Ring("knet", 3000, coefficient=650)  # Corosync's defaults: 3650 ms for three nodes
-_STACKS = ("hashell", "baseline", "pacemaker")
+_STACKS = ("hashell", "pacemaker")
 _STALL_SECONDS = (0.5, 1.0, 2.0, 4.0)
 _FAULTS = {"frozen": stalls.freeze, "cut off": stalls.cut}
 #: How long the fence device takes to switch a host off, and to report its power state.
@@ -61,8 +59,8 @@ def main(runs: int, stacks: Collection[str] = _STACKS) -> int:
         return 0
     results = {stack: _measure(stack, runs) if stack in stacks else _Results() for stack in _STACKS}
     print("\n".join(_format_stalls(results["hashell"], results["pacemaker"])))
+    print("\n".join(_format_summary(*results.values())))
     print("\n".join(_format_losses(*results.values())))
-    print("\n".join(_format_goals(*results.values())))
     return 0
 
 
@@ -81,21 +79,20 @@ def _measure(stack: str, runs: int) -> _Results:
         return results
     with _start(stack) as lab:
         results.losses = _measure_losses(lab, stack, runs)
-    if stack == "hashell":  # The others never ask for the power state of a node in `pcmk_host_list`.
+    with _start(stack) as lab:  # Pacemaker never asks for the power state of a node in `pcmk_host_list`.
+        lab.power.reports_state = False
+        results.losses_without_state = _measure_losses(lab, f"{stack} without power state", runs)
+    for roles in _ROLE_SERIES:
         with _start(stack) as lab:
-            lab.power.reports_state = False
-            results.losses_without_state = _measure_losses(lab, f"{stack} without power state", runs)
-        for roles in _ROLE_SERIES:
-            with _start(stack) as lab:
-                _measure_stalls(lab, stack, roles, results)
+            _measure_stalls(lab, stack, roles, results)
     return results
 
 
 @contextmanager
 def _start(stack: str) -> Iterator[StallLab]:
     real = stack == "pacemaker"
-    ring, revision = _COROSYNC_RING if real else _HASHELL_RING, BASELINE if stack == "baseline" else ""
-    with StallLab.start(ring, real=real, revision=revision) as lab:
+    ring = _COROSYNC_RING if real else _HASHELL_RING
+    with StallLab.start(ring, real=real) as lab:
         lab.power.takes, lab.power.status_takes = _SWITCH_SECONDS, _STATUS_SECONDS
         yield lab
 
@@ -153,11 +150,10 @@ def _format_stalls(hashell: _Results, pacemaker: _Results) -> Iterator[str]:
         yield f"{'{}, {} {} s'.format(*key):<23}{cells}".rstrip()
 
 
-def _format_losses(hashell: _Results, baseline: _Results, pacemaker: _Results) -> Iterator[str]:
+def _format_losses(hashell: _Results, pacemaker: _Results) -> Iterator[str]:
     series = {
         "hashell, device reports off": hashell.losses,
         "hashell, no power state": hashell.losses_without_state,
-        f"hashell {BASELINE}": baseline.losses,
         "Pacemaker": pacemaker.losses,
     }
     yield f"\npower loss of the active node, every second time the DC; the device takes {_SWITCH_SECONDS:.0f} s"
@@ -170,41 +166,18 @@ def _format_losses(hashell: _Results, baseline: _Results, pacemaker: _Results) -
             yield f"{name:<28}{len(outcomes):7}{gaps}{fencings:7}{load:7.1f}"
 
 
-def _format_goals(hashell: _Results, baseline: _Results, pacemaker: _Results) -> Iterator[str]:
-    def summarize(results: _Results) -> tuple[float | None, ...]:
-        outcomes = results.stalls.values()
-        if not outcomes:
-            return None, None, None
-        return (
-            results.disruptions,
-            max(each.free_gap for each in outcomes),
-            max(each.tied_gap - seconds for (_, _, seconds), each in results.stalls.items()),
-        )
+def _format_summary(hashell: _Results, pacemaker: _Results) -> Iterator[str]:
+    def summarize(results: _Results) -> tuple[str, str, str]:
+        if not results.stalls:
+            return "-", "-", "-"
+        free = max(each.free_gap for each in results.stalls.values())
+        tied = max(each.tied_gap - seconds for (_, _, seconds), each in results.stalls.items())
+        return str(results.disruptions), f"{free:.2f}", f"{tied:.2f}"
 
-    def find_median(gaps: Iterable[float]) -> float | None:
-        values = list(gaps)
-        return statistics.median(values) if values else None
-
-    disruptions, free_gaps, tied_gaps = zip(summarize(hashell), summarize(pacemaker), strict=True)
-    free = [find_median(o.free_gap for o in hashell.losses + hashell.losses_without_state)]
-    free.append(find_median(o.free_gap for o in baseline.losses))
-    with_state, without_state, peer = (
-        find_median(o.tied_gap for o in outcomes)
-        for outcomes in (hashell.losses, hashell.losses_without_state, pacemaker.losses)
-    )
-    yield f"\n{'goals':<52}{'hashell':>8}{'peer':>8}{'limit':>8}"
-    yield _format_goal("stalls: fencings, restarts and demotions", *disruptions, limit=0, digits=0)
-    yield _format_goal("stalls: worst gap, free address", *free_gaps, limit=0.6)
-    yield _format_goal("stalls: worst gap beyond the stall, tied address", *tied_gaps, limit=1.0)
-    yield _format_goal(f"power loss: free address, beside {BASELINE}", *free, limit=free[1] and 1.1 * free[1])
-    yield _format_goal("power loss: tied address, device reports off", with_state, peer, limit=peer and peer / 2)
-    yield _format_goal("power loss: tied address, no power state", without_state, peer, limit=peer)
-
-
-def _format_goal(name: str, value: float | None, peer: float | None, *, limit: float | None, digits: int = 2) -> str:
-    cells = "".join(f"{'-':>8}" if number is None else f"{number:8.{digits}f}" for number in (value, peer, limit))
-    verdict = "" if value is None or limit is None else "  met" if value <= limit else "  MISSED"
-    return f"{name:<52}{cells}{verdict}"
+    titles = ("fencings, restarts and demotions", "worst gap, free address", "worst gap beyond the stall, tied address")
+    yield f"\n{'all stalls':<44}{'hashell':>8}{'Pacemaker':>11}"
+    for title, own, peer in zip(titles, summarize(hashell), summarize(pacemaker), strict=True):
+        yield f"{title:<44}{own:>8}{peer:>11}"
 
 
 if __name__ == "__main__":

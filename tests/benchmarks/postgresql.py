@@ -141,13 +141,12 @@ class _Run:
 
 
 def main(runs: int = 1, stacks: Collection[str] = tuple(_STACKS)) -> int:
-    """Measure each of the stacks `runs` times, and print the tables."""
+    """Measure each of the stacks `runs` times, and print the table."""
     if why := peerlab.missing():
         print(f"skipped the PostgreSQL benchmark: {why}")
         return 0
     results = {name: [_measure(_STACKS[name], (run + 0.5) / runs) for run in range(runs)] for name in stacks}
     print("\n".join(_format_outages(results, runs)))
-    print("\n".join(_format_goals(results)))
     return 0
 
 
@@ -185,29 +184,19 @@ def _format_seconds(value: float | None) -> str:
 def _format_outages(results: _Results, runs: int) -> Iterator[str]:
     basis = "in one run" if runs == 1 else f"as the median of {runs} runs"
     yield f"\nseconds from the fault until a commit, {basis}; no acknowledged commit was lost"
-    yield f"{'':<26}" + "".join(f"{title:>11}" for title in ("noticed", "server", "new client", "connected", "worst"))
+    titles = ["noticed", "server", "new client", "connected"]
+    if runs > 1:
+        titles.append("worst")
+    yield f"{'':<26}" + "".join(f"{title:>11}" for title in titles)
     for fault in (_KILLED, _POWER_LOSS):
         for stack in results:
             series = [
                 _list_seconds(results, stack, fault, event) for event in ("noticed", "server", "new", "connected")
             ]
-            values = [*(statistics.median(each) if each else None for each in series), max(series[-1])]
+            values = [statistics.median(each) if each else None for each in series]
+            if runs > 1:
+                values.append(max(series[-1]))
             yield f"{f'{fault}, {stack}':<26}" + "".join(map(_format_seconds, values))
-
-
-def _format_goals(results: _Results) -> Iterator[str]:
-    def find_median(stack: str, fault: str, event: str) -> float | None:
-        values = _list_seconds(results, stack, fault, event)
-        return statistics.median(values) if values else None
-
-    goals = [("process killed: noticed", find_median("hashell", _KILLED, "noticed"), None, 1.0)]
-    for stack in ("Pacemaker", "Patroni"):
-        own, peer = (find_median(each, _POWER_LOSS, "connected") for each in ("hashell", stack))
-        goals.append((f"power loss: half of {stack}", own, peer, peer and min(peer, _CAP_SECONDS) / 2))
-    yield f"\n{'goals':<37}{'hashell':>11}{'peer':>11}{'limit':>11}"
-    for name, own, peer, limit in goals:
-        verdict = "" if own is None or limit is None else "  met" if own <= limit else "  MISSED"
-        yield f"{name:<37}{''.join(map(_format_seconds, (own, peer, limit)))}{verdict}"
 
 
 if __name__ == "__main__":

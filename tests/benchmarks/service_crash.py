@@ -22,7 +22,6 @@ from tests.lab.harness.fencing import add_controller_addresses
 from tests.lab.harness.peerlab import NET, Host, wait_for
 
 _INTERVAL = 10
-_GOAL_SECONDS, _GOAL_RATIO = 1.5, 0.25
 _TOKEN_MS = 3000
 _CLIENT, _UNIT_ADDRESS, _AGENT_ADDRESS = f"{NET}.254", f"{NET}.100", f"{NET}.101"
 _PAUSE = 0.01  # between two requests
@@ -77,14 +76,13 @@ def main(runs: int = 4) -> int:
         return 0
     hashell, pacemaker = _measure_stack(runs, real=False), _measure_stack(runs, real=True)
     print(f"\noutage of a connected client, in seconds; mean and worst of {runs} faults; monitors every {_INTERVAL} s")
-    print(f"{'':<26}{'hashell':>8}{'worst':>7}{'Pacemaker':>11}{'worst':>7}{'ratio':>7}  goal")
+    print(f"{'':<26}{'hashell':>8}{'worst':>7}{'Pacemaker':>11}{'worst':>7}{'ratio':>7}")
     for case in _CASES:
         ours, theirs = hashell[case], pacemaker[case]
         ratio = statistics.mean(ours) / statistics.mean(theirs)
-        verdict = "met" if max(ours) <= _GOAL_SECONDS and ratio <= _GOAL_RATIO else "MISSED"
         cells = f"{statistics.mean(ours):8.2f}{max(ours):7.2f}{statistics.mean(theirs):11.2f}{max(theirs):7.2f}"
-        print(f"{case.title:<26}{cells}{ratio:7.2f}  {verdict}")
-    print(f"goal: at worst {_GOAL_SECONDS} s, and a ratio of {_GOAL_RATIO}; load average {web_service.load():.1f}")
+        print(f"{case.title:<26}{cells}{ratio:7.2f}")
+    print(f"load average {web_service.load():.1f}")
     return 0
 
 

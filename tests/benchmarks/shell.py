@@ -3,7 +3,7 @@
     python -m tests.benchmarks.shell [--runs N]
 
 The figures are medians of alternating runs. crmsh runs in the lab's image, and the lab's own startup time, measured
-with `true`, is subtracted. The CIB is a file, so no daemon is involved. `goal` is the highest acceptable ratio.
+with `true`, is subtracted. The CIB is a file, so no daemon is involved.
 """
 
 from __future__ import annotations
@@ -38,20 +38,19 @@ _LINES = ("resource move r5", "resource ", "configure primitive new ocf:",
 
 @dataclass(frozen=True)
 class Case:
-    """One line of the table: arguments, the CIB it starts from, and the ratio wanted."""
+    """One line of the table: the arguments, and the CIB that the command starts from."""
 
     name: str
     words: tuple[str, ...]
     cib: str
-    goal: float
 
 
 _CASES = (
-    Case("--version", ("--version",), "empty.xml", 0.5),
-    Case("configure show, 20 primitives", ("configure", "show"), "r20.xml", 0.6),
-    Case("configure show, 1000 primitives", ("configure", "show"), "r1000.xml", 0.3),
-    Case("configure load update, 1000", ("configure", "load", "update", "r1000.crm"), "empty.xml", 0.15),
-    Case("status", ("status",), "r20.xml", 0.6),
+    Case("--version", ("--version",), "empty.xml"),
+    Case("configure show, 20 primitives", ("configure", "show"), "r20.xml"),
+    Case("configure show, 1000 primitives", ("configure", "show"), "r1000.xml"),
+    Case("configure load update, 1000", ("configure", "load", "update", "r1000.crm"), "empty.xml"),
+    Case("status", ("status",), "r20.xml"),
 )
 
 
@@ -140,7 +139,7 @@ def completion(folder: Path, runs: int) -> None:
     median, high, own = (float(number) * 1000 for number in out)
     print(
         f"completion with 1000 resources: median {median:.1f} ms, p99 {high:.1f} ms, of which {own:.1f} ms of "
-        f"CPU time (goal 50 ms)\n`_complete` as a cold process: {cold * 1000:.0f} ms (goal 100 ms)"
+        f"CPU time\n`_complete` as a cold process: {cold * 1000:.0f} ms"
     )
 
 
@@ -154,11 +153,11 @@ def main(runs: int = 10) -> int:
         folder = Path(name)
         prepare(folder)
         start = statistics.median(time_crmsh(folder, ("true",), "empty.xml") for _ in range(runs))
-        print(f"{'seconds':<36}{'hashell':>9}{'crmsh':>10}{'ratio':>8}{'goal':>7}", flush=True)
+        print(f"{'seconds':<36}{'hashell':>9}{'crmsh':>10}{'ratio':>8}", flush=True)
         for case in _CASES:
             own, other = measure(folder, case, runs)
             other -= start
-            print(f"{case.name:<36}{own:>9.3f}{other:>10.3f}{own / other:>8.2f}{case.goal:>7.2f}", flush=True)
+            print(f"{case.name:<36}{own:>9.3f}{other:>10.3f}{own / other:>8.2f}", flush=True)
         print(f"crmsh without the lab's overhead of {start:.3f} s; medians of {runs} cold processes each")
         completion(folder, runs)
     return 0

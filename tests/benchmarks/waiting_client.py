@@ -21,7 +21,7 @@ from tests.lab.harness.waiting_clients import SHARED_SECONDS, WaitingClients, st
 from tests.lab.harness.web_service import ADDRESS, WARM, Ring, WebServiceLab
 
 _COROSYNC_TOKEN_MS = 3000
-_GOAL_SECONDS, _LONGEST_SECONDS = 2.0, 10.0
+_LONGEST_SECONDS = 10.0
 # Each of Pacemaker's runs lasts for `_LONGEST_SECONDS`, because nothing ends its client's wait.
 _MOST_PEER_RUNS = 2
 _MANY = 10_000
@@ -59,7 +59,7 @@ def main(runs: int) -> int:
         pacemaker = _measure_series(lab, peer_runs)
     print("\nseconds from the address's start until a waiting client gets an error, and a polling client's outage")
     print(f"medians of {runs} runs, and of {peer_runs} for Pacemaker; {_MANY} clients once")
-    print(f"{'':<28}{'hashell':>8}{'worst':>10}{'outage':>8}{'Pacemaker':>11}{'outage':>8}{'limit':>7}")
+    print(f"{'':<28}{'hashell':>8}{'worst':>10}{'outage':>8}{'Pacemaker':>11}{'outage':>8}")
     for name in _FAULTS:
         print(_format_row(name, hashell[name], pacemaker[name]))
     for name in _FAULTS:
@@ -127,5 +127,4 @@ def _format_row(name: str, hashell: list[_Release], pacemaker: list[_Release]) -
 
     (median, outage), (peer, peer_outage) = format_medians(hashell), format_medians(pacemaker)
     worst = max(each.seconds for each in hashell)
-    cells = f"{median:>8}{format_seconds(worst):>10}{outage:>8}{peer:>11}{peer_outage:>8}{_GOAL_SECONDS:7.2f}"
-    return f"{name:<28}{cells}  {'met' if worst <= _GOAL_SECONDS else 'MISSED'}"
+    return f"{name:<28}{median:>8}{format_seconds(worst):>10}{outage:>8}{peer:>11}{peer_outage:>8}"

@@ -325,11 +325,21 @@ def main(runs: int) -> int:
         ours, real = measure(OURS, runs), measure(REAL, runs)
     finally:
         peerlab.down()
-    print(f"\nthe web cluster, median and worst of {runs} runs; in seconds unless noted")
-    print(f"{'':<44} {'hashell':>8} {'worst':>7} {'Pacemaker':>9} {'worst':>7} {'ratio':>6}")
-    for name, values in ours.values.items():
-        beside = real.values[name]
-        mine, theirs = statistics.median(values), statistics.median(beside)
-        ratio = f"{mine / theirs:6.2f}" if theirs else "     -"
-        print(f"{name:<44} {mine:8.2f} {max(values):7.2f} {theirs:9.2f} {max(beside):7.2f} {ratio}")
+    _print_table(ours, real, runs)
     return 0
+
+
+def _print_table(hashell: Figures, pacemaker: Figures, runs: int) -> None:
+    def format_cells(values: list[float], width: int) -> str:
+        median = f"{statistics.median(values):{width}.2f}"
+        return f"{median} {max(values):7.2f}" if runs > 1 else median
+
+    basis = f"median and worst of {runs} runs" if runs > 1 else "one run"
+    worst = f" {'worst':>7}" if runs > 1 else ""
+    print(f"\nthe web cluster, {basis}; in seconds unless noted")
+    print(f"{'':<44} {'hashell':>8}{worst} {'Pacemaker':>9}{worst} {'ratio':>6}")
+    for name, values in hashell.values.items():
+        peer_values = pacemaker.values[name]
+        peer_median = statistics.median(peer_values)
+        ratio = f"{statistics.median(values) / peer_median:.2f}" if peer_median else "-"
+        print(f"{name:<44} {format_cells(values, 8)} {format_cells(peer_values, 9)} {ratio:>6}")

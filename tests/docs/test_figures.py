@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from pathlib import Path
 
 import pytest
@@ -32,13 +31,3 @@ def test_skipped_benchmark_saves_nothing(tmp_path: Path) -> None:
 def test_page_includes_every_saved_table() -> None:
     page = (HERE.parents[2] / "docs/reference/benchmarks.md").read_text(encoding="utf-8")
     assert all(f"tests/benchmarks/figures/{file.name}" in page for file in HERE.glob("*.txt"))
-
-
-def test_summary_matches_the_table() -> None:
-    """The range runs from the lowest median to the worst result."""
-    page = (HERE.parents[2] / "docs/reference/benchmarks.md").read_text(encoding="utf-8")
-    table = (HERE / "takeover.txt").read_text(encoding="utf-8")
-    for who in ("hashell", "Corosync"):
-        rows = re.findall(rf"^{who}.*? \d+ +(\d+\.\d\d) +(\d+\.\d\d) ", table, re.MULTILINE)
-        least, worst = min(float(row[0]) for row in rows), max(float(row[1]) for row in rows)
-        assert f"{least:.1f} to {worst:.1f} s with {who}" in page

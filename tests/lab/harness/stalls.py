@@ -115,10 +115,10 @@ class StallLab(WebServiceLab):
 
     @classmethod
     @contextmanager
-    def start(cls, ring: Ring, *, real: bool = False, revision: str = "") -> Iterator[Self]:
+    def start(cls, ring: Ring, *, real: bool = False) -> Iterator[Self]:
         """Yield the cluster once both addresses answer. It runs Pacemaker if `real`, or else hashell."""
         with (
-            cls.up(ring, WARM + _DATABASE, real=real, revision=revision) as lab,
+            cls.up(ring, WARM + _DATABASE, real=real) as lab,
             web_service.run_client(f"{_TIED_ADDRESS}:{_TIED_PORT}", cls._tied_notes, *CLOSE),
         ):
             lab.restore()

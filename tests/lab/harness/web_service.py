@@ -18,7 +18,7 @@ from itertools import pairwise
 from pathlib import Path
 from typing import Self
 
-from tests.lab.harness import peerlab, release
+from tests.lab.harness import peerlab
 from tests.lab.harness.fencing import add_controller_addresses, is_on, mon
 from tests.lab.harness.peerlab import HOME, NET, PREFIX, Host, wait_for
 
@@ -187,11 +187,8 @@ class WebServiceLab:
     The `voters` run only hashell's membership daemon. With `real`, the others run Corosync and Pacemaker.
     """
 
-    def __init__(
-        self, ring: Ring, service: str, *, real: bool, count: int, voters: tuple[int, ...], revision: str = ""
-    ) -> None:
+    def __init__(self, ring: Ring, service: str, *, real: bool, count: int, voters: tuple[int, ...]) -> None:
         self.ring, self.real, self.voters = ring, real, voters
-        self._revision = revision
         self.hosts = [Host(number) for number in range(1, count + 1)]
         self.nodes = [host for host in self.hosts if host.number not in voters]
         self._service = _COMMON % " ".join(host.name for host in self.nodes) + service
@@ -210,17 +207,13 @@ class WebServiceLab:
         count: int = 3,
         voters: tuple[int, ...] = (),
         visits: tuple[float, float] = CLOSE,
-        revision: str = "",
     ) -> Iterator[Self]:
-        """Yield the lab once the service answers. `visits` gives the client's polling interval and timeout.
-
-        With `revision`, the hosts run that git revision of hashell instead of the working tree.
-        """
+        """Yield the lab once the service answers. `visits` gives the client's polling interval and timeout."""
         peerlab.down()
         add_controller_addresses(_CONTROLLER)
         key = HOME / "authkey"
         key.write_bytes(os.urandom(256))
-        lab = cls(ring, service, real=real, count=count, voters=voters, revision=revision)
+        lab = cls(ring, service, real=real, count=count, voters=voters)
         lab.patience = visits[1]
         try:
             for host in lab.hosts:
@@ -245,7 +238,7 @@ class WebServiceLab:
         conf = self.ring.conf(len(self.hosts), self.voters)
         lower = HOME / "image-trixie"
         real = self.real and host in self.nodes
-        peerlab.peerlab("host", str(host.number), str(lower) if real else f"{self._get_library()}:{lower}")
+        peerlab.peerlab("host", str(host.number), str(lower) if real else f"{peerlab.library_layer()}:{lower}")
         host.write("/etc/nginx/nginx.conf", NGINX % host.name)
         host.write("/usr/sbin/fence_lab", FENCE_AGENT)
         host.place("/usr/sbin/fence_lab").chmod(0o755)
@@ -256,9 +249,6 @@ class WebServiceLab:
         host.write("/etc/corosync/corosync.conf", conf)
         host.place("/etc/corosync/authkey").write_bytes((HOME / "authkey").read_bytes())
         peerlab.start_ours(host)
-
-    def _get_library(self) -> Path:
-        return release.build_layer(self._revision) if self._revision else peerlab.library_layer()
 
     def _configure(self) -> None:
         host, path = self.nodes[0], "/root/service.crm"

@@ -17,6 +17,7 @@ from tools.pages import (
     errorcodes,
     events,
     fromcrmsh,
+    headline,
     manual,
     metrics,
     outagechart,
@@ -30,6 +31,7 @@ REPO = Path(__file__).resolve().parents[2]
 
 #: File -> function that generates its text.
 PAGES: Mapping[str, Callable[[], str]] = {
+    "README.md": lambda: headline.page((REPO / "README.md").read_text(encoding="utf-8")),
     "docs/reference/commands.md": lambda: manual.page(root_level()),
     "docs/migrate/crmsh.md": lambda: fromcrmsh.page(root_level()),
     "docs/reference/permissions.md": access.page,

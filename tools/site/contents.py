@@ -46,7 +46,8 @@ def sections() -> list[Section]:
 def specifications() -> list[PurePosixPath]:
     """Return the protocol specifications, which the protocol index lists instead of the contents."""
     links = re.findall(r"\]\(([\w-]+\.md)\)", (REPO / PROTOCOLS).read_text(encoding="utf-8"))
-    return sorted({resolved(PROTOCOLS, link) for link in links})
+    listed = {page for section in sections() for _, page in section.pages}
+    return sorted({resolved(PROTOCOLS, link) for link in links} - listed)
 
 
 def manual_pages() -> list[str]:

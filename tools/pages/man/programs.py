@@ -53,6 +53,8 @@ ENVIRONMENT = """\
     HASHELL_TALK_TO  the node to connect to
     HASHELL_EMBEDDED_DIR  the directory of the embedded cluster
     HASHELL_SCRIPTS  additional script directories, separated by semicolons
+    HASHELL_WEB_TOKEN  the access token of `monitor --web`, instead of a random one
+    HASHELL_SERVE_OPTIONS  the options of hashell-serve.service, set in `/etc/default/hashell-serve`
     EDITOR, PAGER  the editor and pager to use
     NO_COLOR  disable coloured output
 """

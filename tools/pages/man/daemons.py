@@ -36,6 +36,10 @@ The systemd unit reads these from `/etc/default/pacemaker`, `/etc/sysconfig/pace
     PCMK_debug  `yes` or a comma-separated list of daemons, for debug logging
     PCMK_node_action_limit  the number of parallel operations on this node; overrides `node-action-limit`
     PCMK_panic_action  how the node fences itself: reboot, crash or off
+
+The packages read this one from `/etc/default/hashell`:
+
+    HASHELL_ON_UPGRADE  with `keep`, a package upgrade does not restart the daemons (restart)
 """
 NODE_FILES = """\
     /etc/corosync/corosync.conf  membership configuration: nodes, links and timeouts

@@ -52,6 +52,8 @@ FAULTS = {
     "invalid": (IDLE, f"echo 'typo;' >>{CONF}", f"sed -i /typo/d {CONF}", ("target", "node2", "shop-server")),
     "full": (IDLE, "mount -t tmpfs -o nr_inodes=1 none /var/log", "umount /var/log", ("distress", "node2", "")),
 }  # fmt: skip
+#: The further problems that a fault causes. nginx cannot create its log on a full file system.
+CONSEQUENCES = {"hung": [("distress", "node1", "web-server")], "full": [("target", "node2", "shop-server")]}
 
 
 @pytest.fixture(scope="module")
@@ -86,9 +88,9 @@ def test_fault_is_found(site: Website, name: str) -> None:
         found = list_problems()
     finally:
         host.run("sh", "-ec", repair, check=True)
-    blocked = [("distress", "node1", "web-server")] if name == "hung" else []
-    assert {each for each in found if each[0] != "failover"} == {expected, *blocked}
-    assert (("failover", "node1") in {each[:2] for each in found}) == (expected[0] == "target")
+    problems = {expected, *CONSEQUENCES.get(name, ())}
+    assert {each for each in found if each[0] != "failover"} == problems
+    assert (("failover", "node1") in {each[:2] for each in found}) == any(each[0] == "target" for each in problems)
 
 
 def test_health_passes_after_the_repairs(site: Website) -> None:

@@ -70,7 +70,8 @@ def stage(source: Path, release: Release, packages: Sequence[Package], libraries
         if package.launchers:
             _write_launchers(release, root)
         for origin, place in package.files.items():
-            _lay(source / origin, root / place[1:], packages)
+            if release.is_debian or not place.startswith("/etc/apt/"):
+                _lay(source / origin, root / place[1:], packages)
         for page in _pages(source, package, packages):
             write_packed(
                 root / "usr/share/man" / page.parent.name / f"{page.name}.gz", page.read_text(encoding="utf-8")

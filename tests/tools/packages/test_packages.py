@@ -114,6 +114,7 @@ def test_debian_build_produces_packages_and_an_apt_repository(
     tools = tmp_path / "hashell-tools"
     fields = dict(line.partition(": ")[::2] for line in (tools / "DEBIAN/control").read_text().splitlines())
     assert "pacemaker-cli-utils (= " in fields["Provides"] and "Replaces" not in fields
+    assert fields["Recommends"] == "pacemaker-common" and (shell / "etc/apt/apt.conf.d/50hashell").exists()
     assert {"corosync", "pacemaker", "pacemaker-cli-utils"} <= set(fields["Conflicts"].split(", "))
     assert (
         f"/{site.relative_to(shell)}/hashell/agenttools/call.py cibadmin" in (tools / "usr/sbin/cibadmin").read_text()
@@ -130,6 +131,10 @@ def test_rpm_build_has_the_dependencies_and_files(tree: Path, monkeypatch: pytes
     assert f"hashell = {contents.version(tree)}-1" in said("rpm", "-qp", "--requires", node)
     assert "/usr/sbin/hashelld\n" in said("rpm", "-qpl", node)
     assert {"logrotate", "openssh-server", "resource-agents"} <= {*said("rpm", "-qp", "--recommends", node).split()}
+    tools = next(target.glob("hashell-tools-*.noarch.rpm"))
+    assert {"/usr/sbin/crm_verify", "/usr/libexec/pacemaker/pacemaker-fenced"} <= {*said("rpm", "-qpl", tools).split()}
+    assert said("rpm", "-qp", "--recommends", tools).split() == ["pacemaker-schemas"]
+    assert "/etc/apt" not in said("rpm", "-qpl", *target.glob("*.noarch.rpm"))
     assert "sbd" in said("rpm", "-qp", "--suggests", node).split()
     assert said("rpm", "-qpc", node) == NODE_SETTINGS
 

@@ -17,6 +17,7 @@ from hashell.model.cib.document import CallOption, Rc, rc_text
 from hashell.model.cib_requests.processing import CibRequest, RequestContext, perform
 from hashell.model.exit_codes import ExitCode
 from hashell.model.schema import describe
+from hashell.model.schema.additions import find_newer_syntax
 from hashell.model.schema.elements import find_element_errors
 from hashell.stack.wire.cib.client import CibError
 
@@ -55,5 +56,6 @@ def list_violations(cib: etree._Element) -> list[str]:
     configuration = cib.find("configuration")
     if configuration is None or cib.get("validate-with") == "none":
         return []
-    errors = find_element_errors(configuration, Cib(cib).schema_version)
+    version = Cib(cib).schema_version
+    errors = [*find_element_errors(configuration, version), *find_newer_syntax(cib, version)]
     return [f"{describe(element)}: {message} ({hint})" for element, message, hint in errors]

@@ -22,14 +22,17 @@ _SUMMARY = ("stack", "dc", "times", "counts", "maint-mode")
 _FENCING = {"fencing-failed": "failed", "fencing-pending": "pending", "fencing-succeeded": "success"}
 _ON_BY_DEFAULT = (*_SUMMARY, "nodes", "resources", "failures")
 _OPTIONAL = ("attributes", "bans", "failcounts", "operations", "tickets")
-_GROUPS = {"all": (*_ON_BY_DEFAULT, *_OPTIONAL, *_FENCING), "summary": _SUMMARY, "fencing": tuple(_FENCING)}
-SECTIONS = ("none", *_GROUPS, *_GROUPS["all"])
+_NAMED = (*_ON_BY_DEFAULT, *_OPTIONAL, *_FENCING)
+#: Only XML has the section `options`, so it cannot be selected by name.
+_GROUPS = {"all": (*_NAMED, "options"), "summary": _SUMMARY, "fencing": tuple(_FENCING)}
+SECTIONS = ("none", *_GROUPS, *_NAMED)
 #: The XML elements of each section.
 _ELEMENTS = {
     "stack": ("summary/stack",),
     "dc": ("summary/current_dc[@present='true']",),
     "times": ("summary/last_update", "summary/last_change"),
     "counts": ("summary/nodes_configured", "summary/resources_configured"),
+    "options": ("summary/cluster_options",),
     "nodes": ("nodes",),
     "resources": ("resources",),
     "failures": ("failures",),
@@ -45,7 +48,7 @@ def select_sections(display: Display, choices: Iterable[tuple[bool, str]]) -> Di
 
     Raises ToolError for an unsupported section.
     """
-    shown = dict.fromkeys(_ON_BY_DEFAULT, True) | {name: getattr(display, name) for name in _OPTIONAL}
+    shown = dict.fromkeys((*_ON_BY_DEFAULT, "options"), True) | {name: getattr(display, name) for name in _OPTIONAL}
     shown |= dict.fromkeys(_FENCING, display.fencing_level > 0) | {"fencing-succeeded": display.fencing_level > 1}
     for include, names in choices:
         for name in names.split(","):

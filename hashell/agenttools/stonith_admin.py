@@ -153,7 +153,7 @@ async def _use_fencer(settings: NodeSettings, given: argparse.Namespace, out: Ou
             _check(await fencer.execute(target, "monitor", given.timeout), given)
         elif given.command.startswith("list"):
             devices = await fencer.devices(target, timeout=given.timeout, options=CallOption.ALLOW_SELF)
-            _print_devices("fence devices", [device.id for device in devices], out)
+            _print_devices("registered fence devices", [device.id for device in devices], out)
         elif given.command == "history" and given.cleanup:
             _check(await fencer.cleanup_history(target.strip("*")), given)
             if not given.quiet:

@@ -105,6 +105,42 @@ def test_option_metadata_covers_every_cluster_option(run: Run) -> None:
     assert "pcmk_host_map" in list_names("pacemaker-fenced metadata")
 
 
+def test_option_metadata_has_the_types_and_flags_that_pcs_reads(run: Run) -> None:
+    cluster = etree.fromstring(run("crm_attribute --list-options cluster --output-as xml")[1])
+    assert cluster.xpath("//*[@name='load-threshold'][@advanced=0]/content/@type") == ["percentage"]
+    assert cluster.xpath("//*[@name='startup-fencing']/@advanced") == ["1"]
+    primitive = etree.fromstring(run("crm_resource --list-options primitive --output-as xml")[1])
+    assert primitive.xpath("//*[@name='resource-stickiness']/content[not(@default)]")
+
+
+@pytest.mark.parametrize(
+    ("earlier", "first", "scope", "xml"),
+    [
+        ("1.2", "1.3", "configuration", "<tags/>"),
+        ("3.1", "3.2", "resources", '<bundle id="b"><podman image="i"/></bundle>'),
+        ("2.5", "2.6", "constraints", '<rsc_location id="l" rsc-pattern="r" node="n" score="1"/>'),
+        ("3.6", "3.7", "constraints", '<rsc_location id="l" rsc-pattern="r" node="n" score="1" role="Promoted"/>'),
+    ],
+)
+def test_syntax_needs_the_schema_that_added_it(run: Run, earlier: str, first: str, scope: str, xml: str) -> None:
+    for schema, code in ((earlier, 78), (first, 0)):
+        Path("cib.xml").write_text(run(f"cibadmin --empty pacemaker-{schema}")[1])
+        assert run(f"cibadmin -C -o {scope} -X '{xml}'")[0] == code
+
+
+@pytest.mark.parametrize("options", ["--expired", "-r ip", "-r ip -N beta"])
+def test_move_with_the_rule_ids_of_earlier_releases_is_cleared(run: Run, options: str) -> None:
+    shutil.copy(DATA / "site.xml", "cib.xml")
+    location = (
+        '<rsc_location id="cli-prefer-ip" rsc="ip" role="Started"><rule id="cli-prefer-ip-rule" score="INFINITY">'
+        '<expression id="cli-prefer-ip-expr" attribute="#uname" operation="eq" value="beta"/>'
+        '<date_expression id="cli-prefer-ip-lifetime" operation="lt" end="2001-01-01 00:00:00Z"/></rule></rsc_location>'
+    )
+    assert run(f"cibadmin -C -o constraints -X '{location}'")[0] == 0
+    assert run(f"crm_resource --clear {options}")[0] == 0
+    assert "cli-prefer-ip" not in Path("cib.xml").read_text()
+
+
 @pytest.mark.parametrize(
     ("tool", "option"),
     [("crm_attribute", "--list-options"), ("crm_resource", "--expired"), ("stonith_admin", "--broadcast")],

@@ -73,9 +73,13 @@ def _constrain(cib: Cib, ident: str, name: str, node: str, lifetime: str, *, sco
         location.set("node", node)
         location.set("score", score)
         return location
-    rule = etree.SubElement(location, "rule", {"id": f"{ident}-rule", "score": score, "boolean-op": "and"})
-    etree.SubElement(rule, "expression", id=f"{ident}-expr", attribute="#uname", operation="eq", value=node)
-    etree.SubElement(rule, "date_expression", id=f"{ident}-lifetime", operation="lt", end=expiry(lifetime))
+    if ident.startswith("cli-prefer-"):
+        rule_id, node_id, end_id = (f"cli-prefer-{part}-{name}" for part in ("rule", "expr", "lifetime-end"))
+    else:
+        rule_id, node_id, end_id = (f"{ident}-{part}" for part in ("rule", "expr", "lifetime"))
+    rule = etree.SubElement(location, "rule", {"id": rule_id, "score": score, "boolean-op": "and"})
+    etree.SubElement(rule, "expression", id=node_id, attribute="#uname", operation="eq", value=node, type="string")
+    etree.SubElement(rule, "date_expression", id=end_id, operation="lt", end=expiry(lifetime))
     return location
 
 

@@ -83,7 +83,7 @@ _RC_TEXT = {
     -205: "Update was older than existing configuration",
     -206: "Application of update diff failed",
     -207: "Application of update diff failed, requesting full refresh",
-    -208: "Could not parse on-disk configuration",
+    -208: "On-disk configuration was manually modified",
     -210: "Could not save new configuration to disk",
     -211: "Schema is already the latest available",
     -212: "On-disk configuration is corrupt",

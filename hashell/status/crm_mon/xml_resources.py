@@ -51,19 +51,20 @@ def _describe(facts: Facts, element: etree._Element, rsc: Resource, always: bool
 
 
 def _add_group(facts: Facts, parent: etree._Element, rsc: Resource) -> None:
+    members = list_shown(rsc.children, facts.display)
     element = etree.SubElement(
         parent,
         "group",
         {
             "id": rsc.id,
-            "number_resources": str(len(rsc.children)),
+            "number_resources": str(len(members)),
             "maintenance": bool_text(rsc.maintenance),
             "managed": bool_text(rsc.managed),
             "disabled": bool_text(is_disabled(rsc)),
         },
     )
     _describe(facts, element, rsc)
-    for child in list_shown(rsc.children, facts.display):
+    for child in members:
         add_resource(facts, element, child)
 
 

@@ -1,7 +1,9 @@
-"""Debian's pcs and crmsh build and operate a web cluster on hosts whose only cluster tools are in `hashell-tools`."""
+"""pcs, crmsh and Ansible build and operate a web cluster on hosts whose only cluster tools are in `hashell-tools`."""
 
 from __future__ import annotations
 
+import json
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
@@ -9,13 +11,16 @@ import pytest
 from lxml import etree
 
 from tests.lab.databases.cluster import Cluster
+from tests.lab.frontends import playbook
+from tests.lab.harness import peerlab
+from tests.lab.harness.admin import switch_on
 from tests.lab.harness.packaged import build_image
 from tests.lab.harness.peerlab import Host, wait_for
 from tests.lab.harness.redfish import PASSWORD, SYSTEMS, USER
 from tests.lab.harness.web_service import ADDRESS, NGINX
 
 pytestmark = pytest.mark.timeout(1800)
-#: pacemaker-common has no programs. crmsh reads its schemas, and pcs validates the tools' XML against them.
+#: The lab installs no recommended packages, so it names pacemaker-common, which has schemas but no programs.
 PACKAGES = ("hashell", "hashelld", "hashell-tools", "pacemaker-common", "pcs", "crmsh")
 TOKEN_MS = 10_000
 
@@ -120,18 +125,27 @@ def cluster(image: str) -> Iterator[Cluster]:
             host.write("/etc/nginx/nginx.conf", NGINX % host.name)
             host.write("/etc/ssh/sshd_config.d/no-root.conf", "PermitRootLogin no\n")
             host.run("systemctl", "reload", "ssh", check=True)
+            assert "permitrootlogin no" in host.run("sshd", "-T", check=True).stdout
         run(started.hosts[0], "crm_attribute -n stonith-enabled -v false && cibadmin -R -o resources -X '<resources/>'")
         yield started
 
 
-def build(cluster: Cluster, commands: Commands) -> None:
-    first, controller = cluster.hosts[0], cluster.controller
-    for host in cluster.hosts:
-        parameters = (
+def list_devices(cluster: Cluster) -> dict[str, str]:
+    """Return the parameters of each node's fence device, by device name."""
+    controller = cluster.controller
+    return {
+        f"fence-{host.name}": (
             f"pcmk_host_list={host.name} ip={controller.address} ipport={controller.port} ssl_insecure=1 "
             f"systems_uri={SYSTEMS}/{host.number} username={USER} password={PASSWORD}"
         )
-        run(first, commands.device.format(name=f"fence-{host.name}", parameters=parameters))
+        for host in cluster.hosts
+    }
+
+
+def build(cluster: Cluster, commands: Commands) -> None:
+    first = cluster.hosts[0]
+    for name, parameters in list_devices(cluster).items():
+        run(first, commands.device.format(name=name, parameters=parameters))
     for command in commands.build:
         run(first, command)
 
@@ -161,6 +175,58 @@ def test_front_end_builds_and_operates_the_web_cluster(cluster: Cluster, command
     for command, expected in commands.others.items():
         assert expected in run(admin, command)
 
+    # A lab host boots within seconds. If it rejoined, the site could start there again.
+    run(server, "systemctl disable hashelld")
     run(admin, commands.fence.format(node=server.name))
     wait_for("the failover", lambda: visit(admin) == admin.name)
     assert cluster.list_fenced() == [server.name]
+
+
+def start_pcsd(hosts: list[Host]) -> None:
+    """Let pcs on the first host start the nodes."""
+    for host in hosts:
+        run(host, f"echo hacluster:{PASSWORD} | chpasswd && systemctl start systemd-user-sessions pcsd")
+    run(hosts[0], f"pcs host auth -u hacluster -p {PASSWORD} {' '.join(host.name for host in hosts)}")
+
+
+def check_online_changes_only_the_time(host: Host) -> None:
+    """Check that the only change which `state: online` reports is the current time in `pcs cluster status`."""
+    run(host, "crm_resource --wait")
+    output = playbook.play(host, "--tags=online")
+    before, after = re.findall(r'(?m)^[-+] +"value": (".*")', output)
+    stable = [re.sub("Last updated: .*", "", json.loads(status)) for status in (before, after)]
+    assert playbook.count_changes(output) == 1
+    assert sorted(stable[0].splitlines()) == sorted(stable[1].splitlines())  # pcs lists the nodes as they answer
+
+
+def test_second_run_of_an_ansible_play_changes_nothing(cluster: Cluster) -> None:
+    host = cluster.hosts[0]
+    playbook.install(host)
+    run(host, "pcs property set stonith-enabled=true")  # the collection has no module for properties
+    variables = json.dumps({"address": ADDRESS, "devices": list_devices(cluster)})
+    for option, changes in ((f"--extra-vars={variables}", 3), ("--tags=maintenance", 1)):
+        assert playbook.count_changes(playbook.play(host, option)) == changes
+        configuration = host.run("cibadmin", "-Q", "-o", "configuration", check=True).stdout
+        assert playbook.count_changes(playbook.play(host, option)) == 0
+        assert host.run("cibadmin", "-Q", "-o", "configuration").stdout == configuration
+        assert visit(host)
+    assert read_status(host).xpath("//resource[@id='web']/@managed") == ["false"]
+
+    start_pcsd(cluster.hosts)
+    playbook.play(host, "--tags=online")
+    assert read_status(host).xpath("//resource[@id='web']/@managed") == ["true"]
+    check_online_changes_only_the_time(host)
+    assert not cluster.list_fenced()
+
+
+@pytest.mark.usefixtures("lab")
+def test_ansible_state_online_reports_a_change_on_pacemaker_too() -> None:
+    peerlab.down()
+    host = Host(1)
+    switch_on(host)
+    host.write("/etc/corosync/corosync.conf", peerlab.peerlab("conf", "1", "knet", str(TOKEN_MS)))
+    host.start_unit("pacemaker")
+    playbook.install(host)
+    start_pcsd([host])
+    wait_for("an idle DC", lambda: "S_IDLE" in host.run("crmadmin", "-S", host.name).stdout, step=1)
+    check_online_changes_only_the_time(host)

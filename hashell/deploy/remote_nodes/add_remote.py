@@ -102,7 +102,8 @@ def inspect_candidate(
     port = options.port or (known.port if known is not None else found.settings.get(PORT)) or DEFAULT_PORT
     _check_name(config, known, name, address, port)
     remote_host.check(found, host, port, connected_to_us=known is not None)
-    given = credentials.read_credentials(members)
+    is_in_use = any(remote_nodes(config.configuration)) or config.configuration.find("resources/bundle") is not None
+    given = credentials.read_credentials(members, is_in_use=is_in_use)
     files = {path: host.read_optional(path) for path in given.files_of(found)}
     state = running.node_state(name) if known is not None else ""
     fenced = fencing.check_coverage(config, name)
@@ -213,7 +214,7 @@ def _install_member_keys(given: Credentials, _tell: ProgressCallback) -> None:
 
 def _remove_member_keys(given: Credentials) -> None:
     for member in given.lacking:
-        credentials.restore_files(member, dict.fromkeys(given.files))
+        credentials.restore_files(member, dict.fromkeys(given.files, given.former.get(member.name)))
 
 
 def _provision_host(adding: RemoteCandidate, progress: ProgressCallback) -> None:

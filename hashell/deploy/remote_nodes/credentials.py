@@ -27,6 +27,7 @@ class Credentials:
     certificates: Mapping[str, str]  # the PCMK_* variables with their paths; empty with a pre-shared key
     lacking: Sequence[Host] = ()  #: members that do not have the key yet
     new: bool = False  # the key was just generated
+    former: Mapping[str, bytes] = field(default_factory=dict, repr=False)  #: each member's key, for a rollback
 
     def settings(self, machine: RemoteHost) -> Settings:
         """Return the PCMK_* settings that a remote node needs for the cluster's authentication method.
@@ -46,10 +47,11 @@ class Credentials:
         return {Path(machine.settings.get(KEY) or DEFAULT_KEY): key}
 
 
-def read_credentials(members: Sequence[Host]) -> Credentials:
+def read_credentials(members: Sequence[Host], *, is_in_use: bool = True) -> Credentials:
     """Read the TLS certificates or pre-shared key that the cluster nodes use for Pacemaker Remote.
 
-    A new key is generated if there is neither. Raises HashellError if the nodes have different keys.
+    A new key is generated if there is neither. Raises HashellError if the nodes have different keys that are in
+    use. Unused keys are made equal instead, because Debian's pacemaker-common generates one on each host.
     """
     local = local_or_first(members)
     settings = Settings(decode_text(local.read_optional(locate_settings(local)) or b""))
@@ -60,14 +62,16 @@ def read_credentials(members: Sequence[Host]) -> Credentials:
     keys = map_hosts(members, lambda host: host.read_optional(path))
     having = [(host, key) for host, key in zip(members, keys) if key]
     for host, key in having:
-        if key != having[0][1]:
+        if is_in_use and key != having[0][1]:
             raise failed(
                 f"{path} differs between {host.name} and {having[0][0].name}",
                 f"copy the key that the remote nodes use to all cluster nodes: cluster copy {path}",
                 reason="secret-differs",
             )
     key = having[0][1] if having else os.urandom(_KEY_BYTES)
-    return Credentials({path: key}, {}, [host for host, known in zip(members, keys) if not known], new=not having)
+    lacking = [host for host, known in zip(members, keys) if known != key]
+    former = {host.name: known for host, known in having}
+    return Credentials({path: key}, {}, lacking, new=not having, former=former)
 
 
 def install_files(host: Host, files: Mapping[Path, bytes]) -> None:

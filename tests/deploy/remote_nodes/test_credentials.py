@@ -72,3 +72,10 @@ def test_certificates_are_copied_only_to_a_host_without_its_own(settings: str) -
     assert set(given.files_of(machine())) == {Path(f"/{name}") for name in CERTIFICATES}
     own = machine(NAMED.replace("=/", "=/own/"))
     assert given.settings(own) == own.settings and not given.files_of(own)
+
+
+def test_different_keys_that_nothing_uses_are_made_equal() -> None:
+    members = [member("node1", {DEFAULT_KEY: b"a"}), member("node2", {DEFAULT_KEY: b"b"})]
+    given = read_credentials(members, is_in_use=False)
+    assert list(given.files.values()) == [b"a"] and given.lacking == members[1:]
+    assert given.former["node2"] == b"b"

@@ -87,7 +87,9 @@ def cluster(lab: None) -> Iterator[BundleLab]:
 
 def test_healthy_bundle_raises_no_alarm(cluster: BundleLab) -> None:
     cluster.wait_promoted()
-    assert not list_alarms(cluster.alive())
+    # These hosts have neither SSH nor a cluster key.
+    alarms = [check for host in cluster.hosts for check in list_alarms(host, "--local", "--no-devices")]
+    assert {check.id for check in alarms} == {"encryption"}, alarms
 
 
 def test_a_killed_container_is_started_again(cluster: BundleLab) -> None:

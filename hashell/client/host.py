@@ -16,6 +16,7 @@ from typing import TypeVar
 from hashell.client.diagnostics import NO_CLUSTER_HINT, failed
 from hashell.client.node_names import resolve_node_names
 from hashell.client.sources import embedded_nodes, is_running
+from hashell.client.ssh import Login, choose_login
 from hashell.distribution import format_install
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
@@ -28,7 +29,7 @@ T = TypeVar("T")
 _SECONDS = 60.0
 # A host that loses power does not close the connection, so SSH gives up after 30 s without a reply.
 _ALIVE = ("-o", "ServerAliveInterval=10", "-o", "ServerAliveCountMax=3")
-_SSH = ("ssh", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", *_ALIVE, "--")
+_SSH_OPTIONS = ("-o", "ConnectTimeout=10", *_ALIVE)
 _PUBLIC_DIRECTORIES = (Path("/etc/corosync"), Path("/etc/booth"), TOKEN_FILE.parent)
 
 
@@ -58,7 +59,7 @@ class Host:
     settings: NodeSettings
     local: bool = False
     seconds: float = _SECONDS
-    user: str = ""  #: the ssh login, if one was named; any but root runs commands through sudo
+    user: str = ""  #: overrides the stored SSH user
     address: str = ""  #: set if corosync.conf lists the node by this address instead of its name
 
     @property
@@ -67,18 +68,14 @@ class Host:
         return self.address or self.name
 
     @property
-    def login(self) -> str:
-        """The destination for ssh: HOST or USER@HOST."""
-        return f"{self.user}@{self.listed_name}" if self.user else self.listed_name
-
-    @property
-    def needs_sudo(self) -> bool:
-        return self.user not in ("", "root")
+    def login(self) -> Login:
+        """The SSH login to this host. Raises HashellError if the stored users are unreadable."""
+        return choose_login(self.listed_name, self.user)
 
     def _build_argv(self, command: str) -> list[str]:
         if self.local:
             return ["sh", "-c", command]
-        return [*_SSH, self.login, f"sudo -n -H sh -c {shlex.quote(command)}" if self.needs_sudo else command]
+        return self.login.build_argv(command, _SSH_OPTIONS)
 
     def run(self, command: str, data: bytes | None = None) -> subprocess.CompletedProcess[bytes]:
         """Run a shell command. Raises HashellError if the host is unreachable or the command times out."""
@@ -95,21 +92,25 @@ class Host:
                 reason="timed-out",
             ) from None
         if result.returncode == 255 and not self.local:
-            raise failed(
-                f"{self.name} cannot be reached: {last_line(result.stderr, 'no answer')}",
-                f"check that this works without a password: ssh {self.login} true",
-                reason="host-unreachable",
-            )
+            raise self.explain_unreachable(result.stderr)
         # Callers take a failed command for an answer, such as "no such file", so a refusal by sudo must not pass.
-        if result.returncode and self.needs_sudo:
+        if result.returncode and result.stderr and not self.local and self.login.needs_sudo:
             if command == "true":
                 raise failed(
-                    f"cannot run commands as root on {self.login}: {last_line(result.stderr)}",
-                    f"allow {self.user} to use sudo without a password, or name root@{self.name}",
+                    f"cannot run commands as root on {self.login.destination}: {last_line(result.stderr)}",
+                    self.login.suggest_sudo_rule(),
                     reason="permission-denied",
                 )
             self.run("true")
         return result
+
+    def explain_unreachable(self, errors: bytes) -> HashellError:
+        """Return the error for a failed login, with the remedy for ssh's error output."""
+        return failed(
+            f"{self.name} cannot be reached: {last_line(errors, 'no answer')}",
+            self.login.suggest_remedy(errors.decode(errors="replace")),
+            reason="host-unreachable",
+        )
 
     def open(self, command: str) -> subprocess.Popen[bytes]:
         """Start a long-running shell command on the host, and return a process with pipes for stdin and stdout.

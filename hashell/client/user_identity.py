@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import pwd
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
@@ -18,20 +18,23 @@ def ssh_connection(environ: Mapping[str, str] = os.environ) -> list[str]:
 
     sudo removes the variable, so the parent processes are searched too.
     """
-    words = environ.get(_CONNECTION, "").split() or next(_ancestor_connections(), [])
+    words = environ.get(_CONNECTION, "").split() or read_inherited(_CONNECTION).split()
     return words if len(words) == 4 else []
 
 
-def _ancestor_connections() -> Iterator[list[str]]:
-    """Yield the fields of SSH_CONNECTION from each ancestor process, as far as they are readable."""
+def read_inherited(variable: str) -> str:
+    """Return a variable's value in the nearest ancestor process that has it, as far as they are readable, or ""."""
     pid = os.getppid()
     while pid > 1:
         try:
             told = Path(f"/proc/{pid}/environ").read_bytes().decode(errors="replace").split("\0")
             pid = int(Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[1])
         except (OSError, ValueError, IndexError):
-            return
-        yield from (each.partition("=")[2].split() for each in told if each.startswith(f"{_CONNECTION}="))
+            break
+        for each in told:
+            if each.startswith(f"{variable}="):
+                return each.partition("=")[2]
+    return ""
 
 
 def describe_user(environ: Mapping[str, str] = os.environ) -> str:

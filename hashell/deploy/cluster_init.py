@@ -109,9 +109,7 @@ def prepare_other_hosts(progress: ProgressCallback, options: Options) -> list[Ho
             found.setdefault(socket.gethostbyname(host.name), host)
         except OSError:
             found.setdefault(host.name, host)
-    for host in found.values():
-        ssh_keys.ensure_login(progress, host, terminal=options.terminal)
-    return list(found.values())
+    return [ssh_keys.reach(progress, host, terminal=options.terminal) for host in found.values()]
 
 
 def _links(addresses: Sequence[str], named: Mapping[str, str], hosts: Sequence[Host]) -> list[dict[str, str]]:
@@ -226,7 +224,7 @@ def plan(
         title=f"cluster {text.cluster} of {', '.join(text.names())}:",
         new=everybody,
         preparations=[
-            *([_key_exchange_step(hosts)] if hosts and ssh_keys.need_exchange(hosts[0], hosts) else []),
+            *(_plan_key_exchange(hosts) if hosts else []),
             *(_host_preparation_step(host, options) for host in everybody),
             *(Step("", partial(disable_if_unconfigured, host=host)) for host in everybody),
         ],
@@ -245,12 +243,13 @@ def plan(
     )
 
 
-def _key_exchange_step(hosts: Sequence[Host]) -> Step:
+def _plan_key_exchange(hosts: Sequence[Host]) -> list[Step]:
+    users = ssh_keys.choose_users(hosts)
+    if not ssh_keys.need_exchange(hosts[0], hosts, users):
+        return []
     names = [local_hostname(), *(host.name for host in hosts)]
-    return Step(
-        f"exchange root's ssh keys between {', '.join(names)}",
-        lambda progress: ssh_keys.exchange(progress, names, hosts[0], hosts),
-    )
+    exchange = partial(ssh_keys.exchange, names=names, through=hosts[0], logins=hosts, users=users)
+    return [Step(ssh_keys.describe_exchange(", ".join(names), users), exchange)]
 
 
 def _host_preparation_step(host: Host, options: Options) -> Step:

@@ -27,6 +27,7 @@ from hashell.client.host import (
     read_local_conf,
     this_host,
 )
+from hashell.client.ssh import SshUsers
 from hashell.deploy import node_control
 from hashell.deploy.backups import archive_cib_directory, back_up_file
 from hashell.deploy.corosync import certificates, conf_updates
@@ -48,7 +49,7 @@ from hashell.deploy.secrets.provisioning import fetch_cib, plan_provisioning
 from hashell.deploy.setup_options import Options
 from hashell.deploy.setup_plan import Plan, Step, execute_plan
 from hashell.deploy.tokens import locate_ledger
-from hashell.lightclass import dataclass, replace
+from hashell.lightclass import dataclass, field, replace
 from hashell.model.cib.secret_references import required_secrets
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
@@ -82,6 +83,7 @@ class JoinTarget:
     apart: bool = False  # root's ssh keys still have to be exchanged
     token_ms: int = 0  # the cluster's new token timeout; 0 keeps the current one
     files: Sequence[NodeFile] = ()  # further files of the contact that this host needs
+    users: SshUsers = field(default_factory=SshUsers)  # not stored on this host until the keys are exchanged
 
     @property
     def was_in(self) -> bool:
@@ -89,7 +91,8 @@ class JoinTarget:
 
     @property
     def others(self) -> list[Host]:
-        return [Host(name, self.contact.settings) for name in self.text.names() if name != local_hostname()]
+        names = [name for name in self.text.names() if name != local_hostname()]
+        return [Host(name, self.contact.settings, user=self.users.find(name)) for name in names]
 
     def new_conf(self) -> str:
         """Return the cluster's corosync.conf with this host added. Raises HashellError."""
@@ -141,7 +144,7 @@ def inspect_target(progress: ProgressCallback, options: Options) -> JoinTarget:
             "specify a node of the cluster to join: -c HOST",
             reason="local-node-named",
         )
-    ssh_keys.ensure_login(progress, contact, terminal=options.terminal)
+    contact = ssh_keys.reach(progress, contact, terminal=options.terminal)
     text = _cluster_of(contact, options.name)
     _check_own_state(text, contact)
     if options.replaces and local_hostname() not in text.names():
@@ -162,7 +165,9 @@ def inspect_target(progress: ProgressCallback, options: Options) -> JoinTarget:
     disks = None if options.voter else setup_for_joining_host(contact, this_host())
     found = JoinTarget(contact, text, addresses, disks, options.voter or local_hostname() in text.voters())
     tokens = read_files(contact, [] if found.voter else [TOKEN_FILE, locate_ledger(TOKEN_FILE)])
-    return replace(found, apart=ssh_keys.need_exchange(contact, found.others), files=list(tokens.values()))
+    users = ssh_keys.fetch_users(contact) or ssh_keys.choose_users([contact])
+    apart = ssh_keys.need_exchange(contact, found.others, users)
+    return replace(found, apart=apart, files=list(tokens.values()), users=users)
 
 
 def _cluster_of(contact: Host, name: str) -> CorosyncText:
@@ -265,7 +270,7 @@ def plan(running: LocalCluster, options: Options, joining: JoinTarget) -> Plan:
     here, others, new = this_host(), joining.others, joining.new_conf()
     settings, ran = here.settings, is_cluster_running(here.settings)
     names = ", ".join(host.name for host in others)
-    ways = f"exchange root's ssh keys between {here.name} and {names}"
+    ways = ssh_keys.describe_exchange(f"{here.name} and {names}", joining.users)
     old = not ran and settings.cib_dir.exists() and any(settings.cib_dir.iterdir())
     kept = ", keeping a backup" if settings.corosync_conf.exists() else ""
     is_same = new == str(joining.text)
@@ -350,7 +355,8 @@ def join(progress: ProgressCallback, running: LocalCluster, options: Options, jo
 
 
 def _exchange_ssh_keys(progress: ProgressCallback, joining: JoinTarget) -> None:
-    ssh_keys.exchange(progress, [local_hostname(), *(host.name for host in joining.others)], joining.contact)
+    names = [local_hostname(), *(host.name for host in joining.others)]
+    ssh_keys.exchange(progress, names, joining.contact, users=joining.users)
 
 
 def _install_cluster_files(joining: JoinTarget, conf: str) -> None:

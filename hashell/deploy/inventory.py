@@ -11,6 +11,7 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.client.host import Host
+from hashell.client.ssh import USERS_FILE
 from hashell.deploy.corosync.authkey import locate_key
 from hashell.deploy.node_files import NodeFile, list_files, read_files
 from hashell.deploy.sbd.host_operations import UNIT_FILES
@@ -30,6 +31,7 @@ class Kind(Enum):
     SBD = auto()
     PEER_KEYS = auto()  #: for remote nodes and the other sites of a geo cluster
     TOKENS = auto()
+    SSH_USERS = auto()  #: older ones could lock the nodes out of each other
     SETTINGS = auto()
     SECRETS = auto()
     AGENTS = auto()  #: resource, fence and alert agents that no package provides
@@ -53,6 +55,7 @@ class Inventory:
             Kind.SBD: [*settings_of("sbd"), *in_etc(*UNIT_FILES)],
             Kind.PEER_KEYS: in_etc(Path("/etc/pacemaker"), Path("/etc/booth")),
             Kind.TOKENS: in_etc(TOKEN_FILE, locate_ledger(TOKEN_FILE)),
+            Kind.SSH_USERS: in_etc(USERS_FILE),
             Kind.SETTINGS: [*settings_of("hashell", "hashell-serve", "pacemaker"), *in_etc(TOKEN_FILE.parent)],
             Kind.SECRETS: [secrets_folder(settings.state_dir)],
             Kind.AGENTS: [

@@ -69,7 +69,8 @@ def find_stop_obstacles(hosts: Sequence[Host]) -> dict[str, str]:
                 run_hashell_on(host, "--version", host.seconds)
             obstacle = last_line(host.run(_STOP_OBSTACLE).stdout, "")
         except HashellError as error:
-            return error.diagnostics[0].text()
+            cause = error.diagnostics[0]
+            return f"{cause.text()} ({cause.remedy()})" if cause.remedy() else cause.text()
         return f"{host.name}: {obstacle}" if obstacle else ""
 
     return {host.name: obstacle for host, obstacle in zip(hosts, map_hosts(hosts, ask)) if obstacle}

@@ -33,7 +33,6 @@ from hashell.model.values.scalars import is_true
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 
-_KEYS = "/root/.ssh/authorized_keys"
 # Prints "yes" if hashell is uninstalled and no cluster daemon is running. Only pgrep's exit code 1 means no match.
 _CHECK_UNINSTALLED = (
     "PATH=$PATH:/usr/local/bin; command -v hashell >/dev/null || "
@@ -391,8 +390,9 @@ def _relay(said: Sequence[str], progress: ProgressCallback) -> None:
 
 def _warn_about_ssh_key(manager: Host, name: str, progress: ProgressCallback) -> None:
     """Warn if the removed node's root ssh key is still authorized. It is kept because it may still be in use."""
-    if manager.run(f"grep -q {shlex.quote(f' root@{name}$')} {_KEYS}").returncode == 0:
-        forget = f"sed -i '/ root@{name}$/d' {_KEYS}"
+    keys = _locate_keys(manager)
+    if manager.run(f"grep -q {shlex.quote(f' root@{name}$')} {keys}").returncode == 0:
+        forget = f"sed -i '/ root@{name}$/d' {keys}"
         warn(
             progress,
             f"root@{name} still has ssh access to the remaining nodes",
@@ -412,8 +412,9 @@ def _warn_about_leftovers(host: Host, others: Sequence[str], progress: ProgressC
         message = f"{host.name} still has old configurations, which may contain passwords"
         warn(progress, message, _command_for_host(host, f"rm -rf {stays}"))
     root = f" root@({'|'.join(others)})$"
-    if others and host.run(f"grep -qE {shlex.quote(root)} {_KEYS}").returncode == 0:
-        forget = f"sed -i -E '/{root}/d' {_KEYS}"
+    keys = _locate_keys(host)
+    if others and host.run(f"grep -qE {shlex.quote(root)} {keys}").returncode == 0:
+        forget = f"sed -i -E '/{root}/d' {keys}"
         warn(
             progress,
             f"root on {' '.join(others)} still has ssh access to {host.name}, which has left the cluster",
@@ -421,8 +422,18 @@ def _warn_about_leftovers(host: Host, others: Sequence[str], progress: ProgressC
         )
 
 
+def _locate_keys(host: Host) -> str:
+    """Return the shell word for the file that authorizes the other nodes' keys on a host."""
+    home = f"~{host.login.user}" if host.login.needs_sudo else "/root"
+    return f"{home}/.ssh/authorized_keys"
+
+
 def _command_for_host(host: Host, command: str) -> str:
-    return command if host.local else f'ssh {host.name} "{command}"'
+    if host.local:
+        return command
+    if host.login.needs_sudo:  # only root's shell can expand a pattern in a private directory
+        return f'echo "{command}" | {host.login.format_command("sh")}'
+    return host.login.format_command(f'"{command}"')
 
 
 def _delete_files(host: Host, _tell: ProgressCallback) -> None:

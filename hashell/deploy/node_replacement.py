@@ -1,24 +1,28 @@
 """`cluster replace`: make this reinstalled host the node of the same name again.
 
-It is a join that leaves the node's entry in corosync.conf and everything in the CIB as they are.
+It is a join that leaves the node's entry in corosync.conf and its configuration in the CIB as they are.
 """
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Callable
 
 from lxml import etree
 
 from hashell.client.diagnostics import failed
-from hashell.client.host import local_hostname
+from hashell.client.host import last_line, local_hostname
 from hashell.deploy import cluster_join
 from hashell.deploy.cluster_join import JoinTarget
 from hashell.deploy.inventory import Inventory, Kind
 from hashell.deploy.node_control import is_cluster_running
 from hashell.deploy.peer_cib import fetch_peer_cib
-from hashell.deploy.progress_events import ProgressCallback
+from hashell.deploy.progress_events import ProgressCallback, warn
+from hashell.deploy.secrets.provisioning import fetch_cib
 from hashell.deploy.setup_options import Options
 from hashell.lightclass import replace
+from hashell.model.fencing_proofs import PROOF_ATTRIBUTE, read_proofs
+from hashell.model.query import CibQuery
 from hashell.settings import NodeSettings
 
 #: A join brings the other kinds.
@@ -49,6 +53,25 @@ def inspect(
         return target
     check_node_down(name, read_state(peer.cib, name))
     return replace(target, files=Inventory(settings, target.text, peer.cib).collect(target.contact, _COPIED))
+
+
+def forget_fencing_proof(progress: ProgressCallback, target: JoinTarget) -> None:
+    """Delete the record of the node's last drill, which tested the former host. Raises HashellError.
+
+    The next drill then evacuates the node first, in case its fence device does not control the new host.
+    """
+    name = local_hostname()
+    if is_cluster_running(NodeSettings()) or not read_proofs(CibQuery(fetch_cib(target.contact))).get(name):
+        return
+    own = shlex.join(["hashell", "node", "attribute", name, "delete", PROOF_ATTRIBUTE])
+    other = shlex.join(["crm_attribute", "--node", name, "--name", PROOF_ATTRIBUTE, "--delete"])
+    result = target.contact.run(f"if command -v hashell >/dev/null; then {own}; else {other}; fi")
+    if result.returncode:
+        warn(
+            progress,
+            f"cannot delete the record that the former host's fencing was proved: {last_line(result.stderr)}",
+            f"before the next drill, run: {own}",
+        )
 
 
 def check_node_down(name: str, state: str) -> None:

@@ -17,6 +17,7 @@ _LOCK = "/run/hashell-nodes.lock"  # in a directory where only root can create f
 _REACHED, _HELD = b"reached", b"held"
 # Longer than the slowest join, so that a waiting caller gets the lock.
 _LOCK_SECONDS = 1200
+_TIMED_OUT = 75  # the default, 1, is also the exit code of a refusal by sudo
 _NOTIFY_AFTER_SECONDS = 1.0
 
 
@@ -32,7 +33,8 @@ def lock_node_list(
     path = path or _LOCK
     command = (
         f"echo {_REACHED.decode()}; "
-        f"exec flock -w {_LOCK_SECONDS} {shlex.quote(path)} sh -c 'echo {_HELD.decode()}; exec cat >/dev/null'"
+        f"exec flock -w {_LOCK_SECONDS} -E {_TIMED_OUT} {shlex.quote(path)} "
+        f"sh -c 'echo {_HELD.decode()}; exec cat >/dev/null'"
     )
     holder = None
     for host in hosts:
@@ -48,7 +50,7 @@ def lock_node_list(
         if held:
             break
         holder.communicate()
-        if holder.returncode == 1:
+        if holder.returncode == _TIMED_OUT:
             raise failed(
                 f"timed out waiting for another change to {subject}",
                 f"check which process holds {path} on {host.name}",

@@ -23,49 +23,45 @@ from hashell.settings import NodeSettings
 def plan_init_ssh(options: Options) -> Plan:
     """Return the plan that sets up passwordless ssh between the hosts of a new cluster."""
     hosts = list(map(parse_ssh_host, options.hosts))
-    return _plan_ssh(options, hosts, lambda: [host.name for host in hosts], own_keys=True)
+    return _plan_ssh(options, hosts, lambda _: [host.name for host in hosts], own_keys=True)
 
 
 def plan_join_ssh(options: Options, *, own_keys: bool) -> Plan:
     """Return the plan that sets up passwordless ssh between this host and the cluster it will join."""
-    contact = parse_ssh_host(options.contact)
 
-    def nodes() -> list[str]:
+    def nodes(contact: Host) -> list[str]:
         text = read_cluster_conf(contact)
         # If the contact has no cluster yet, use only the contact.
         return [name for name in text.names() if name != local_hostname()] if text is not None else [contact.name]
 
-    return _plan_ssh(options, [contact], nodes, own_keys=own_keys)
+    return _plan_ssh(options, [parse_ssh_host(options.contact)], nodes, own_keys=own_keys)
 
 
-def _plan_ssh(options: Options, hosts: Sequence[Host], names: Callable[[], Sequence[str]], *, own_keys: bool) -> Plan:
+def _plan_ssh(
+    options: Options, hosts: Sequence[Host], names: Callable[[Host], Sequence[str]], *, own_keys: bool
+) -> Plan:
     """Return the plan that sets up passwordless ssh to the given hosts and exchanges root's keys.
 
-    The `names` callback lists all other cluster hosts, and is called once the logins work.
+    The `names` callback lists all other cluster hosts, and is called with the first host once the logins work.
     """
+    reached: list[Host] = []
+
+    def reach(host: Host, progress: ProgressCallback) -> None:
+        reached.append(ssh_keys.reach(progress, host, terminal=options.terminal))
 
     def exchange(progress: ProgressCallback) -> None:
-        ssh_keys.exchange(progress, [local_hostname(), *names()], hosts[0], hosts)
+        adopted = ssh_keys.fetch_users(reached[0]) if options.contact else None
+        users = adopted or ssh_keys.choose_users(reached)
+        ssh_keys.exchange(progress, [local_hostname(), *names(reached[0])], reached[0], reached, users=users)
 
     keys = Step(
         "create a local ssh key for root",
         lambda progress: ssh_keys.ensure_local_key(progress, agent=options.agent),
         idempotent=True,
     )
-    ways = [
-        Step(
-            f"set up passwordless ssh to {host.name}",
-            partial(_ensure_login, host, terminal=options.terminal),
-            idempotent=True,
-        )
-        for host in hosts
-    ]
+    ways = [Step(f"set up passwordless ssh to {host.name}", partial(reach, host), idempotent=True) for host in hosts]
     between = Step("exchange root's ssh keys between all hosts", exchange, idempotent=True)
     return Plan([], [*([keys] if own_keys else []), *ways, *([between] if hosts else [])])
-
-
-def _ensure_login(host: Host, progress: ProgressCallback, *, terminal: bool) -> None:
-    ssh_keys.ensure_login(progress, host, terminal=terminal)
 
 
 def plan_first_start(running: LocalCluster, options: Options) -> Plan:

@@ -11,6 +11,7 @@ from shlex import quote
 from lxml import etree
 
 from hashell.client.host import Host, last_line
+from hashell.client.ssh import choose_hint_login
 from hashell.grammar.checks.value_types import is_address
 from hashell.health.context import Context
 from hashell.health.requirements import (
@@ -85,7 +86,7 @@ def inspect_hosts(context: Context, access: Mapping[str, Host | str], resources:
 
 
 def _report_unchecked(node: str, reason: str, advice: str = "") -> Check:
-    advice = advice or f"run this as root, and check that this works without a password: ssh {node} true"
+    advice = advice or f"run this as root, and {choose_hint_login(node).suggest_remedy(reason)}"
     return Check("hosts", State.UNKNOWN, f"{node} was not inspected: {reason}", advice, node)
 
 

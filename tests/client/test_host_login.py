@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import fcntl
 import os
 from pathlib import Path
 
@@ -9,6 +10,7 @@ import pytest
 
 from hashell.client.host import parse_ssh_host
 from hashell.deploy.corosync.quorum_device import strip_login
+from hashell.deploy.nodelist_lock import lock_node_list
 from hashell.model.diagnostics import HashellError
 
 
@@ -36,6 +38,12 @@ def test_a_refusal_by_sudo_is_not_taken_for_a_missing_file(tmp_path: Path) -> No
     with pytest.raises(HashellError) as caught:
         parse_ssh_host("guest@h").read_optional(tmp_path / "ssh")
     assert caught.value.diagnostics[0].stable_reason() == "permission-denied"
+
+
+def test_a_refusal_by_sudo_moves_the_lock_to_the_next_host(tmp_path: Path) -> None:
+    hosts, path = [parse_ssh_host("guest@h"), parse_ssh_host("admin@h")], tmp_path / "lock"
+    with lock_node_list(print, hosts, str(path)), path.open() as file, pytest.raises(BlockingIOError):
+        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
 
 
 def test_the_login_stays_out_of_corosync_conf() -> None:

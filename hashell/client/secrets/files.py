@@ -65,7 +65,7 @@ def read_copies(host: Host, secrets: Collection[Secret]) -> dict[Secret, Copy]:
     if len(answers) != len(paths):
         raise failed(
             f"cannot read secrets on {host.name}: the command that reads the secret files returned incomplete output",
-            f"check the login: ssh {host.name} true",
+            f"check the login: {host.login.format_command()}",
             reason="secret-inaccessible",
         )
     files = [None if answer == "-" else base64.b64decode(answer) for answer in answers]

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host, Permissions, find_local_name, last_line, local_or_first, map_hosts
+from hashell.client.ssh import USERS_FILE, SshUsers, decode_users, read_users
 from hashell.deploy.archive.backup import Backup, unify
 from hashell.deploy.backups import archive_cib_directory
 from hashell.deploy.corosync import conf_updates
@@ -48,10 +49,17 @@ def list_hosts(backup: Backup, settings: NodeSettings) -> list[Host]:
             "run the command on a host with one of these names or addresses; nothing was changed",
             reason="different-cluster",
         )
+    users = _find_users(backup)
     return [
-        Host(name, settings, local=listed == local, address=listed if listed != name else "")
+        Host(name, settings, local=listed == local, user=users.find(listed), address=listed if listed != name else "")
         for listed, name in names.items()
     ]
+
+
+def _find_users(backup: Backup) -> SshUsers:
+    """Return the SSH users that are stored on this host, or else those in the backup. Raises HashellError."""
+    saved = (file.data for files in backup.files.values() for file in files if file.path == USERS_FILE)
+    return read_users() or decode_users(next(saved, b""), f"{USERS_FILE} in the backup")
 
 
 def check_same_cluster(backup: Backup, host: str, conf: CorosyncText, *, force: bool = False) -> None:
@@ -80,7 +88,8 @@ def plan_running(progress: ProgressCallback, backup: Backup, hosts: Sequence[Hos
     own = local_or_first(hosts)
     conf_updates.check_one_cluster(hosts)
     inventory = Inventory(own.settings, backup.conf, backup.cib)
-    kept = [Kind.MEMBERSHIP, Kind.SBD, *_list_present(inventory, hosts, (Kind.PEER_KEYS, Kind.TOKENS))]
+    present = _list_present(inventory, hosts, (Kind.PEER_KEYS, Kind.TOKENS))
+    kept = [Kind.MEMBERSHIP, Kind.SBD, Kind.SSH_USERS, *present]
     in_use = [file for file in backup.files_for(own.name) if inventory.classify(file.path) in {*kept} & {*_IN_USE}]
     now = read_files(own, [file.path for file in in_use])
     if changed := [str(file.path) for file in in_use if file.path not in now or now[file.path].data != file.data]:
@@ -173,6 +182,8 @@ def plan_rebuild(progress: ProgressCallback, backup: Backup, hosts: Sequence[Hos
     _report_tokens(progress, backup, inventory, kept)
     marker = NodeFile(path, backup.created.encode() if kept else with_tokens, Permissions(0o600))
     steps = [Step("", step.do, step.undo) for step in plan_files(own, [marker])]
+    if len(hosts) > 1 or read_users():
+        kept.append(Kind.SSH_USERS)  # the key exchange stores them
     for host in stopped:
         steps += [
             *plan_files(host, _select(backup, host, inventory, kept)),
@@ -183,8 +194,12 @@ def plan_rebuild(progress: ProgressCallback, backup: Backup, hosts: Sequence[Hos
     names, others = [host.listed_name for host in hosts], [host for host in hosts if not host.local]
     preparations = [Step("", partial(prepare, host=host)) for host in stopped]
     if others:
-        exchange = partial(ssh_keys.exchange, names=names, through=others[0], own=own.listed_name)
-        preparations.append(Step(f"exchange root's ssh keys between {', '.join(names)}", exchange))
+
+        def exchange(tell: ProgressCallback) -> None:
+            users = _find_users(backup) or ssh_keys.choose_users(others)
+            ssh_keys.exchange(tell, names, others[0], others, own=own.listed_name, users=users)
+
+        preparations.append(Step(ssh_keys.describe_exchange(", ".join(names), _find_users(backup)), exchange))
     return Plan(stopped, steps, _title(backup), preparations, new=stopped)
 
 

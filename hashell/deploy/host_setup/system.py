@@ -56,7 +56,7 @@ def run_hashell_on(host: Host, words: str, seconds: float = NODE_SECONDS) -> sub
     if result.returncode == _MISSING:
         raise failed(
             f"{host.name}: hashell not found in the PATH of ssh sessions",
-            f"install it there, so that this works: ssh {host.name} hashell --version",
+            f"install it there, so that this works: {host.login.format_command('hashell --version')}",
             reason="not-installed",
         )
     return result

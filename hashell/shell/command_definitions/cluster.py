@@ -95,6 +95,13 @@ def _recovery_commands() -> tuple[Command, ...]:
                 "safe to repeat.",
                 example="replace -y -c node1", needs="machine", crmsh="new", options=options.REPLACE, strict=True,
                 changes_hosts=True),
+        Command("ssh-user", "cluster.setup:ssh_user", "show or set the user for SSH logins to other hosts",
+                (Argument("USER", "", optional=True, repeat=True),),
+                "ssh-user [USER [USER@HOST…]]\n\nCommands that root runs then log in to other hosts as USER, who "
+                "needs sudo without a password.\nUSER@HOST makes an exception for one host. Authorizes the keys of "
+                "each node's root for USER,\ntests the logins, and stores the setting on all nodes. New nodes adopt "
+                "it. The default is root.\nThe command is safe to repeat.", ("ssh_user",),
+                example="ssh-user", needs="machine", crmsh="new", changes_hosts=True),
         Command("rotate-key", "cluster.setup:rotate_key", "replace the key that encrypts cluster traffic", (),
                 "rotate-key [-y]\n\nWrites a new authkey on all nodes and activates it without interrupting "
                 "anything. Every host must be\nreachable over SSH. If a step fails, all nodes keep the old key. Shows "

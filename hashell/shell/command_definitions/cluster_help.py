@@ -13,7 +13,7 @@ The command is safe to repeat: completed steps are skipped.
     -y                  do not ask for confirmation
     -n NAME             the name of the cluster (default: hacluster)
     -i ADDRESS          this host's address or interface for cluster traffic; once per link
-    -N HOST             an additional node
+    -N HOST             an additional node; USER@HOST logs in as a user with sudo (see help ssh-user)
     --install           install hashell on the nodes, from the apt repository that this host uses
     -I                  use IPv6 addresses
     -t knet|udpu        the transport; knet is encrypted, udpu is open to anyone on its network
@@ -43,10 +43,10 @@ join -c HOST [-y] [-n NAME] [-i ADDRESS|INTERFACE]… [-q] [--voter] [--install]
 join ssh|firewalld|ssh_merge|cluster -c HOST
 
 Shows the plan and asks for confirmation. At a terminal, SSH may prompt for the password of HOST. Afterwards,
-root has key-based SSH access between all nodes; `join ssh` sets up only that. The command is safe to repeat:
+key-based SSH logins work between all nodes; `join ssh` sets up only that. The command is safe to repeat:
 completed steps are skipped.
 
-    -c HOST      a node of the cluster
+    -c HOST      a node of the cluster; USER@HOST logs in as a user with sudo (see help ssh-user)
     -y           do not ask for confirmation
     -n NAME      join only if the cluster has this name
     -i ADDRESS   this host's address or interface; once per link (default: the one that reaches HOST)

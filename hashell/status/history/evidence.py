@@ -56,6 +56,8 @@ _REACTION = re.compile(
     r"Failed with result|Failed to start |entered failed state|has no active links|[Tt]ransition \S* ?aborted|"
     r"NOTICE: \w+ of \S+ failed on |WARNING: Failure of \w+ of |\[\d+ lines omitted\]"
 )
+#: sudo logs the scripts with which hashell inspects a node, whose text mentions resources and failures.
+_OWN_SCRIPT = re.compile(r"COMMAND=\S*sh -c '?cd; PATH=|: \(command continued\) ")
 _VAGUE = ("", "ocf", "heartbeat", "pacemaker", "service", "systemd", "server", "rsc", "res", "true", "false", "yes")
 #: The programs behind the agents that are named otherwise.
 _PROGRAMS = {"pgsql": "postgres", "pgsqlms": "postgres", "mysql": "mariadb", "galera": "mariadb mysql",
@@ -193,6 +195,8 @@ def select_evidence(
 def _score(line: LogLine, message: Message, window: Window, *, is_named: bool) -> int:
     """Return a line's severity, adjusted by how directly it concerns the resource or node."""
     origin, severity = message.origin, message.severity
+    if _OWN_SCRIPT.search(line.text):
+        return 0
     if _REACTION.search(line.text) or (origin == "stack" and line.match(EventId.TOKEN_LOST, EventId.MEMBERS_FAILED)):
         return 0
     if not window.resource and line.match(EventId.FENCE_AGENT_FAILED):

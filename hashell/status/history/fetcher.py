@@ -12,10 +12,12 @@ import tarfile
 import threading
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from itertools import pairwise
 from pathlib import Path
 from typing import IO, Any, cast
 
 from hashell.client.host import Host
+from hashell.client.ssh import Login
 from hashell.lightclass import dataclass, field
 from hashell.settings import NodeSettings
 from hashell.status.history import collector
@@ -97,17 +99,8 @@ class HistoryFetcher:
         `ssh` holds additional ssh options.
         """
         self._wanted, self._folder, self._progress = wanted, folder, progress
-        self._ssh = (
-            "ssh",
-            "-o",
-            "BatchMode=yes",
-            "-o",
-            f"ConnectTimeout={_CONNECT_SECONDS}",
-            "-o",
-            "ServerAliveInterval=5",
-            *ssh,
-            "--",
-        )
+        self._ssh = ("-o", f"ConnectTimeout={_CONNECT_SECONDS}", "-o", "ServerAliveInterval=5", *ssh)
+        self._user = next((value for option, value in pairwise(ssh) if option == "-l"), "")
         self._running: set[subprocess.Popen[bytes]] = set()
         self._lock = threading.Lock()
 
@@ -122,13 +115,20 @@ class HistoryFetcher:
                     process.kill()
             pool.shutdown(cancel_futures=True)
 
+    def _choose_login(self, host: Host) -> Login:
+        """Return the host's login, unless the options name another user, who then reads the files without sudo."""
+        login = host.login
+        if login.user and self._user in ("", login.user):
+            return login
+        return Login(host.name)
+
     def _ask(self, host: Host) -> FetchResult:
         folder = self._folder / host.name
         words = json.dumps(self._wanted.of(host.settings))
         command = (
             [sys.executable, "-I", "-", words]
             if host.local
-            else [*self._ssh, host.name, f"python3 -I - {shlex.quote(words)}"]
+            else self._choose_login(host).build_argv(f"python3 -I - {shlex.quote(words)}", self._ssh)
         )
         try:
             process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
@@ -174,7 +174,7 @@ class HistoryFetcher:
                 host.name,
                 folder,
                 f"no answer in {silence.seconds:.0f} s",
-                f"check that this does not hang: ssh {host.name} true",
+                f"check that this does not hang: {host.login.format_command()}",
             )
         except (OSError, EOFError, ValueError, KeyError, tarfile.TarError, subprocess.TimeoutExpired) as error:
             process.kill()
@@ -240,8 +240,10 @@ def _diagnose_failure(host: Host, folder: Path, code: int, errors: bytes) -> Fet
             host.name,
             folder,
             f"no answer in {_CONNECT_SECONDS} s",
-            f"check the connection with: ssh {host.name}; the other nodes are still included",
+            f"check the connection with: ssh {host.login.destination}; the other nodes are still included",
         )
+    if code != 255 and host.login.needs_sudo and "sudo" in reason:
+        return FetchResult(host.name, folder, reason, host.login.suggest_sudo_rule())
     if code == 127:
         return FetchResult(host.name, folder, "python3 is not in the PATH of ssh sessions", "install it on that node")
     if code == 255:
@@ -249,6 +251,6 @@ def _diagnose_failure(host: Host, folder: Path, code: int, errors: bytes) -> Fet
             host.name,
             folder,
             f"cannot be reached: {reason.rpartition(': ')[2]}",
-            f"check that this works without a password: ssh {host.name} true",
+            host.login.suggest_remedy("\n".join(lines)),
         )
-    return FetchResult(host.name, folder, reason, f"check with: ssh {host.name} python3 --version")
+    return FetchResult(host.name, folder, reason, f"check with: {host.login.format_command('python3 --version')}")

@@ -16,6 +16,7 @@ from lxml import etree
 
 from hashell.client.diagnostics import Refused
 from hashell.client.fencing.history import FencingEvent
+from hashell.client.ssh import choose_login
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.values.scalars import integer
@@ -156,19 +157,10 @@ class SshSnapshotSource:
 
 async def connect_by_ssh(host: str) -> SshSnapshotSource:
     """Open a snapshot stream. Raises HashellError if passwordless login fails or the host runs no cluster."""
+    options = ("-T", "-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=5")
     try:
         process = await asyncio.create_subprocess_exec(
-            "ssh",
-            "-T",
-            "-o",
-            "BatchMode=yes",
-            "-o",
-            "ConnectTimeout=10",
-            "-o",
-            "ServerAliveInterval=5",
-            "--",
-            host,
-            f"exec sh -c {shlex.quote(_LOOP)}",
+            *choose_login(host).build_argv(f"exec sh -c {shlex.quote(_LOOP)}", options),
             stdin=asyncio.subprocess.DEVNULL,
             stdout=asyncio.subprocess.PIPE,
             stderr=asyncio.subprocess.PIPE,

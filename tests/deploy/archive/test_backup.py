@@ -205,7 +205,9 @@ def test_a_node_list_without_names_is_restored_by_the_names_in_the_cib(
     nodes = "".join(f'<node id="{name[-1]}" uname="{name}"/>' for name in NODES)
     saved = save_and_lose(hosts, CIB.replace("<nodes/>", f"<nodes>{nodes}</nodes>"))
     found = restore.list_hosts(saved, hosts[0].settings)
-    assert [(one.name, one.login, one.local) for one in found] == [(one.name, one.address, one.local) for one in hosts]
+    assert [(one.name, one.login.destination, one.local) for one in found] == [
+        (one.name, one.address, one.local) for one in hosts
+    ]
 
     hosts[0].network.renamed["node3"] = "localhost"  # it would start as a node that no fence device knows
     assert reason_of(lambda: rebuild(saved, hosts)) == "different-cluster"

@@ -12,6 +12,7 @@ import pytest
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host
+from hashell.client.ssh import SshUsers
 from hashell.deploy.host_setup import ssh_keys
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.settings import NodeSettings
@@ -29,7 +30,7 @@ def test_unreachable_node_gives_the_command_to_remove_it(monkeypatch: pytest.Mon
 
     monkeypatch.setattr(Host, "run", run)
     with pytest.raises(HashellError) as error:
-        ssh_keys.exchange(lambda _: None, ["node1", "node2"], Host("node1", NodeSettings()))
+        ssh_keys.exchange(lambda _: None, ["node1", "node2"], Host("node1", NodeSettings()), users=SshUsers())
     (told,) = error.value.diagnostics
     assert "node2 cannot be reached directly or via node1: " in str(told) and "No route to host" in str(told)
     assert "on node1: hashell cluster remove -F node2" in str(told)
@@ -44,7 +45,7 @@ def test_host_that_refuses_ssh_is_named(monkeypatch: pytest.MonkeyPatch) -> None
     monkeypatch.setattr(Host, "run", run)
     monkeypatch.setattr(ssh_keys, "local_hostname", lambda: "node2")
     told: list[Diagnostic] = []
-    ssh_keys.exchange(told.append, ["node2", "node1"], Host("node1", NodeSettings()))
+    ssh_keys.exchange(told.append, ["node2", "node1"], Host("node1", NodeSettings()), users=SshUsers())
     (said,) = map(str, told)
     assert "root cannot ssh from node1 to node2" in said and "Connection refused" in said
 
@@ -98,12 +99,12 @@ def test_the_local_host_needs_no_login_if_it_is_listed_by_address(monkeypatch: p
     logins = set[str]()
 
     def run(host: Host, command: str, data: bytes | None = None) -> CompletedProcess[bytes]:
-        logins.update([] if host.local else [host.login])
+        logins.update([] if host.local else [host.login.destination])
         return CompletedProcess(command, 0, b"ssh-ed25519 AAAA root\nknown\nssh-ed25519 BBBB\n", b"")
 
     monkeypatch.setattr(Host, "run", run)
     peer = Host("node2", NodeSettings(), address="192.0.2.2")
-    ssh_keys.exchange(lambda _: None, ["192.0.2.1", "192.0.2.2"], peer, own="192.0.2.1")
+    ssh_keys.exchange(lambda _: None, ["192.0.2.1", "192.0.2.2"], peer, own="192.0.2.1", users=SshUsers())
     assert logins == {"192.0.2.2"}
 
 

@@ -14,6 +14,7 @@ WALK: tuple[tuple[str, tuple[int, ...]], ...] = (
     ("cluster/join", (2, 3)),
     ("cluster/copy", (1,)),
     ("cluster/install-tools", (1,)),
+    ("cluster/ssh-user", (1,)),
     ("cluster/rotate-key", (1,)),
     ("cluster/backup", (1,)),
     ("cluster/restore", (1,)),

@@ -28,7 +28,8 @@ def run(session: Session, words: list[str]) -> ExitCode:
         try:
             result = host.run(words[0])
         except HashellError as error:
-            return 255, error.diagnostics[0].text()
+            cause = error.diagnostics[0]
+            return 255, f"{cause.text()}\n{cause.remedy()}"
         return result.returncode, (result.stdout + result.stderr).decode("utf-8", "replace").rstrip("\n")
 
     with ThreadPoolExecutor(max_workers=16) as pool:

@@ -75,7 +75,8 @@ def _is_included(session: Session, host: Host) -> bool:
     except HashellError as error:
         cause = error.diagnostics[0].text()
         if not session.options.force:
-            raise failed(cause, "to leave it out: hashell -F cluster backup FILE", reason="host-unreachable") from None
+            remedies = [error.diagnostics[0].remedy(), "to leave it out: hashell -F cluster backup FILE"]
+            raise failed(cause, "; ".join(filter(None, remedies)), reason="host-unreachable") from None
         session.tell(Warned(message=f"{cause}; a restore will give it the files of this node"))
         return False
     return True
@@ -140,9 +141,8 @@ def _rebuild(session: Session, found: Backup, *, is_unfinished: bool) -> ExitCod
     hosts = plans.list_hosts(found, settings)
     voters = [host.name for host in hosts if host.listed_name in found.conf.voters()]
     plans.check_hosts(session.tell, found, [host for host in hosts if host.local], force=session.options.force)
-    for host in hosts:
-        if not host.local:
-            ssh_keys.ensure_login(session.tell, host, terminal=session.terminal and not session.options.decline)
+    terminal = session.terminal and not session.options.decline
+    hosts = [host if host.local else ssh_keys.reach(session.tell, host, terminal=terminal) for host in hosts]
     with lock_node_list(session.tell, hosts):
         plans.check_hosts(session.tell, found, hosts, force=session.options.force)
         stopped = [host for host, runs in zip(hosts, map_hosts(hosts, node_control.has_daemons)) if not runs]

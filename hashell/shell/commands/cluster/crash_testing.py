@@ -119,7 +119,9 @@ def _kill(session: Session, option: str, names: list[str]) -> None:
         )
     if host is not None and not host.local:
         raise failed(
-            f"{host.name} is not the local host", f"run crash_test there: ssh {host.name}", reason="local-node-required"
+            f"{host.name} is not the local host",
+            f"run crash_test there: ssh {host.login.destination}",
+            reason="local-node-required",
         )
     marker = settings.ipc_prefix.removesuffix("-")
     everybody = marked_processes(marker) if settings.embedded else [int(p) for p in os.listdir("/proc") if p.isdigit()]

@@ -1,4 +1,4 @@
-"""Handlers of `cluster init`, `join`, `replace`, `remove`, `rename` and `rotate-key`, and their options."""
+"""Handlers of `cluster init`, `join`, `replace`, `remove`, `rename`, `rotate-key` and `ssh-user`, and their options."""
 
 from __future__ import annotations
 
@@ -9,12 +9,14 @@ from contextlib import suppress
 from lxml import etree
 
 from hashell.client.diagnostics import Warned, failed
-from hashell.client.host import Host, all_hosts, chosen_hosts, local_hostname, map_hosts, this_host
+from hashell.client.host import Host, all_hosts, chosen_hosts, in_cluster, local_hostname, map_hosts, this_host
 from hashell.client.sources import LiveSource, find_source
+from hashell.client.ssh import parse_users, read_users
 from hashell.deploy import cluster_init, cluster_join, node_removal, node_replacement, setup_stages
 from hashell.deploy.corosync import conf_updates, key_rotation, quorum_device
-from hashell.deploy.host_setup import packages
+from hashell.deploy.host_setup import packages, ssh_keys
 from hashell.deploy.node_control import has_daemons, is_cluster_running
+from hashell.deploy.nodelist_lock import lock_node_list
 from hashell.deploy.rolling_upgrade import version_skew
 from hashell.deploy.sbd import setup as sbdsetup
 from hashell.deploy.setup_options import TRANSPORTS, Options
@@ -219,10 +221,12 @@ def replace_node(session: Session, words: Arguments) -> ExitCode:
     found = node_replacement.inspect(session.tell, options, _read_node_state)
     session.out("\n".join(cluster_join.plan(running, options, found).lines()))
     session.confirm(f"Replace node {local_hostname()} with this host", yes=options.yes)
+    node_replacement.forget_fencing_proof(session.tell, found)
     code = cluster_join.join(session.tell, running, options, found)
     session.tell(*version_skew.version_skew_warnings(version_skew.query_releases([found.contact, this_host()])))
     if not found.voter:
-        session.note(f"check that the fence device of {local_hostname()} controls this host: cluster health")
+        name = local_hostname()
+        session.note(f"test the fence device of {name} with this host: on another node, run `cluster drill {name}`")
     return code
 
 
@@ -339,6 +343,22 @@ def rotate_key(session: Session, words: list[str]) -> None:
     session.out("\n".join(plan.lines()))
     session.confirm("Rotate the key")
     execute_plan(plan, session.tell)
+
+
+def ssh_user(session: Session, words: list[str]) -> None:
+    """Print the users as which root logs in to other hosts, or set them on all nodes."""
+    users = parse_users(words, "cluster ssh-user", "name one user, and any exceptions: ssh-user admin root@witness")
+    require_real_host(session)
+    if not users:
+        stored = read_users()
+        session.out("\n".join(stored.list_entries() if stored.default else ["root", *stored.list_entries()]))
+        return
+    if not users.default:
+        raise usage_error("cluster", "ssh-user [USER [USER@HOST…]]", "the user for all other hosts is missing")
+    hosts = all_hosts(session.environ()) if in_cluster(NodeSettings()) else [this_host()]
+    with lock_node_list(session.tell, hosts):
+        ssh_keys.change_users(session.tell, hosts, users, terminal=session.terminal and not session.options.decline)
+    session.note(f"the SSH user is stored on {', '.join(host.name for host in hosts)}")
 
 
 def setup_usage_error(command: str, problem: str) -> HashellError:

@@ -1,0 +1,210 @@
+"""Decides as which user, and with which keys, SSH logs in to other hosts.
+
+The users are stored in a file that only root can write, and not in the CIB, which the group haclient can change.
+"""
+
+from __future__ import annotations
+
+import os
+import pwd
+import re
+import shlex
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from hashell.client.diagnostics import failed
+from hashell.client.user_identity import read_inherited
+from hashell.lightclass import dataclass, field
+from hashell.model.diagnostics import HashellError
+from hashell.model.text.decoding import decode_text
+from hashell.settings import TOKEN_FILE
+
+USERS_FILE = TOKEN_FILE.with_name("ssh-users")
+_ENTRY = re.compile(r"(\w[\w.-]*)(?:@(\w[\w.:-]*))?", re.ASCII)
+_KEY_FILES = ("id_ed25519", "id_ecdsa", "id_rsa", "id_ed25519_sk", "id_ecdsa_sk")
+_RESET = "delete the file, and run: hashell cluster ssh-user USER"
+# Gives a command the directory and programs of a root login. Enterprise Linux omits /usr/local from sudo's PATH.
+_AS_ROOT = "cd; PATH=$PATH:/usr/local/sbin:/usr/local/bin; "
+
+
+@dataclass(frozen=True)
+class SshUsers:
+    """The users as which root logs in to other hosts. An empty name leaves the choice to ssh."""
+
+    default: str = ""
+    by_host: Mapping[str, str] = field(default_factory=dict)
+
+    def __bool__(self) -> bool:
+        return bool(self.default or self.by_host)
+
+    def find(self, host: str) -> str:
+        """Return the user for a host."""
+        return self.by_host.get(host, self.default)
+
+    def list_entries(self) -> list[str]:
+        """Return the words USER and USER@HOST that define these users."""
+        exceptions = [f"{user}@{host}" for host, user in self.by_host.items()]
+        return [self.default, *exceptions] if self.default else exceptions
+
+    def encode(self) -> bytes:
+        """Return the contents of the file."""
+        return "".join(f"{entry}\n" for entry in self.list_entries()).encode()
+
+
+def parse_users(words: Iterable[str], place: str, hint: str = _RESET) -> SshUsers:
+    """Parse the words USER and USER@HOST. Raises HashellError, which names `place`."""
+    users: dict[str, str] = {}
+    for word in words:
+        entry = _ENTRY.fullmatch(word)
+        if entry is None:
+            raise failed(f"{place}: {word[:60]!r} is neither USER nor USER@HOST", hint, reason="invalid-value")
+        user, host = entry.groups("")
+        if users.setdefault(host, user) != user:
+            raise failed(f"{place}: {users[host]} and {user} are named for the same host", hint, reason="invalid-value")
+    default = users.pop("", "")
+    return SshUsers(default, users)
+
+
+def decode_users(data: bytes, place: str) -> SshUsers:
+    """Parse the contents of the file. Raises HashellError, which names `place`."""
+    return parse_users(re.sub("#.*", "", decode_text(data)).split(), place)
+
+
+def read_users() -> SshUsers:
+    """Return the stored users, or none unless the caller is root. Raises HashellError."""
+    if os.geteuid():
+        return SshUsers()
+    try:
+        for path in (USERS_FILE, USERS_FILE.parent):
+            status = path.stat()
+            if status.st_uid or status.st_mode & 0o022:
+                raise failed(
+                    f"cannot trust {USERS_FILE}: users other than root can change it",
+                    f"check its contents, and run: chown root {path}; chmod go-w {path}",
+                    reason="permission-denied",
+                )
+        return decode_users(USERS_FILE.read_bytes(), str(USERS_FILE))
+    except FileNotFoundError:
+        return SshUsers()
+    except OSError as error:
+        raise failed(f"{USERS_FILE}: {error.strerror}", _RESET, reason="cannot-read") from None
+
+
+def find_sudo_caller() -> str:
+    """Return the user who became root through sudo to run this process, or ""."""
+    user = os.environ.get("SUDO_USER", "")
+    return "" if os.geteuid() or user == "root" else user
+
+
+def find_account(user: str) -> pwd.struct_passwd | None:
+    """Return the local account of that name, if there is one."""
+    try:
+        return pwd.getpwnam(user)
+    except KeyError:
+        return None
+
+
+@dataclass(frozen=True)
+class Login:
+    """A login to a host. A user other than root runs commands through sudo."""
+
+    host: str
+    user: str = ""
+
+    @property
+    def destination(self) -> str:
+        """HOST or USER@HOST."""
+        return f"{self.user}@{self.host}" if self.user else self.host
+
+    @property
+    def needs_sudo(self) -> bool:
+        return self.user not in ("", "root")
+
+    def wrap(self, command: str) -> str:
+        """Return the shell command with which this user runs `command` as root."""
+        return f"sudo -n -H sh -c {shlex.quote(_AS_ROOT + command)}" if self.needs_sudo else command
+
+    def build_argv(self, command: str, options: Sequence[str]) -> list[str]:
+        """Return the ssh command line that runs a shell command without any prompt. Raises HashellError."""
+        credentials = _list_credentials(self.user) if self.needs_sudo and not os.geteuid() else []
+        return ["ssh", "-o", "BatchMode=yes", *options, *credentials, "--", self.destination, self.wrap(command)]
+
+    def format_command(self, command: str = "true") -> str:
+        """Return what a person types to run a simple command on the host."""
+        sudo = "sudo -n " if self.needs_sudo else ""
+        return f"ssh {self.destination} {sudo}{command}"
+
+    def suggest_remedy(self, error: str) -> str:
+        """Return the remedy for the error output of a failed ssh or sudo."""
+        check = f"check that this works without a password: {self.format_command()}"
+        if "IDENTIFICATION HAS CHANGED" in error:
+            files = f"as root and as {self.user}" if self.needs_sudo else "here"
+            return f"its host key has changed; if you expect that, run `ssh-keygen -R {self.host}` {files}, and {check}"
+        if "Host key verification failed" in error:
+            return f"verify and accept its host key: {self.format_command()}"
+        if "Permission denied (" in error or error.strip().endswith("Permission denied"):
+            other = "" if self.needs_sudo else "; if root may not log in: hashell cluster ssh-user USER"
+            return f"authorize your key (ssh-keygen if you have none, then ssh-copy-id {self.destination}){other}"
+        if self.needs_sudo and "sudo" in error:
+            return self.suggest_sudo_rule()
+        return check
+
+    def suggest_sudo_rule(self) -> str:
+        """Return the remedy for a refusal by sudo."""
+        return f"on {self.host}, install sudo and add this rule with visudo: {self.user} ALL=(root) NOPASSWD: ALL"
+
+
+def choose_login(host: str, user: str = "") -> Login:
+    """Return the login to a host as the given user, or else as the stored one. Raises HashellError.
+
+    A `host` of the form USER@HOST is passed to ssh as it is, and gets no sudo.
+    """
+    if user or "@" in host:
+        return Login(host, user)
+    return Login(host, read_users().find(host))
+
+
+def choose_hint_login(host: str) -> Login:
+    """Return the login to name in a hint, even if the stored users are unreadable."""
+    try:
+        return choose_login(host)
+    except HashellError:
+        return Login(host)
+
+
+def _list_credentials(user: str) -> list[str]:
+    """Return the ssh options that add an administrator's keys, agent and known hosts to those of root.
+
+    That account's ssh configuration is not read, because it can name commands, which would run as root.
+    """
+    caller = find_sudo_caller()
+    account = find_account(user) or find_account(caller)
+    if account is None:
+        return []
+    own, other = Path(pwd.getpwuid(0).pw_dir, ".ssh"), Path(account.pw_dir, ".ssh")
+    keys = [directory / name for directory in (own, other) for name in _KEY_FILES]
+    options = [f"IdentityFile={_quote(key)}" for key in keys if os.path.isfile(key)]
+    # The namesake of a single host's user need not be an administrator here, and so cannot vouch for host keys.
+    if account.pw_name in (caller, read_users().default):
+        options.append(f"UserKnownHostsFile={_quote(own / 'known_hosts')} {_quote(other / 'known_hosts')}")
+    if account.pw_name == caller and (agent := _find_agent(account.pw_uid)):
+        options.append(f"IdentityAgent={_quote(agent)}")
+    return [word for option in options for word in ("-o", option)]
+
+
+def _find_agent(uid: int) -> Path | None:
+    """Return the socket of the calling user's own ssh-agent, if sudo has removed it from the environment."""
+    if os.environ.get("SSH_AUTH_SOCK"):
+        return None
+    path = Path(read_inherited("SSH_AUTH_SOCK"))
+    with suppress(OSError):
+        if path.is_socket() and path.stat().st_uid == uid:
+            return path
+    return None
+
+
+def _quote(path: Path) -> str:
+    """Quote a path for the value of an ssh option."""
+    escaped = str(path).replace("\\", "\\\\").replace('"', '\\"').replace("%", "%%")
+    return f'"{escaped}"'

@@ -40,6 +40,7 @@ class Excerpt:
 
 _UPGRADING = "docs/operate/upgrading.md"
 _UNINSTALLING = "docs/operate/uninstalling.md"
+_QUORUM = "docs/operate/quorum.md"
 _BACK = "docs/migrate/back-to-pacemaker.md"
 _POSTGRESQL = "docs/recipes/postgresql.md"
 _PAF = "docs/recipes/postgresql-paf.md"
@@ -65,6 +66,7 @@ class Walkthrough(Enum):
     """A sequence of excerpts that runs on one set of hosts."""
 
     FIRST_CLUSTER = (Excerpt("docs/start/first-cluster.md"),)
+    QUORUM_DEVICE = (Excerpt(_QUORUM, "Using a quorum device"),)
     FAST_FAILOVER = (Excerpt("docs/operate/fast-failover.md"),)
     REMOTE_NODES = (Excerpt("docs/operate/remote-nodes.md"),)
     PACKAGES = (
@@ -78,7 +80,7 @@ class Walkthrough(Enum):
         Excerpt(_UPGRADING, "The operating system"),
         Excerpt(_BACK, "One node at a time"),
     )
-    FROM_KEEPALIVED = (Excerpt("docs/migrate/keepalived.md", language="console"), Excerpt("docs/operate/quorum.md"))
+    FROM_KEEPALIVED = (Excerpt("docs/migrate/keepalived.md", language="console"), Excerpt(_QUORUM, "Adding a voter"))
     BACK_ALL_AT_ONCE = (Excerpt(_BACK, "All nodes at once"),)
     UNINSTALL = (Excerpt(_UNINSTALLING, "Removing nodes"), Excerpt(_UNINSTALLING, "Remaining files"))
     POSTGRESQL_SHARED = (Excerpt(_POSTGRESQL, "Shared storage", "console"),)

@@ -1,8 +1,8 @@
 """The administrator's guide, from two bare hosts to the web cluster: every command of it, in order, as it is printed.
 
 Passes when each exits with 0 and prints what the guide shows. Bare means: Debian without Corosync, Pacemaker, crmsh and
-pcs, no keys, no names, no hashell; what a reader brings along (root's password, a checkout, package mirrors, a disk,
-controllers) is prepared before the first command.
+pcs, no keys, no names, no hashell; what a reader brings along (an account, a checkout, package mirrors, a disk,
+controllers) is prepared before the first command. sshd refuses root.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from tests.docs.walkthroughs import Walkthrough
 from tests.lab.harness import admin, extras, peerlab
 from tests.lab.harness.guide import copy_checkout
 from tests.lab.harness.peerlab import Host
-from tests.lab.harness.website import Website, controllers
+from tests.lab.harness.website import Website, controllers, run
 
 DISK = "/dev/disk/by-id/wwn-0x5000c500a1b2c3d4"
 PASSWORD = "correct horse"
@@ -41,18 +41,18 @@ def hosts(lab: None) -> Iterator[dict[str, Host]]:
 
 def _prepare(host: Host, name: str) -> None:
     admin.switch_on(host)
-    admin.copy_layer(extras.bare_layer(), host)
+    admin.copy_layer(extras.guide_layer(), host)
     host.write("/etc/hostname", f"{name}\n")
     host.run("hostname", name, check=True)
     host.write("/etc/hosts", "127.0.0.1 localhost\n")
     copy_checkout(host)
     host.write("/root/askpass", ASKPASS)
-    host.write("/etc/ssh/sshd_config.d/root.conf", "PermitRootLogin yes\n")
+    admin.forbid_root_login(host)
     # A package that is purged leaves its user behind.
     for command in (
         "userdel hacluster; groupdel haclient; rm -rf /var/lib/pacemaker",
         "chmod 700 /root/askpass",
-        f"echo 'root:{PASSWORD}' | chpasswd",
+        f"echo 'admin:{PASSWORD}' | chpasswd",
         "ssh-keygen -A",
         "systemctl start ssh",
     ):
@@ -62,3 +62,13 @@ def _prepare(host: Host, name: str) -> None:
 @pytest.mark.timeout(1800)
 def test_documented_first_cluster_commands_work(hosts: dict[str, Host]) -> None:
     Walkthrough.FIRST_CLUSTER.run(hosts)
+
+
+@pytest.mark.timeout(900)
+def test_documented_quorum_device_can_replace_the_voter(hosts: dict[str, Host]) -> None:
+    for command in ("corosync set totem.token 3650", "corosync push", "corosync reload", "cluster remove -y witness"):
+        run(hosts["node1"], *command.split())
+    Walkthrough.QUORUM_DEVICE.run(hosts)
+    run(hosts["node1"], "cluster", "remove", "-y", "node2")
+    fetch = ("curl", "-s", "-m", "5", "http://192.0.2.100/")
+    peerlab.wait_for("the website", lambda: hosts["witness"].run(*fetch).stdout == "the page on the disk\n")

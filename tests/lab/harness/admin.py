@@ -38,9 +38,15 @@ def boot(count: int, *layers: Path) -> list[Host]:
 
 def start_enabled(host: Host) -> None:
     """Start the units that start at boot: ssh, and hashelld if it is enabled."""
+    allow_user_logins(host)
     host.start_unit("ssh")
     if host.run("systemctl", "is-enabled", "hashelld").stdout.strip() == "enabled":
         host.run("systemctl", "start", "--no-block", "hashelld", check=True)
+
+
+def allow_user_logins(host: Host) -> None:
+    """Admit users other than root, as systemd does at the end of a full boot."""
+    host.run("rm", "-f", "/run/nologin", check=True)
 
 
 def switch_on(host: Host, image: str = "") -> None:
@@ -75,6 +81,13 @@ def copy_layer(layer: Path, host: Host) -> None:
 def _marks_deletion(path: Path) -> bool:
     """Return whether a path is an overlay whiteout, which is a character device."""
     return stat.S_ISCHR(path.lstat().st_mode)
+
+
+def forbid_root_login(host: Host) -> None:
+    """Create the user `admin`, and make sshd refuse root from its next start."""
+    host.write("/etc/ssh/sshd_config.d/root.conf", "PermitRootLogin no\n")
+    host.run("useradd", "--create-home", "--shell", "/bin/bash", "admin", check=True)
+    allow_user_logins(host)
 
 
 def exchange_keys(hosts: list[Host]) -> None:

@@ -69,6 +69,11 @@ def admin_layer() -> Path:
     return _layer("admin", _ADMIN_PACKAGES)
 
 
+def sudo_layer() -> Path:
+    """Return a layer with sudo."""
+    return _layer("sudo", ("sudo",))
+
+
 def disk_layer() -> Path:
     """Return a layer with the programs that the Filesystem agent calls: modprobe and the ext4 tools."""
     return _layer("disk", ("kmod", "e2fsprogs"))
@@ -122,6 +127,11 @@ def ipmi_layer() -> Path:
 def bare_layer() -> Path:
     """Return a layer without cluster packages, and with those that the administrator's guide names."""
     return _layer("bare", _GUIDE_PACKAGES, _CLUSTER_PACKAGES)
+
+
+def guide_layer() -> Path:
+    """Return a layer like `bare_layer`, with sudo."""
+    return _layer("bare-sudo", (*_GUIDE_PACKAGES, "sudo"), _CLUSTER_PACKAGES)
 
 
 def packages_layer() -> Path:

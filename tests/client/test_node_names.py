@@ -29,7 +29,7 @@ def settings(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> NodeSettings:
 def test_hosts_are_named_by_node_id_and_reached_by_address(settings: NodeSettings) -> None:
     hosts = host.all_hosts({"HOME": str(settings.state_dir)})
     assert [each.name for each in hosts] == ["alpha", "beta", "2001:db8::3", "delta", "echo"]
-    assert [each.login for each in hosts] == ["192.0.2.1", "192.0.2.2", "2001:db8::3", "delta", "echo"]
+    assert [each.login.destination for each in hosts] == ["192.0.2.1", "192.0.2.2", "2001:db8::3", "delta", "echo"]
     assert [each.name for each in hosts if each.local] == [host.read_local_node_name(settings)] == ["beta"]
 
 

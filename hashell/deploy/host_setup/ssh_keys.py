@@ -22,7 +22,6 @@ from hashell.client.ssh import (
     parse_users,
     read_users,
 )
-from hashell.deploy.node_files import read_files
 from hashell.deploy.progress_events import ProgressCallback, mark_changed, note, warn
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
@@ -123,8 +122,7 @@ def reach(progress: ProgressCallback, host: Host, *, terminal: bool) -> Host:
 
 def fetch_users(host: Host) -> SshUsers:
     """Return the SSH users that are stored on a host. Raises HashellError."""
-    file = read_files(host, [USERS_FILE]).get(USERS_FILE)
-    return decode_users(file.data, f"{host.name}: {USERS_FILE}") if file else SshUsers()
+    return decode_users(host.read_optional(USERS_FILE) or b"", f"{host.name}: {USERS_FILE}")
 
 
 def choose_users(peers: Sequence[Host]) -> SshUsers:

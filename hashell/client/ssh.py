@@ -145,7 +145,9 @@ class Login:
             return f"verify and accept its host key: {self.format_command()}"
         if "Permission denied (" in error or error.strip().endswith("Permission denied"):
             other = "" if self.needs_sudo else "; if root may not log in: hashell cluster ssh-user USER"
-            return f"authorize your key (ssh-keygen if you have none, then ssh-copy-id {self.destination}){other}"
+            return f"authorize a key from ssh-keygen with `ssh-copy-id {self.destination}`{other}"
+        if "Connection closed by" in error or "Connection reset by" in error:
+            return f"wait a minute, because sshd may block a client after failed logins, then {check}"
         if self.needs_sudo and "sudo" in error:
             return self.suggest_sudo_rule()
         return check

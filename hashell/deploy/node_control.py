@@ -70,7 +70,7 @@ def find_stop_obstacles(hosts: Sequence[Host]) -> dict[str, str]:
             obstacle = last_line(host.run(_STOP_OBSTACLE).stdout, "")
         except HashellError as error:
             cause = error.diagnostics[0]
-            return f"{cause.text()} ({cause.remedy()})" if cause.remedy() else cause.text()
+            return f"{cause.text().rstrip('.')}; {cause.remedy()}" if cause.remedy() else cause.text()
         return f"{host.name}: {obstacle}" if obstacle else ""
 
     return {host.name: obstacle for host, obstacle in zip(hosts, map_hosts(hosts, ask)) if obstacle}

@@ -86,7 +86,10 @@ def inspect_hosts(context: Context, access: Mapping[str, Host | str], resources:
 
 
 def _report_unchecked(node: str, reason: str, advice: str = "") -> Check:
-    advice = advice or f"run this as root, and {choose_hint_login(node).suggest_remedy(reason)}"
+    if not advice:
+        login = choose_hint_login(node)
+        as_root = "" if login.user else "run this as root, and "  # only root has a stored user
+        advice = as_root + login.suggest_remedy(reason)
     return Check("hosts", State.UNKNOWN, f"{node} was not inspected: {reason}", advice, node)
 
 

@@ -87,6 +87,7 @@ def test_only_an_administrator_vouches_for_host_keys(
         ("Host key verification failed.", "accept its host key: ssh admin@n"),
         ("REMOTE HOST IDENTIFICATION HAS CHANGED!\nHost key verification failed.", "ssh-keygen -R n"),
         ("sudo: a password is required", "admin ALL=(root) NOPASSWD: ALL"),
+        ("Connection closed by 192.0.2.1 port 22", "after failed logins"),
         ("Connection refused", "ssh admin@n sudo -n true"),
     ],
 )

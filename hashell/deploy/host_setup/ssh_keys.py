@@ -91,7 +91,12 @@ def ensure_login(progress: ProgressCallback, host: Host, *, terminal: bool) -> N
 
     Set `terminal` if the user can be asked for a password. A denied login is then fixed by running ssh-copy-id.
     """
-    reached = _try_login(host)
+    _repair_login(progress, host, _try_login(host), terminal=terminal)
+
+
+def _repair_login(
+    progress: ProgressCallback, host: Host, reached: subprocess.CompletedProcess[bytes], *, terminal: bool
+) -> None:
     if reached.returncode != _UNREACHED:
         return
     if _is_denied(reached) and terminal:
@@ -113,10 +118,11 @@ def reach(progress: ProgressCallback, host: Host, *, terminal: bool) -> Host:
     If no user is named or stored and the host refuses root, the user who called sudo is tried.
     """
     caller = replace(host, user=find_sudo_caller())
-    may_fall_back = caller.user and not host.login.user and _is_denied(_try_login(host))
+    reached = _try_login(host)  # only once, because sshd blocks a client after a few failures
+    may_fall_back = caller.user and not host.login.user and _is_denied(reached)
     if may_fall_back and _try_login(caller).returncode != _UNREACHED:
         return caller
-    ensure_login(progress, host, terminal=terminal)
+    _repair_login(progress, host, reached, terminal=terminal)
     return host
 
 
@@ -171,14 +177,14 @@ def _is_denied(login: subprocess.CompletedProcess[bytes]) -> bool:
 def change_users(progress: ProgressCallback, hosts: Sequence[Host], users: SshUsers, *, terminal: bool) -> None:
     """Set up the logins of `users` between all hosts, and store them there. Raises HashellError.
 
-    A host is reached by its present login if the new one does not work yet.
+    A host is reached by its present login, or else by the new one.
     """
     peers = []
     for host in (host for host in hosts if not host.local):
-        peer = replace(host, user=users.find(host.listed_name) or "root")
-        if _try_login(peer).returncode and not _try_login(host).returncode:
-            peer = replace(host, user=host.login.user)
-        ensure_login(progress, peer, terminal=terminal)
+        peer = replace(host, user=host.login.user)
+        if _try_login(peer).returncode:
+            peer = replace(host, user=users.find(host.listed_name) or "root")
+            ensure_login(progress, peer, terminal=terminal)
         peer.run("true")
         peers.append(peer)
     own = next((host for host in hosts if host.local), this_host())

@@ -48,6 +48,8 @@ def site(lab: None) -> Iterator[Website]:
     keys = ""
     for host, key in ((ONE, "laptop"), (TWO, ".ssh/id_ed25519")):
         admin.forbid_root_login(host)
+        # The tests provoke so many failed logins that sshd would block the node.
+        host.write("/etc/ssh/sshd_config.d/penalties.conf", "PerSourcePenalties no\n")
         host.write(RULE, "admin ALL=(root) NOPASSWD: ALL\n")
         run(host, "rm -r /root/.ssh; systemctl restart ssh", user="root")
         keys += run(host, f"mkdir -m 700 .ssh; ssh-keygen -q -t ed25519 -N '' -f {key}; cat {key}.pub")
@@ -74,7 +76,6 @@ def test_commands_work_on_each_node_through_sudo_and_as_root(site: Website) -> N
     cron = "env -i HOME=/root PATH=/usr/bin:/bin $(command -v hashell)"
     assert "from node2" in run(ONE, f"{cron} cluster backup {ARCHIVE}", user="root")
     assert "/node2/" in run(ONE, "sudo hashell report /root/report && sudo tar -tf /root/report.tar.gz")
-    assert "not searched" not in run(ONE, "sudo hashell why node2")
 
 
 @pytest.mark.parametrize(
@@ -90,8 +91,8 @@ def test_failed_login_stops_no_node_and_gives_its_remedy(site: Website, host: Ho
 
 
 def test_user_is_changed_only_if_its_logins_work(site: Website) -> None:
-    for user in ("mistyped", "nobody", "root"):
-        run(ONE, f"sudo hashell cluster ssh-user {user}", code=1)
+    for user, cause in (("mistyped", "no such user"), ("nobody", "NOPASSWD"), ("root", "Permission denied")):
+        assert cause in run(ONE, f"sudo hashell cluster ssh-user {user}", code=1)
     assert [host.read(str(USERS_FILE)) for host in site.hosts] == ["admin\n"] * 2
     run(ONE, "sudo hashell cluster ssh-user admin root@witness")
     run(ONE, f"sudo hashell cluster restore -y {ARCHIVE}")
@@ -105,8 +106,9 @@ def test_upgrade_runs_its_command_as_root_on_each_node(site: Website) -> None:
 
 def test_replacement_adopts_the_user_and_loses_the_proof_of_a_drill(site: Website) -> None:
     run(ONE, "sudo hashell cluster drill -y")
-    assert "PATH=" not in run(ONE, "sudo hashell why node2")
-    run(ONE, "sudo journalctl -t sudo -o cat | grep 'COMMAND=.*sh -c' | head -3")
+    explanation = run(ONE, "sudo hashell why node2")
+    assert "not searched" not in explanation and "COMMAND=" not in explanation
+    assert "job" in run(ONE, "sudo hashell history failover node2")
     assert PROOF_ATTRIBUTE in run(ONE, "sudo hashell configure show")
     run(ONE, "sudo hashell cluster stop -y node2")
     run(TWO, f"{WIPE} /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh", user="root")

@@ -40,7 +40,7 @@ def add(
     with lock_node_list(progress, _require_real_hosts(hosts)):
         hosts = hosts_in_conf(local_or_first(hosts).conf(), hosts)  # others may have joined meanwhile
         execute_plan(plan(hosts, lambda text: text.add_device(strip_login(net), heuristics), net), progress)
-    return _restart_if_idle(progress, running, hosts, f"the quorum device at {net['host']} is configured")
+    return _restart_if_idle(progress, running, hosts, f"the quorum device at {strip_login(net)['host']} is configured")
 
 
 def strip_login(net: Mapping[str, str]) -> dict[str, str]:

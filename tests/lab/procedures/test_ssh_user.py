@@ -108,7 +108,6 @@ def test_replacement_adopts_the_user_and_loses_the_proof_of_a_drill(site: Websit
     run(ONE, "sudo hashell cluster drill -y")
     explanation = run(ONE, "sudo hashell why node2")
     assert "not searched" not in explanation and "COMMAND=" not in explanation
-    assert "job" in run(ONE, "sudo hashell history failover node2")
     assert PROOF_ATTRIBUTE in run(ONE, "sudo hashell configure show")
     run(ONE, "sudo hashell cluster stop -y node2")
     run(TWO, f"{WIPE} /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh", user="root")

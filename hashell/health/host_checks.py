@@ -11,6 +11,7 @@ from shlex import quote
 from lxml import etree
 
 from hashell.client.host import Host, last_line
+from hashell.client.ssh import choose_hint_login
 from hashell.grammar.checks.value_types import is_address
 from hashell.health.context import Context
 from hashell.health.requirements import (
@@ -85,7 +86,10 @@ def inspect_hosts(context: Context, access: Mapping[str, Host | str], resources:
 
 
 def _report_unchecked(node: str, reason: str, advice: str = "") -> Check:
-    advice = advice or f"run this as root, and check that this works without a password: ssh {node} true"
+    if not advice:
+        login = choose_hint_login(node)
+        as_root = "" if login.user else "run this as root, and "  # only root has a stored user
+        advice = as_root + login.suggest_remedy(reason)
     return Check("hosts", State.UNKNOWN, f"{node} was not inspected: {reason}", advice, node)
 
 

@@ -25,6 +25,7 @@ from hashell.stack.launcher import python_command, sanitize_daemon_environment, 
 from hashell.stack.log_file import open_log
 from hashell.stack.supervisor import startup_checks
 from hashell.stack.supervisor.check_process import run_forked
+from hashell.stack.supervisor.checkmk_marker import keep_marker
 from hashell.stack.supervisor.directories import make_node_directories
 from hashell.stack.supervisor.installation import check_installation, find_unreadable
 from hashell.stack.supervisor.node_lock import SUPERVISOR, NodeLock
@@ -317,8 +318,11 @@ def serve(settings: NodeSettings, specs: tuple[DaemonSpec, ...], report: Callabl
     node = NodeProcess(settings, specs, on_ready=lambda: report(0, ""), lock=lock)
     log.info("this is hashell %s with Python %s", VERSION, platform.python_version())
     log.info("starting node with the daemons %s", ", ".join(spec.name for spec in specs))
+    is_system_node = settings.run_dir == NodeSettings().run_dir
+    has_cib = any("cib_ro" in spec.services for spec in specs)
     try:
-        code = node.run()
+        with keep_marker() if is_system_node and has_cib else contextlib.nullcontext():
+            code = node.run()
         log.info("node stopped with exit code %d", code)
     finally:
         lock.release()

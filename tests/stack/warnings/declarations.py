@@ -237,6 +237,7 @@ DECLARATIONS: dict[str, dict[str, Status | Health | FaultId | LogOnly]] = {
         "refused the request": BAD_MESSAGE,
     },
     "stonithd/watchdog_fencing.py": {"cannot self-fence": UNCLEAN},
+    "supervisor/checkmk_marker.py": {"cannot create": LogOnly("concerns only Checkmk, which reports missing data")},
     "supervisor/node_process.py": {
         "could not be started": EXITS,
         "cannot be imported": OFFLINE,

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import base64
 import re
 import shlex
 from collections.abc import Collection, Sequence
 
 from hashell.client.host import Host
-from hashell.deploy.rolling_upgrade import stack_control
+from hashell.deploy.rolling_upgrade import ignored_settings, stack_control
 from hashell.deploy.rolling_upgrade.stack_control import Services
 from hashell.lightclass import dataclass
 from hashell.stack.supervisor.installation import ACCESS_TEST
@@ -24,6 +25,9 @@ echo "free $(df -Pk {state} /var/log 2>/dev/null | awk 'NR > 1 {{ print $4 }}' |
 echo "conf $(sha256sum < {conf})"
 echo "sbd $(systemctl is-enabled sbd.service 2>/dev/null)"
 echo "qdevice $(systemctl cat corosync-qdevice.service 2>/dev/null | head -n 1)"
+for file in {settings}; do
+  [ -f "$file" ] && printf 'settings-file %s %s\\n' "$(base64 < "$file" | tr -d '\\n')" "$file"
+done
 {files}
 true"""
 
@@ -49,6 +53,7 @@ class Facts:
     lacks: frozenset[str] = frozenset()  # required files that are missing
     corosync_features: frozenset[str] = frozenset()  # as `corosync -v` lists them
     unreadable: str = ""  # a path of hashell's installation that the cluster user cannot read
+    ignored: tuple[tuple[str, tuple[str, ...]], ...] = ()  # files with settings that hashell ignores, and their names
 
     @property
     def releases(self) -> list[tuple[str, str]]:
@@ -66,6 +71,7 @@ def gather_facts(host: Host, files: Collection[Sequence[str]]) -> Facts:
         state=shlex.quote(str(host.settings.state_dir)),
         conf=shlex.quote(str(host.settings.corosync_conf)),
         access=ACCESS_TEST,
+        settings=" ".join(ignored_settings.FILES),
         files="\n".join(map(_file_test, files)),
     )
     return parse_facts(host.name, host.run(command).stdout.decode("utf-8", "replace"), stack_control.query_units(host))
@@ -80,6 +86,7 @@ def parse_facts(name: str, said: str, services: Services) -> Facts:
     """Parse the output of the pre-migration host inspection into software versions and other `Facts`."""
     lines = [line.partition(" ") for line in said.splitlines()]
     facts = {word: rest.strip() for word, _, rest in lines}
+    files = dict(_decode_file(rest) for word, _, rest in lines if word == "settings-file")
 
     def release(word: str, pattern: re.Pattern[str] = _RELEASE) -> str:
         found = pattern.search(facts.get(word, ""))
@@ -100,4 +107,11 @@ def parse_facts(name: str, said: str, services: Services) -> Facts:
         frozenset(rest for word, _, rest in lines if word == "lacks"),
         frozenset(facts.get("features", "").split()),
         facts.get("unreadable", ""),
+        tuple(ignored_settings.find_in_files(files).items()),
     )
+
+
+def _decode_file(line: str) -> tuple[str, str]:
+    """Return the path and text of a file that the inspection printed."""
+    encoded, _, path = line.partition(" ")
+    return path, base64.b64decode(encoded).decode("utf-8", "replace")

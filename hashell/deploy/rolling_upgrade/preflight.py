@@ -10,8 +10,9 @@ from pathlib import PurePath
 
 from hashell.client.diagnostics import CommandFailed, Note, Warned
 from hashell.deploy.corosync.conf_validation import conf_warnings, validate_conf
+from hashell.deploy.rolling_upgrade import ignored_settings
 from hashell.deploy.rolling_upgrade.host_facts import Facts
-from hashell.deploy.rolling_upgrade.stack_control import HASHELL, Stack
+from hashell.deploy.rolling_upgrade.stack_control import HASHELL, PACEMAKER, Stack
 from hashell.distribution import format_install
 from hashell.grammar.editable_cib import Cib, object_id
 from hashell.model.cib.feature_set import effective_feature_set
@@ -43,6 +44,8 @@ _HASHELL_ONLY_OPTIONS = (
 _OCF = PurePath("/usr/lib/ocf/resource.d")
 #: Only the Corosync releases that encrypt by default list one of these features.
 _ENCRYPTING_FEATURES = frozenset({"enforce_encryption", "unencrypted"})
+_SETTINGS_HINT = "if you rely on such a setting, see docs/migrate/pacemaker.md#ignored-settings"
+_UNIT_HINT = "add the dependencies, limits and variables that you still need to a drop-in of hashelld.service"
 
 
 def agent_files(cib: Cib, after: Stack) -> dict[str, list[str]]:
@@ -173,7 +176,7 @@ def check_stack_switch(cib: Cib, conf: str, machines: Sequence[Facts], after: St
             yield Warned(message=what, hint="install the agent on those nodes, unless the resource never runs there")
     yield from _check_action_parameters(CibQuery(cib.root), machines)
     yield from _check_corosync_conf(conf, machines, after)
-    yield from _check_for_hashell(cib) if after is HASHELL else _check_for_pacemaker(cib, machines)
+    yield from _check_for_hashell(cib, machines) if after is HASHELL else _check_for_pacemaker(cib, machines)
     names = [node.name for node in remote_nodes(cib.configuration)]
     if names:
         yield Note(
@@ -246,6 +249,8 @@ def _check_corosync_conf(conf: str, machines: Sequence[Facts], after: Stack) -> 
             yield from error.diagnostics
         else:
             yield from conf_warnings(conf)
+            if keys := ignored_settings.find_in_conf(conf):
+                yield Warned(message=f"hashell ignores {', '.join(keys)} in corosync.conf", hint=_SETTINGS_HINT)
         return
     if voters := " ".join(text.voters()):
         yield _obstacle(
@@ -275,10 +280,31 @@ def _check_encryption(text: CorosyncText, machines: Sequence[Facts], after: Stac
         yield _obstacle(f"Corosync on {', '.join(enforcing)} does not start without encryption", advice)
 
 
-def _check_for_hashell(cib: Cib) -> Iterator[Diagnostic]:
+def _check_for_hashell(cib: Cib, machines: Sequence[Facts]) -> Iterator[Diagnostic]:
     for name in CibQuery(cib.root).options():
         if name not in PROPERTIES and name not in NEWER_NAMES and name not in SET_BY_CLUSTER:
             yield Warned(message=f"hashell does not know the option {name}, and ignores it")
+        elif name in ignored_settings.UNUSED_OPTIONS:
+            yield Warned(message=f"hashell ignores the option {name}", hint=_SETTINGS_HINT)
+    for name in ignored_settings.UNUSED_CIB_ATTRIBUTES:
+        if cib.root.get(name, "0") != "0":
+            yield Warned(message=f"hashell ignores the CIB's attribute {name}", hint=_SETTINGS_HINT)
+    yield from _check_ignored_files(machines)
+    if any(PACEMAKER in (one.services.stack, one.services.starting) for one in machines):
+        yield Note(
+            message="monitoring that looks for the processes or log files of Corosync and Pacemaker must look for "
+            "hashelld and /var/log/hashell/hashell.log instead: docs/operate/monitoring.md"
+        )
+
+
+def _check_ignored_files(machines: Sequence[Facts]) -> Iterator[Diagnostic]:
+    """Yield a warning for each file with settings that hashell ignores. Hosts with the same findings share one."""
+    for path, names in sorted({found for one in machines for found in one.ignored}):
+        hosts = [one.name for one in machines if (path, names) in one.ignored]
+        yield Warned(
+            message=f"{', '.join(hosts)}: hashell ignores {', '.join(names)} in {path}",
+            hint=_UNIT_HINT if ignored_settings.is_unit_file(path) else _SETTINGS_HINT,
+        )
 
 
 def _check_for_pacemaker(cib: Cib, machines: Sequence[Facts]) -> Iterator[Diagnostic]:

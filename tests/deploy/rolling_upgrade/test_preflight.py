@@ -229,4 +229,12 @@ def test_an_unreadable_installation_blocks_only_the_migration_to_hashell() -> No
 
 def test_the_keys_of_pcs_and_newer_corosync_releases_are_known() -> None:
     conf = CONF.replace("totem {", "totem {\ncluster_uuid: 0123abcd\nip_dscp: af41")
-    assert [*check_stack_switch(cib(), conf, [WELL], HASHELL)] == [*check_stack_switch(cib(), CONF, [WELL], HASHELL)]
+    (found,) = check_stack_switch(cib(), conf, [WELL], HASHELL)
+    assert found.text() == "hashell ignores totem.ip_dscp in corosync.conf"
+
+
+@pytest.mark.parametrize(("unit", "count"), [("pacemaker", 1), ("hashelld", 0)])
+def test_leaving_pacemaker_gives_a_note_about_monitoring(unit: str, count: int) -> None:
+    host = parse_facts("node1", SAID, Services({unit: "active"}))
+    notes = [one.text() for one in check_stack_switch(cib(), CONF, [host], HASHELL) if one.severity is Severity.NOTE]
+    assert sum("monitoring.md" in text for text in notes) == count

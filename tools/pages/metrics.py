@@ -20,13 +20,12 @@ _HEAD = f"""# Metrics
 {GENERATED}
 
 `hashell exporter` (pip extra `exporter`) serves Prometheus gauges at `:{PORT}/metrics`, using the names of
-ha_cluster_exporter 1.4. `--once` prints them instead. No systemd
-unit is included; `systemd-run --unit hashell-exporter hashell exporter` runs it until the next reboot.
+ha_cluster_exporter 1.4. `--once` prints them instead. [Monitoring](../operate/monitoring.md) shows how to run it.
 
 If a collector fails or takes more than {COLLECTOR_TIMEOUT:.0f} seconds, its metrics are omitted and its
 `ha_cluster_scrape_success` is 0.
 
-The `ha_cluster_health` metrics come from the [health checks](../operate/health.md#monitoring), which run every
+The `ha_cluster_health` metrics come from the [health checks](../operate/health.md), which run every
 {health_collector.INTERVAL / 60:.0f} minutes instead of at each scrape.
 
 The SBD and DRBD metrics appear on nodes that have `sbd` or `drbdsetup` installed. Reading SBD disks needs root, and

@@ -22,7 +22,9 @@ optional-dependencies = { exporter = [], serve = [], web = [] }
 """
 needs_dpkg = pytest.mark.skipif(not shutil.which("dpkg-deb"), reason="there is no dpkg here")
 needs_rpm = pytest.mark.skipif(not shutil.which("rpmbuild"), reason="there is no rpmbuild here")
-NODE_SETTINGS = "/etc/default/hashell\n/etc/logrotate.d/hashell\n/etc/needrestart/conf.d/hashell.conf\n"
+NODE_SETTINGS = (
+    "/etc/default/hashell\n/etc/logrotate.d/hashell\n/etc/needrestart/conf.d/hashell.conf\n/etc/sos/extras.d/hashell\n"
+)
 
 
 @pytest.fixture(scope="module")

@@ -82,7 +82,7 @@ UNUSED_CIB_ATTRIBUTES = ("remote-tls-port", "remote-clear-port")
 
 def find_in_files(files: Mapping[str, str]) -> dict[str, tuple[str, ...]]:
     """Return the names of the ignored variables and systemd directives by path, given one host's `FILES` by path."""
-    texts = {path: text.removeprefix("\ufeff").replace("\r\n", "\n") for path, text in files.items()}
+    texts = {path: re.sub(r"\r\n?", "\n", text.removeprefix("\ufeff")) for path, text in files.items()}
     found = {}
     for path, text in texts.items():
         names = _find_directives(path, texts) if is_unit_file(path) else _find_variables(path, text)

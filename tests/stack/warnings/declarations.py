@@ -103,6 +103,7 @@ DECLARATIONS: dict[str, dict[str, Status | Health | FaultId | LogOnly]] = {
     "crmd/connections/lease.py": {"cannot block this node's": STOPPING, "cannot read the fencing lease": FALLBACK},
     "crmd/controller.py": {"controller paused": REPAIRED, "lost the connection": RECONNECTS},
     "crmd/daemon.py": {
+        "ignoring PCMK_node_action_limit": LogOnly("the cluster option node-action-limit applies instead"),
         "lost the connection": RECONNECTS,
         "permission denied": BAD_CLIENT,
         "cannot communicate with a local": PENDING,

@@ -167,8 +167,9 @@ def _map_virtual_interfaces(items: Sequence[Item]) -> dict[str, str]:
         setting = instance.find("use_vmac") or instance.find("use_ipvlan")
         if instance.name != "vrrp_instance" or setting is None:
             continue
-        if name := next((word for word in setting.words if not _NOT_A_NAME.fullmatch(word)), ""):
-            parents[name] = instance.value("interface")
+        pairs = itertools.pairwise(["", *setting.words])
+        if given := [word for before, word in pairs if before == "name" or not _NOT_A_NAME.fullmatch(word)]:
+            parents[given[0]] = instance.value("interface")
         else:
             unnamed.append(instance)
     for instance in unnamed:

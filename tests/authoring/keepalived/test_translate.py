@@ -113,6 +113,7 @@ vrrp_instance b { virtual_ipaddress { 192.0.2.2 } }
         ("", "use_vmac name front", "front"),
         ("", "use_ipvlan 192.0.2.9 bridge", "vrrp.7"),
         ("", "use_ipvlan front 192.0.2.9", "front"),
+        ("", "use_ipvlan name bridge", "bridge"),
         ("vmac_prefix ha", "use_vmac", "ha.7"),
     ],
 )

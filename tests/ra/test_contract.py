@@ -66,7 +66,10 @@ def test_agent_is_executable_and_embeds_well_formed_metadata(kind: str) -> None:
     assert path.stat().st_mode & 0o111 == 0o111
     text = path.read_text()
     start, end = text.index("<resource-agent"), text.index("</resource-agent>")
-    ElementTree.fromstring(text[start:end] + "</resource-agent>")
+    metadata = ElementTree.fromstring(text[start:end] + "</resource-agent>")
+    # pcs rejects an agent with any attribute that OCF 1.1 lacks.
+    used = {name for parameter in metadata.iter("parameter") for name in parameter.attrib}
+    assert used <= {"name", "unique", "unique-group", "required", "reloadable"}
 
 
 @pytest.mark.parametrize("kind", TYPES)

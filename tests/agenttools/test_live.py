@@ -56,6 +56,23 @@ def test_tools_read_the_cluster_of_their_node() -> None:
     assert run("stonith_admin -l node1") == "fencing\n1 fence device found\n"
 
 
+def test_restart_honours_its_node_and_timeout() -> None:
+    def read_start() -> etree._Element:
+        return etree.XML(run("cibadmin -Q")).find(".//lrm_rsc_op[@operation_key='job_start_0']")
+
+    assert main(["-w", "configure", "primitive", "job", "ocf:hashell:Dummy"]) == 0
+    before = read_start()
+    node = before.get("on_node")
+    run(f"crm_resource --restart -r job --node {'node2' if node == 'node1' else 'node1'}", 105)
+    run(f"crm_resource --restart -r job --node {node} --timeout 100")
+    assert read_start().get("transition-key") != before.get("transition-key")
+
+    assert main(["resource", "param", "job", "set", "op_sleep", "3"]) == 0
+    run("crm_resource --restart -r job --timeout 2", 124)
+    assert "target-role" not in run("cibadmin -Q -o resources")
+    assert main(["-w", "resource", "param", "job", "delete", "op_sleep"]) == 0
+
+
 def test_online_node_cannot_be_confirmed_as_fenced() -> None:
     run("stonith_admin --confirm NODE2", 1)
     assert "never" in run("stonith_admin --last node2")

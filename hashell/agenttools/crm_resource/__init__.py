@@ -144,8 +144,8 @@ def _check_usage(options: Options, given: argparse.Namespace) -> None:
         options.error(f"--{given.command} needs --resource")
     if given.command == "set-parameter" and not given.parameter_value:
         options.error("--set-parameter needs --parameter-value")
-    if given.command == "restart" and (given.node is not None or given.timeout or given.output_as != "text"):
-        options.error("hashell's crm_resource does not support --node, --timeout or --output-as with --restart")
+    if given.command == "restart" and given.output_as != "text":
+        options.error("hashell's crm_resource does not support --output-as with --restart")
 
 
 def list_ignored_variables(words: list[str]) -> tuple[str, ...]:

@@ -108,7 +108,8 @@ async def run_agent(settings: NodeSettings, cib: Cib | None, given: argparse.Nam
             raise ToolError(f"the agent {agent} is not installed; check --class, --provider and --agent")
         job = AgentJob(agent, "test", action, _DEFAULT_TIMEOUT, params=dict(given.option))
     if job.agent.klass not in ("ocf", "lsb"):
-        raise ToolError(f"--{given.command} runs only OCF and LSB agents", ExitCode.UNIMPLEMENT_FEATURE)
+        hint = "; use systemctl for a systemd unit" if job.agent.klass == "systemd" else ""
+        raise ToolError(f"--{given.command} runs only OCF and LSB agents{hint}", ExitCode.UNIMPLEMENT_FEATURE)
     timeout = given.timeout or job.timeout
     params = {**job.params, "CRM_meta_timeout": f"{timeout * 1000:.0f}", "crm_feature_set": FEATURE_SET}
     if given.operand:

@@ -41,7 +41,7 @@ async def perform_change(cluster: Cluster, cib: Cib, given: argparse.Namespace, 
                     ExitCode.TIMEOUT,
                 )
         case "restart":
-            _exec_restart(cluster, cib, given.resource)
+            _exec_restart(cluster, cib, given)
         case _:
             change = _edit_parameter if given.command.endswith("-parameter") else _edit_placement
             if given.element or given.expired:
@@ -128,21 +128,34 @@ async def _forget_history(cluster: Cluster, cib: Cib, given: argparse.Namespace)
     return f"Cleaned up {name or 'all resources'} on {given.node or 'all nodes'}"
 
 
-def _exec_restart(cluster: Cluster, cib: Cib, resource: str) -> None:
+def _exec_restart(cluster: Cluster, cib: Cib, given: argparse.Namespace) -> None:
     """Restart a resource by replacing this process with `hashell resource restart`.
 
     A restart temporarily changes the resource's target-role. The hashell command is used because it restores that
     setting even if it is interrupted.
     """
-    if not locate(cib, resource):  # the shell would start it
+    resource, node = given.resource, given.node
+    nodes = locate(cib, resource)
+    if not nodes:  # the shell would start it
         raise ToolError(f"cannot restart {resource}: it is not running", ExitCode.NOSUCH)
+    if node and node not in nodes:
+        raise ToolError(f"cannot restart {resource} on {node}: it is not running there", ExitCode.NOSUCH)
+    if node and len(nodes) > 1:
+        raise ToolError(
+            "hashell's crm_resource does not support --restart with --node for one of several instances; "
+            f"run `hashell -w resource ban {resource} {node}`, then `hashell resource clear {resource}`",
+            ExitCode.USAGE,
+        )
     if not cluster.live or find_source() != cluster.source:
         raise ToolError(
             "--restart works only on this host's cluster, not on a CIB file or another cluster; "
             "use `hashell resource restart`"
         )
     command = [*python_command("hashell.cli"), "resource", "restart", resource]
-    os.execve(command[0], command, with_hashell_pythonpath(os.environ))
+    if given.timeout:
+        # After a timeout, this program exits with 124, as Pacemaker's tool does.
+        command = ["timeout", "--foreground", "--signal=INT", str(given.timeout), *command]
+    os.execvpe(command[0], command, with_hashell_pythonpath(os.environ))
 
 
 def _edit_parameter(cib: Cib, given: argparse.Namespace) -> list[str]:

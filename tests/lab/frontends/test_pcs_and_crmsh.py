@@ -60,6 +60,8 @@ PCS = Commands(
         "pcs status --full": "Resource Group: site",
         "pcs resource status web": "Started",
         "pcs property config --all": "no-quorum-policy=stop",
+        "pcs resource restart web --wait=120": "restarted",
+        "for each in Dummy IPaddr2 Stateful webserver; do pcs resource describe ocf:hashell:$each || exit; done": "",
         "pcs cluster verify --full": "",
         "pcs stonith history show": "0 events",
         "pcs resource debug-monitor ip || true": "Operation force-check",

@@ -18,7 +18,7 @@ from prometheus_client.parser import text_string_to_metric_families
 from tests.lab.databases.cluster import Cluster
 from tests.lab.harness import admin
 from tests.lab.harness.packaged import build_image
-from tests.lab.harness.peerlab import Host, wait_for
+from tests.lab.harness.peerlab import REPO, Host, wait_for
 from tests.lab.harness.redfish import PASSWORD
 from tests.lab.harness.web_service import NGINX
 from tests.lab.harness.website import run
@@ -112,7 +112,9 @@ def wait_for_alarms(expected: set[tuple[str, str]]) -> None:
 
 def is_healthy() -> bool:
     """Return the result of the check that the manual recommends for Nagios."""
-    done = NODE.run("sh", "-c", "hashell cluster health --local --no-devices 2>&1 || exit 2", timeout=180)
+    plugin = re.search(r"#!/bin/sh[^`]+", (REPO / "docs/operate/monitoring.md").read_text())[0]
+    done = NODE.run("sh", "-c", plugin, timeout=180)
+    assert (done.returncode == 0) == done.stdout.splitlines()[0].endswith("checks passed"), done.stdout
     print(done.stdout, flush=True)
     assert "checks passed" in done.stdout or "no cluster is running" in done.stdout
     return done.returncode == 0

@@ -154,7 +154,7 @@ class Login:
 
     def suggest_sudo_rule(self) -> str:
         """Return the remedy for a refusal by sudo."""
-        return f"on {self.host}, install sudo and add this rule with visudo: {self.user} ALL=(root) NOPASSWD: ALL"
+        return f"on {self.host}, add this sudo rule with visudo: {self.user} ALL=(root) NOPASSWD: ALL"
 
 
 def choose_login(host: str, user: str = "") -> Login:

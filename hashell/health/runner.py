@@ -60,7 +60,7 @@ _CHECKS: Mapping[str, Callable[[Context], Iterable[Check]]] = {
 }
 #: The checks whose remedies change what the scheduler does. Those of `status` have been tried already.
 _CHANGING = ("safeguards", "mounts", "activity", "services")
-_FULL_CHECK = "`cluster health` as root on a node includes them"
+_FULL_CHECK = "`cluster health` includes them, if root runs it on a node without options"
 #: Takes the id of the check that begins, the number of finished checks, and their total.
 Progress = Callable[[str, int, int], None]
 

@@ -239,7 +239,8 @@ def exchange(
             f"as root on {through.name}: {login.suggest_remedy(back.stderr.decode(errors='replace'))}",
         )
     else:
-        kind = f"ssh as {' '.join(users.list_entries())}" if users else "root ssh"
+        tested = sorted({users.find(name) or "root" for name in names})
+        kind = f"ssh as {' and '.join(tested)}" if users else "root ssh"
         note(progress, f"passwordless {kind} works between {', '.join(names)}")
 
 

@@ -110,7 +110,8 @@ def check(machine: RemoteHost, host: Host, port: str, *, connected_to_us: bool) 
     if not machine.program:
         raise failed(
             f"{name} has no remote node daemon installed",
-            f"on that host: install hashell, or Pacemaker's daemon: {format_install('pacemaker-remote')}",
+            f"on that host: {format_install('hashell-remoted')}; with pip, link hashell-remoted into /usr/local/bin; "
+            f"or use Pacemaker's daemon: {format_install('pacemaker-remote')}",
             reason="not-installed",
         )
     if machine.ours and not machine.gnutls:

@@ -224,7 +224,7 @@ class ClusterSecrets:
         if inventory.errors and not (self._skip and inventory.copies):
             raise failed(
                 f"{'; '.join(inventory.errors.values())}; nothing was changed",
-                "run as root, with ssh to each node without a password; if a node is down, add --skip-unreachable",
+                "run as root, with passwordless ssh and sudo; if a node is down, add --skip-unreachable",
                 reason="secret-inaccessible",
             )
 

@@ -94,7 +94,7 @@ def test_user_is_changed_only_if_its_logins_work(site: Website) -> None:
     for user, cause in (("mistyped", "no such user"), ("nobody", "NOPASSWD"), ("root", "Permission denied")):
         assert cause in run(ONE, f"sudo hashell cluster ssh-user {user}", code=1)
     assert [host.read(str(USERS_FILE)) for host in site.hosts] == ["admin\n"] * 2
-    run(ONE, "sudo hashell cluster ssh-user admin root@witness")
+    assert "not tested" in run(ONE, "sudo hashell cluster ssh-user admin root@witness")
     run(ONE, f"sudo hashell cluster restore -y {ARCHIVE}")
     assert run(TWO, "sudo hashell cluster ssh-user").split() == ["admin", "root@witness"]
 

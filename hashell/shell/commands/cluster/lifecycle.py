@@ -231,7 +231,7 @@ def _check_stoppable(session: Session, verb: str, hosts: list[Host]) -> None:
     members = _list_members(session, [host for host in hosts if host.name not in obstacles])
     if blocking := [obstacle for name, obstacle in obstacles.items() if name in members]:
         raise failed(
-            f"cluster {verb}: no node was stopped, because a running node cannot be: {'; '.join(blocking)}",
+            f"cluster {verb}: no node was stopped, because not all running nodes can be stopped: {'; '.join(blocking)}",
             f"correct that, or run `cluster {verb}` on each node; with -F, the other nodes {verb} anyway",
             reason="failed-on-nodes",
         )

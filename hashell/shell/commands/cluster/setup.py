@@ -11,7 +11,7 @@ from lxml import etree
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.host import Host, all_hosts, chosen_hosts, in_cluster, local_hostname, map_hosts, this_host
 from hashell.client.sources import LiveSource, find_source
-from hashell.client.ssh import parse_users, read_users
+from hashell.client.ssh import Login, parse_users, read_users
 from hashell.deploy import cluster_init, cluster_join, node_removal, node_replacement, setup_stages
 from hashell.deploy.corosync import conf_updates, key_rotation, quorum_device
 from hashell.deploy.host_setup import packages, ssh_keys
@@ -328,7 +328,9 @@ def require_real_host(session: Session) -> None:
             reason="unsupported-on-embedded",
         )
     if os.geteuid():
-        raise failed("this command reads and writes the cluster's keys", "run it as root", reason="permission-denied")
+        raise failed(
+            "this command uses the cluster's keys or SSH settings", "run it as root", reason="permission-denied"
+        )
 
 
 @exclusive
@@ -359,6 +361,10 @@ def ssh_user(session: Session, words: list[str]) -> None:
     with lock_node_list(session.tell, hosts):
         ssh_keys.change_users(session.tell, hosts, users, terminal=session.terminal and not session.options.decline)
     session.note(f"the SSH user is stored on {', '.join(host.name for host in hosts)}")
+    for name in sorted(users.by_host.keys() - {host.listed_name for host in hosts}):
+        message = f"{name} is not a node in corosync.conf, so its login was not tested"
+        hint = f"correct the name, or check on each node: {Login(name, users.find(name)).format_command()}"
+        session.tell(Warned(message=message, hint=hint))
 
 
 def setup_usage_error(command: str, problem: str) -> HashellError:

@@ -41,7 +41,8 @@ from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.node_control import is_cluster_running
 from hashell.deploy.node_files import NodeFile, plan_files, read_files
 from hashell.deploy.nodelist_lock import lock_node_list
-from hashell.deploy.progress_events import ProgressCallback, note
+from hashell.deploy.polling import attempts
+from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.sbd import host_operations as sbdmachine
 from hashell.deploy.sbd import rollout
 from hashell.deploy.sbd.setup import Setup, setup_for_joining_host
@@ -421,14 +422,32 @@ def _parse_ring_status(said: str) -> dict[str, Any]:
     return found if isinstance(found, dict) else {}
 
 
+def _list_members(contact: Host) -> list[str]:
+    """Return the names of the members that a node sees, or none if it cannot report them."""
+    ring = _parse_ring_status(contact.run(_STATUS).stdout.decode(errors="replace"))
+    return [ring["names"].get(str(node)) for node in ring.get("members", ())]
+
+
+def wait_for_vote(progress: ProgressCallback, contact: Host) -> bool:
+    """Wait until a node sees this voter as a member. Warn and return False if that does not happen."""
+    name = local_hostname()
+    if any(name in _list_members(contact) for _ in attempts(_ONLINE_SECONDS, _POLL_SECONDS)):
+        return True
+    warn(
+        progress,
+        f"{contact.name} does not see {name} as a member, so the cluster may lose quorum with the next node",
+        f"`corosync status` shows whether the other nodes are reachable; to give up: cluster remove {name}",
+    )
+    return False
+
+
 def _remove_from_peer_configs(joining: JoinTarget) -> None:
     """Remove this host from the other nodes' corosync.conf after a failed join, unless it became a member.
 
     This lowers the cluster's expected votes again right away. The full rollback would do so only after stopping the
     local node, which can take minutes.
     """
-    ring = _parse_ring_status(joining.contact.run(_STATUS).stdout.decode(errors="replace"))
-    members = [ring["names"].get(str(node)) for node in ring.get("members", ())]
+    members = _list_members(joining.contact)
     if members and local_hostname() not in members and not joining.was_in:
         map_hosts(joining.others, lambda host: host.write(host.settings.corosync_conf, encode_text(str(joining.text))))
         conf_updates.reload(joining.contact)
@@ -448,13 +467,15 @@ def _start(running: LocalCluster, joining: JoinTarget, progress: ProgressCallbac
         if not is_cluster_running(NodeSettings()):
             node_control.start(progress)
         code = ExitCode.OK if joining.voter else settle(progress, running)
+        has_joined = not joining.voter or wait_for_vote(progress, joining.contact)
     except BaseException:
         with suppress(HashellError):  # the rollback follows and reports its own failures
             _remove_from_peer_configs(joining)
         raise
     enable_running(progress, this_host())
     only = " as a voter, which runs no resources" if joining.voter else ""
-    note(progress, f"{local_hostname()} ({joining.addresses[0]}) joined cluster {joining.text.cluster}{only}")
+    if has_joined:
+        note(progress, f"{local_hostname()} ({joining.addresses[0]}) joined cluster {joining.text.cluster}{only}")
     return code
 
 

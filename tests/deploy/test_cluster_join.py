@@ -45,3 +45,15 @@ def test_a_join_does_not_cost_the_others_their_quorum(expected: int, total: int,
         return
     with pytest.raises(HashellError, match=refused):
         cluster_join._check_votes(contact, text)
+
+
+@pytest.mark.parametrize(("views", "seconds", "has_joined"), [([[1], [], [1, 3]], 60, True), ([[1]], -1, False)])
+def test_voter_has_joined_only_once_a_node_sees_it(monkeypatch, views, seconds, has_joined):
+    names = {"1": "peer", "3": cluster_join.local_hostname()}
+    answers = (json.dumps({"names": names, "members": members}).encode() for members in views)
+    monkeypatch.setattr(Contact, "run", lambda _, command: subprocess.CompletedProcess(command, 0, next(answers)))
+    monkeypatch.setattr(cluster_join, "_ONLINE_SECONDS", seconds)
+    monkeypatch.setattr(cluster_join, "_POLL_SECONDS", 0)
+    warnings = []
+    assert cluster_join.wait_for_vote(warnings.append, Contact("peer", NodeSettings())) == has_joined
+    assert len(warnings) == (0 if has_joined else 1)

@@ -200,6 +200,8 @@ def read_numbered_lines(
         except ValueError:
             yield LogLine(when, name, strip_controls(raw), None, process in structured, file, number)
             continue
+        if host.startswith(f"{node}."):  # logs have the host name, which may be fully qualified
+            host = node
         name, process = host or name, raw.partition(" ")[0]
         message, event = decode_line(raw)
         if event is not None:

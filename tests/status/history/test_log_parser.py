@@ -78,3 +78,9 @@ def test_clip_keeps_the_lines_of_a_period_with_their_continuations() -> None:
 def test_a_coloured_line_is_read_without_its_colours() -> None:
     line = "2026-12-17 11:50:45,250 node1 web[7] \x1b[1;31mERROR\x1b[0m: \x9b2Jgone"
     assert [each.text for each in read_lines(line, "node1", Clock(), time.time())] == ["web[7] ERROR: 2Jgone"]
+
+
+@pytest.mark.parametrize(("host", "node"), [("node1.example.com", "node1"), ("node10", "node10")])
+def test_fully_qualified_host_name_counts_as_its_node(host, node):
+    (line,) = read_lines(OURS.replace("node1", host), "node1", Clock(0), utc(2026, 12, 18))
+    assert line.node == node

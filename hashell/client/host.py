@@ -16,7 +16,7 @@ from typing import TypeVar
 from hashell.client.diagnostics import NO_CLUSTER_HINT, failed
 from hashell.client.node_names import resolve_node_names
 from hashell.client.sources import embedded_nodes, is_running
-from hashell.client.ssh import Login, choose_login
+from hashell.client.ssh import Login, choose_login, extract_output, mark_output
 from hashell.distribution import format_install
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
@@ -79,7 +79,7 @@ class Host:
 
     def run(self, command: str, data: bytes | None = None) -> subprocess.CompletedProcess[bytes]:
         """Run a shell command. Raises HashellError if the host is unreachable or the command times out."""
-        words = self._build_argv(command)
+        words = self._build_argv(command if self.local else mark_output(command))
         env = {**os.environ, "HASHELL_TALK_TO": self.name} if self.settings.embedded else None
         try:
             with needing_ssh(self.name):
@@ -91,17 +91,27 @@ class Host:
                 hint,
                 reason="timed-out",
             ) from None
-        if result.returncode == 255 and not self.local:
+        if self.local:
+            return result
+        if result.returncode == 255:
             raise self.explain_unreachable(result.stderr)
         # Callers take a failed command for an answer, such as "no such file", so a refusal by sudo must not pass.
-        if result.returncode and result.stderr and not self.local and self.login.needs_sudo:
+        if result.returncode and result.stderr and self.login.needs_sudo:
             if command == "true":
                 raise failed(
                     f"cannot run commands as root on {self.login.destination}: {last_line(result.stderr)}",
-                    self.login.suggest_sudo_rule(),
+                    self.login.suggest_sudo_rule(last_line(result.stderr)),
                     reason="permission-denied",
                 )
             self.run("true")
+        output = extract_output(result.stdout)
+        if output is None and not result.returncode:
+            raise failed(
+                f"the login to {self.login.destination} runs no commands: {last_line(result.stdout, 'no output')}",
+                "check that user's shell, its startup files, and any forced command in sshd_config or authorized_keys",
+                reason="host-unreachable",
+            )
+        result.stdout = output or b""
         return result
 
     def explain_unreachable(self, errors: bytes) -> HashellError:

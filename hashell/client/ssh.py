@@ -26,6 +26,7 @@ _KEY_FILES = ("id_ed25519", "id_ecdsa", "id_rsa", "id_ed25519_sk", "id_ecdsa_sk"
 _RESET = "delete the file, and run: hashell cluster ssh-user USER"
 # Gives a command the directory and programs of a root login. Enterprise Linux omits /usr/local from sudo's PATH.
 _AS_ROOT = "cd; PATH=$PATH:/usr/local/sbin:/usr/local/bin; "
+_OUTPUT_MARK = "hashell-output-begins"
 
 
 @dataclass(frozen=True)
@@ -149,12 +150,24 @@ class Login:
         if "Connection closed by" in error or "Connection reset by" in error:
             return f"wait a minute, because sshd may block a client after failed logins, then {check}"
         if self.needs_sudo and "sudo" in error:
-            return self.suggest_sudo_rule()
+            return self.suggest_sudo_rule(error)
         return check
 
-    def suggest_sudo_rule(self) -> str:
+    def suggest_sudo_rule(self, error: str) -> str:
         """Return the remedy for a refusal by sudo."""
-        return f"on {self.host}, add this sudo rule with visudo: {self.user} ALL=(root) NOPASSWD: ALL"
+        rule = f"Defaults:{self.user} !requiretty" if "have a tty" in error else f"{self.user} ALL=(root) NOPASSWD: ALL"
+        return f"on {self.host}, add this sudo rule with visudo: {rule}"
+
+
+def mark_output(command: str) -> str:
+    """Return a shell command whose output `extract_output` can tell from what the login prints before it."""
+    return f"echo {_OUTPUT_MARK}; {command}"
+
+
+def extract_output(output: bytes) -> bytes | None:
+    """Return the output of a marked command, without that of files such as .bashrc, or None if it did not run."""
+    _, mark, own = output.partition(f"{_OUTPUT_MARK}\n".encode())
+    return own if mark else None
 
 
 def choose_login(host: str, user: str = "") -> Login:

@@ -14,7 +14,7 @@ from hashell.deploy.progress_events import ProgressCallback, note
 from hashell.model.diagnostics import HashellError
 
 _LOCK = "/run/hashell-nodes.lock"  # in a directory where only root can create files
-_REACHED, _HELD = b"reached", b"held"
+_REACHED, _HELD = b"hashell-reached", b"held"
 # Longer than the slowest join, so that a waiting caller gets the lock.
 _LOCK_SECONDS = 1200
 _TIMED_OUT = 75  # the default, 1, is also the exit code of a refusal by sudo
@@ -65,7 +65,8 @@ def lock_node_list(
 
 def _is_held(progress: ProgressCallback, holder: subprocess.Popen[bytes], subject: str) -> bool:
     assert holder.stdout is not None
-    if holder.stdout.readline().strip() != _REACHED:
+    # The login may print text of its own first.
+    if not any(line.strip().endswith(_REACHED) for line in holder.stdout):
         return False
     if not select.select([holder.stdout], [], [], _NOTIFY_AFTER_SECONDS)[0]:
         note(progress, f"waiting for another change to {subject} to finish")

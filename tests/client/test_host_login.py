@@ -16,9 +16,13 @@ from hashell.model.diagnostics import HashellError
 
 @pytest.fixture(autouse=True)
 def fake_programs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Replace ssh and sudo with scripts that run the command locally. Only `admin` may use sudo."""
+    """Replace ssh and sudo with scripts that run the command locally. Only `admin` may use sudo.
+
+    Every login prints a banner, and that to the host `menu` ignores its command.
+    """
     scripts = {
-        "ssh": 'while [ "$1" != -- ]; do shift; done; LOGIN=$2 exec sh -c "$3"',
+        "ssh": 'while [ "$1" != -- ]; do shift; done; printf "Authorized\\nuse only"; '
+        '[ "$2" = menu ] || LOGIN=$2 exec sh -c "$3"',
         "sudo": '[ "$LOGIN" = admin@h ] || { echo refused >&2; exit 1; }; shift 2; VIA=sudo exec "$@"',
     }
     for name, text in scripts.items():
@@ -32,6 +36,12 @@ def test_commands_run_under_the_named_login(word: str, via: str) -> None:
     host = parse_ssh_host(word)
     result = host.run('echo "$LOGIN,$VIA"; cat; exit 3', b"it's")
     assert (host.name, result.returncode, result.stdout.decode()) == ("h", 3, f"{word},{via}\nit's")
+
+
+def test_a_login_that_ignores_the_command_is_not_taken_for_a_success(tmp_path: Path) -> None:
+    with pytest.raises(HashellError) as caught:
+        parse_ssh_host("menu").write(tmp_path / "key", b"new")
+    assert caught.value.diagnostics[0].stable_reason() == "host-unreachable"
 
 
 def test_a_refusal_by_sudo_is_not_taken_for_a_missing_file(tmp_path: Path) -> None:

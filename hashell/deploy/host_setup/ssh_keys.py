@@ -17,8 +17,10 @@ from hashell.client.ssh import (
     Login,
     SshUsers,
     decode_users,
+    extract_output,
     find_account,
     find_sudo_caller,
+    mark_output,
     parse_users,
     read_users,
 )
@@ -253,9 +255,10 @@ def _check_sudo(host: Host, user: str, through: Host | None = None) -> None:
     # -k ignores a password that the user has entered recently.
     result = _run_on(host, f"id {name} && runuser -u {name} -- sudo -k -n sh -c true", b"", through)
     if result.returncode:
+        error = last_line(result.stderr)
         raise failed(
-            f"{user} cannot run commands as root on {host.name}: {last_line(result.stderr)}",
-            login.suggest_sudo_rule() if b"uid=" in result.stdout else "create that user there, or name another",
+            f"{user} cannot run commands as root on {host.name}: {error}",
+            login.suggest_sudo_rule(error) if b"uid=" in result.stdout else "create that user there, or name another",
             reason="permission-denied",
         )
 
@@ -296,8 +299,10 @@ def _run_through(
 
     The exit code is 1 if the command fails or the target host is unreachable.
     """
-    words = ["ssh", "-o", "BatchMode=yes", *_CONNECT, "--", login.destination, login.wrap(command)]
-    return contact.run(f"{shlex.join(words)} || exit 1", data)
+    words = ["ssh", "-o", "BatchMode=yes", *_CONNECT, "--", login.destination, login.wrap(mark_output(command))]
+    result = contact.run(f"{shlex.join(words)} || exit 1", data)
+    result.stdout = extract_output(result.stdout) or b""
+    return result
 
 
 def _run_on(host: Host, command: str, data: bytes, through: Host | None) -> subprocess.CompletedProcess[bytes]:

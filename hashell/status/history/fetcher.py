@@ -243,7 +243,7 @@ def _diagnose_failure(host: Host, folder: Path, code: int, errors: bytes) -> Fet
             f"check the connection with: ssh {host.login.destination}; the other nodes are still included",
         )
     if code != 255 and host.login.needs_sudo and "sudo" in reason:
-        return FetchResult(host.name, folder, reason, host.login.suggest_sudo_rule())
+        return FetchResult(host.name, folder, reason, host.login.suggest_sudo_rule(reason))
     if code == 127:
         return FetchResult(host.name, folder, "python3 is not in the PATH of ssh sessions", "install it on that node")
     if code == 255:

@@ -245,4 +245,7 @@ def _step(line: LogLine, after: float, lost: set[str], names: Names) -> Step | N
         about, reason = NAME_SEPARATOR.join(event[subject].split()), event["reason"] * (stage is Stage.HOLD_ENDED)
         return Step(after, event["executor"] or line.node, stage, about, reason=reason)
     reached = _OPERATION_STAGES.get((event["action"], event["outcome"]))
-    return Step(after, line.node, reached, event.subject) if reached and event.subject not in names.devices else None
+    if not reached or event.subject in names.devices:
+        return None
+    # A remote node's results are in the log of its connection host.
+    return Step(after, event["node"] or line.node, reached, event.subject)

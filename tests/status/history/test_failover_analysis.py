@@ -845,3 +845,9 @@ def test_paused_node_that_first_forms_its_own_membership_has_not_lost_the_others
         *((5, node, "membership.formed ring=1.1c joined=3") for node in ("node1", "node2")),
     )
     assert only(log).nodes == ("node2", "node3")
+
+
+def test_start_on_a_remote_node_is_not_attributed_to_the_node_that_logged_it() -> None:
+    loss = only(lines(OURS.replace("web-ip_start_0 on node3", "web-ip_start_0 on remote1")))
+    assert [step.who for step in loss.taken_over()] == ["remote1"]
+    assert loss.downtime("web-ip") == only(lines(OURS)).downtime("web-ip")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import os
+import subprocess
 
 from lxml import etree
 
@@ -129,7 +130,7 @@ async def _forget_history(cluster: Cluster, cib: Cib, given: argparse.Namespace)
 
 
 def _exec_restart(cluster: Cluster, cib: Cib, given: argparse.Namespace) -> None:
-    """Restart a resource by replacing this process with `hashell resource restart`.
+    """Restart a resource with `hashell resource restart`, which replaces this process unless there is a timeout.
 
     A restart temporarily changes the resource's target-role. The hashell command is used because it restores that
     setting even if it is interrupted.
@@ -152,10 +153,18 @@ def _exec_restart(cluster: Cluster, cib: Cib, given: argparse.Namespace) -> None
             "use `hashell resource restart`"
         )
     command = [*python_command("hashell.cli"), "resource", "restart", resource]
-    if given.timeout:
-        # After a timeout, this program exits with 124, as Pacemaker's tool does.
-        command = ["timeout", "--foreground", "--signal=INT", str(given.timeout), *command]
-    os.execvpe(command[0], command, with_hashell_pythonpath(os.environ))
+    environment = with_hashell_pythonpath(os.environ)
+    if not given.timeout:
+        os.execve(command[0], command, environment)
+    code = subprocess.call(["timeout", "--foreground", "--signal=INT", str(given.timeout), *command], env=environment)
+    if code == ExitCode.TIMEOUT:
+        raise ToolError(
+            f"timed out after {given.timeout:g} s, so the restart of {resource} was interrupted; "
+            "the cluster starts it again if it has stopped: check with `hashell status`",
+            ExitCode.TIMEOUT,
+        )
+    if code:
+        raise ToolError(f"cannot restart {resource}", ExitCode.ERROR)
 
 
 def _edit_parameter(cib: Cib, given: argparse.Namespace) -> list[str]:

@@ -178,6 +178,8 @@ def plan(running: LocalCluster, adding: RemoteCandidate) -> Plan:
     if given.lacking:
         (path,) = given.files
         what = f"{'make a key for remote nodes and ' if given.new else ''}write {path}"
+        if any(member.name in given.former for member in given.lacking):
+            what = f"replace the differing, unused key {path}"
         steps.append(
             Step(f"{what} on {', '.join(one.name for one in given.lacking)}", partial(_install_member_keys, given),
                  partial(_remove_member_keys, given))

@@ -75,7 +75,7 @@ def _is_included(session: Session, host: Host) -> bool:
     except HashellError as error:
         cause = error.diagnostics[0].text()
         if not session.options.force:
-            remedies = [error.diagnostics[0].remedy(), "to leave it out: hashell -F cluster backup FILE"]
+            remedies = [error.diagnostics[0].remedy(), "to leave that node out: hashell -F cluster backup FILE"]
             raise failed(cause, "; ".join(filter(None, remedies)), reason="host-unreachable") from None
         session.tell(Warned(message=f"{cause}; a restore will give it the files of this node"))
         return False

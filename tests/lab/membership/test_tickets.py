@@ -133,7 +133,9 @@ def test_a_ticket_is_granted_and_moved(sites: Sites) -> None:
     sites.booth(sites.paris, "grant", "-w", "shop-ticket")
     sites.holds(sites.paris)
     assert "leader: 192.0.2.10" in sites.booth(sites.arbitrator, "list")
-    assert not list_alarms(sites.paris) + list_alarms(sites.rome)
+    for site in (sites.paris, sites.rome):
+        (alarm,) = list_alarms(site)
+        assert "acquire-after" in alarm.advice  # TIMES sets it below the service's stop timeout
     sites.booth(sites.paris, "revoke", "-w", "shop-ticket")
     sites.holds()
     sites.booth(sites.rome, "grant", "-w", "shop-ticket")

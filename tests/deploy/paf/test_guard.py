@@ -8,6 +8,7 @@ from hashell.deploy.paf.guard import guard_instance
 from hashell.deploy.paf.instance import Instance
 from hashell.model.diagnostics import HashellError
 from tests.deploy.paf.conftest import Site
+from tests.patience import wait_until
 
 
 def guard(instance: Instance) -> None:
@@ -33,6 +34,8 @@ def test_primary_that_was_killed_after_its_shutdown_checkpoint_is_disabled(site:
     pid_file = (node.datadir / "postmaster.pid").read_bytes()
     site.stop(node)
     (node.datadir / "postmaster.pid").write_bytes(pid_file)
+    # pg_ctl returns when the PID file is gone, which is before the process has exited.
+    wait_until(lambda: not node.is_running(), "the server's exit")
     guard(node)
     assert not node.control_file.exists()
 

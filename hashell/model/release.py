@@ -1,8 +1,8 @@
 """The version, date and CRM feature set of this release. Package builds read them from here."""
 
-VERSION = "1.3.1"
+VERSION = "1.4.0"
 #: For the man pages and the changelogs of packages.
-RELEASED = "2027-01-01"
+RELEASED = "2027-01-02"
 # Identifies hashell in a DC's version and messages.
 HASHELL_MARKER = "hashell"
 # The CRM feature set that hashell implements.

@@ -17,12 +17,15 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass
 from datetime import timedelta
+from itertools import chain
 from pathlib import Path
 from xml.etree import ElementTree
 
 from tests.lab.harness import peerlab
 
 _TESTS_FAILED, _INTERRUPTED = 1, 130
+# These parts run fence devices on the outer host, at the addresses that the manual prints, so they share one lab.
+_EXCLUSIVE_PARTS = ("docs", "fencing", "incidents", "procedures")
 
 
 @dataclass(frozen=True)
@@ -146,8 +149,10 @@ class Runner:
     async def run(self, parts: Sequence[Part], labs: int) -> None:
         for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
             asyncio.get_running_loop().add_signal_handler(number, self._interrupt)
-        queue = iter(parts)
-        await asyncio.gather(*(self._run_lab(lab, queue) for lab in range(labs)))
+        exclusive = [part for part in parts if labs > 1 and part.name in _EXCLUSIVE_PARTS]
+        shared = (part for part in parts if part not in exclusive)
+        others = [self._run_lab(lab, shared) for lab in range(1, labs)]
+        await asyncio.gather(self._run_lab(0, chain(exclusive, shared)), *others)
 
     def _interrupt(self) -> None:
         """Interrupt each pytest process once. A second SIGINT would abort the fixtures that remove the hosts."""

@@ -88,6 +88,14 @@ def test_two_labs_run_at_once_and_share_no_peerlab_setting(suite: Suite) -> None
         assert setting != f"PEERLAB_{name}={getattr(peerlab, name)}"
 
 
+def test_parts_that_use_the_same_outer_addresses_run_in_one_lab(suite):
+    script = 'echo "$PEERLAB_BRIDGE" >"$part/bridge"'
+    suite.write(docs=script, fencing=script, lease=script)
+    assert suite.run("--labs=2")[0] == 0
+    docs, fencing, lease = ((suite.path / part / "bridge").read_text() for part in ("docs", "fencing", "lease"))
+    assert docs == fencing != lease
+
+
 def test_summary_has_the_counts_the_commit_and_the_failed_tests(
     suite: Suite, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:

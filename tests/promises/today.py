@@ -51,7 +51,11 @@ _ASKED = {
     "simulate --survive": ("simulate", "-x", "cib.xml", "--survive", "1"),
     "cluster health": ("cluster", "health"),
     "apply": ("apply", "--check", "--force", "new.crm"),
-    "any other command": ("node", "show"),
+    "node show": ("node", "show"),
+    "resource locate": ("resource", "locate", "db"),
+    "resource status": ("resource", "status", "db"),
+    "analyze": ("analyze", str(Path(__file__).parents[2] / "examples/pacemaker-report.tar.xz")),
+    "any other command": ("configure", "show"),
     "a failure": ("resource", "stop", "nothing"),
 }
 

@@ -27,6 +27,7 @@ RELEASES = {
     "1.2.1": "b9080aa4ce055038f52598808728313055c1055f",
     "1.2.2": "126e32526bb11404ebf4eba08fecfc7595bd5ed3",
     "1.3.0": "73b91cb46518ca3b295cbcdc589bb4e1c0c92464",
+    "1.3.1": "9c1db103f49958b57338d0b6bfb3b385dbb7ed63",
 }
 REPO = Path(__file__).resolve().parents[2]
 

@@ -54,7 +54,7 @@ def _actions() -> tuple[Command, ...]:
                 "delete RESOURCE\n\nAlso deletes the members of a group or clone, and the constraints that refer to "
                 "them. Asks first if\nthe resource is running. If the stop fails, nothing is deleted. "
                 "`configure rollback` restores it.",
-                changes=True, edits=True, example="delete cache", crmsh="new"),
+                changes=True, edits=True, confirmed=True, example="delete cache", crmsh="new"),
         Command("promote", "actions:run promote", "promote a promotable clone", (_RSC,),
                 "promote RESOURCE",
                 changes=True, edits=True, example="promote db-clone",

@@ -183,6 +183,8 @@ def _run_command(session: Session, command: Command, words: list[Word], start: l
             match error.diagnostics:
                 case [WrongArguments() as wrong]:
                     equivalent = find_equivalent([*session.path().split(), *(word.text for word in words)])
+                    if equivalent == f"{session.path()} {command.usage()}":  # the user typed hashell's own command
+                        raise
                     raise HashellError(wrong.copy_with(equivalent=equivalent), exit_code=error.exit_code) from None
             raise
         finally:
@@ -360,10 +362,11 @@ def _refuse_late_dry_run(command: Command, given: list[str]) -> None:
 
     A command such as `configure delete` would take it for one more name, and act on the other names.
     """
-    if "--dry-run" not in given or command.statement or command.is_program:
+    option = next((word for word in given if re.fullmatch(r"--?dry[-_]?run", word)), None)
+    if option is None or command.statement or command.is_program:
         return
     named = {argument.name: word for argument, word in zip(command.args, given, strict=False)}
-    is_value = named.get("VALUE") == "--dry-run" and "set" in (command.name, *given)
+    is_value = named.get("VALUE") == option and "set" in (command.name, *given)
     if is_value or "COMMAND" in named:
         return
     raise failed(

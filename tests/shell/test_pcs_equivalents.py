@@ -65,3 +65,7 @@ def test_every_equivalent_is_a_valid_command(hashell: Hashell) -> None:
 @pytest.mark.parametrize("word", ["de", "dt", "dee", "det", "dte"])
 def test_an_abbreviation_of_demote_does_not_delete(word: str) -> None:
     assert classify_command(["resource", word, "web"]).name == "resource demote"
+
+
+def test_misuse_of_a_command_that_pcs_also_has_gives_its_usage(hashell):
+    assert "usage: delete RESOURCE" in hashell("resource", "delete", "a", "b").err

@@ -192,12 +192,30 @@ def test_dry_run_hides_passwords(hashell: Hashell) -> None:
     assert "passwd" in found and "hunter2" not in found
 
 
-@pytest.mark.parametrize("words", ["configure delete p --dry-run", "resource stop --dry-run p", "cib use --dry-run"])
+@pytest.mark.parametrize(
+    "words",
+    [
+        "configure delete p --dry-run",
+        "resource stop --dry-run p",
+        "cib use --dry-run",
+        "-F configure delete p --dryrun",
+    ],
+)
 def test_dry_run_after_the_command_is_refused(hashell: Hashell, words: str) -> None:
     hashell("configure", "primitive", "p", DUMMY)
     before = read_files()
     result = hashell(*words.split())
     assert result.code and "hashell --dry-run" in result.err and read_files() == before
+
+
+@pytest.mark.parametrize(
+    "command", ["configure delete", "configure default-timeouts", "resource stop", "resource delete"]
+)
+@pytest.mark.parametrize("option", ["-n", "--plan"])
+def test_an_unknown_option_changes_nothing(hashell, command, option):
+    hashell("configure", "primitive", "p", DUMMY)
+    before = read_files()
+    assert hashell(*command.split(), "p", option).code and read_files() == before
 
 
 def test_dry_run_is_still_valid_as_a_value(hashell: Hashell, cib_file: Path) -> None:

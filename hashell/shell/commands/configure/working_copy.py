@@ -18,7 +18,7 @@ from hashell.model.values.scalars import is_true
 from hashell.operations.deletions import find_running, refuse_deleting_running
 from hashell.operations.goals import Goal, State
 from hashell.operations.shadows import with_live_status
-from hashell.shell.command_options import Arguments
+from hashell.shell.command_options import Arguments, is_option
 from hashell.shell.commands.actions import confirm_commit
 from hashell.shell.commit_preview import preview_if_disruptive, print_plan
 from hashell.shell.diagnostics import usage_error
@@ -168,6 +168,9 @@ def delete(session: Session, words: Arguments) -> None:
         try:
             session.workspace.config.get(name)
         except HashellError as error:
+            if is_option(name) and not session.options.force:  # it may have been meant to prevent the deletion
+                message = f"nothing was deleted: '{name}' is not an option of delete"
+                raise failed(message, "global options precede the command", reason="no-such-object") from None
             missing += error.diagnostics
     names = [name for name in names if session.workspace.config.find(name) is not None]
     if names:

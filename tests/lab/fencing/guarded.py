@@ -148,6 +148,8 @@ class Guarded:
             self.start(self.victim)
         self.online()
         wait_for("the service at home", lambda: self.oracle.where("app") == [self.victim.number], 90)
+        if self.kind == OURS and not self.disk:  # the peers rely on sbd only after the node has seen it work
+            wait_for("self-fencing", lambda: "watchdog" in self.victim.run("stonith_admin", "-L").stdout)
 
     def online(self) -> None:
         names = " ".join(host.name for host in self.hosts)

@@ -233,17 +233,12 @@ def _find_deletion_risks(before: _Element, after: _Element, source: Source | Non
     from hashell.operations.deletions import build_stopping_cib, select_active
     from hashell.operations.risks import Harm, Risk, find_risks
     from hashell.status.dashboard.board_builder import build_board
-    from hashell.status.dashboard.problem_detection import report_no_fence_device
 
     stopping = build_stopping_cib(before, _check_deletion(before, after))
-    board = build_board(before)
-    running = select_active(board, deleted_resources(before, after))
+    running = select_active(build_board(before), deleted_resources(before, after))
     risks = [risk for cib in (stopping, after) for risk in find_risks(before, cib, source, named=running)]
     if running:
         risks.append(Risk(Harm.OUTAGE, f"{', '.join(running)} will be stopped and then deleted"))
-    if not board.no_device:
-        problems = report_no_fence_device(build_board(after), "nothing will be started, moved or recovered")
-        risks += [Risk(Harm.OUTAGE, f"after this change, {problem.what}") for problem in problems]
     return list(dict.fromkeys(risks))
 
 

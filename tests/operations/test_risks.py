@@ -195,12 +195,3 @@ def test_stop_warns_of_a_reset_only_if_the_peer_may_start_alone(
     membership = Membership(survivor=None if record is None else ("a", SurvivorState(1, 2, record, 0.0)))
     warnings = find_start_alone_resets(build_pair("last-survivor", options=options), membership, [node])
     assert bool(list(warnings)) == warns
-
-
-@pytest.mark.parametrize(
-    ("devices", "enabled", "warns"), [("a", "true", True), ("ab", "true", False), ("a", "false", False)]
-)
-def test_deleting_the_last_fence_device_is_an_outage(devices, enabled, warns):
-    resources = "".join(f'<primitive id="{name}" class="stonith" type="fence_dummy"/>' for name in devices)
-    cib = build_cib(resources + cibs.primitive("web"), "", "web", stonith_enabled=enabled)
-    assert [risk.harm for risk in risks_of(Action("delete", "a"), cib)] == [Harm.OUTAGE] * warns

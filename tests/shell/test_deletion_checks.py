@@ -129,3 +129,12 @@ def test_shadow_commit_deletes_running_resources_only_after_confirmation(busy: H
     assert refused.code == 1 and "shadow.bare has no resources" in refused.err
     assert busy("configure", "show").out == before
     assert busy("-y", "cib", "commit", "old").code == 0 and "primitive u" not in busy("configure", "show").out
+
+
+@pytest.mark.parametrize("level", ["configure", "resource"])
+def test_deleting_the_last_fence_device_needs_force(hashell, cib_file, level):
+    devices = "".join(f"primitive {name} stonith:fence_dummy\n" for name in ("first", "last"))
+    assert hashell("-F", "configure", stdin=f"{SETUP}{devices}property stonith-enabled=true\n").code == 0
+    assert hashell(level, "delete", "first").code == 0
+    assert hashell("-y", level, "delete", "last").code and 'id="last"' in cib_file.read_text()
+    assert hashell("-F", level, "delete", "last").code == 0 and 'id="last"' not in cib_file.read_text()

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from hashell.grammar.edit.meta_attributes import find_overriding_members
 from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import replace
+from hashell.model.diagnostics import HashellError, Severity
 from hashell.operations.actions import DECLARATIONS, Action, Edit, edit_copy
 from hashell.operations.runner import Runner, commit_edit
 from hashell.shell.session import Session
@@ -31,10 +32,26 @@ def run_actions(session: Session, *actions: Action) -> Runner:
     """
     runner = Runner(session, *(_ask_about_members(session, action) for action in actions))
     declaration = runner.declaration
+    if declaration.may_delete:
+        _validate_deletion(session, runner.edit)
     confirm_risks(session, runner.find_risks(), in_scripts=declaration.edit is not None or declaration.warns_of_outage)
     runner.run(None if runner.move else 0)
     session.goals += runner.goals
     return runner
+
+
+def _validate_deletion(session: Session, edit: Edit) -> None:
+    """Raise HashellError if a commit would reject the result, as without the last fence device. -F only warns."""
+    from hashell.authoring.validation import downgrade_to_warning
+    from hashell.authoring.workspace import Workspace
+
+    space = Workspace(session.connection, session)
+    space.config.root = edit_copy(space.original.root, edit)
+    refused, found = space.faults()
+    errors = [each for each in found if each.severity is Severity.ERROR]
+    if refused or (errors and not session.options.force):
+        raise HashellError(*refused, *errors)
+    session.tell(*map(downgrade_to_warning, errors))
 
 
 def _ask_about_members(session: Session, action: Action) -> Action:

@@ -362,7 +362,7 @@ def _refuse_late_dry_run(command: Command, given: list[str]) -> None:
 
     A command such as `configure delete` would take it for one more name, and act on the other names.
     """
-    option = next((word for word in given if re.fullmatch(r"--?dry[-_]?run", word)), None)
+    option = next((word for word in given if re.fullmatch(r"--?dry[-_]?run(=.*)?", word)), None)
     if option is None or command.statement or command.is_program:
         return
     named = {argument.name: word for argument, word in zip(command.args, given, strict=False)}

@@ -198,6 +198,8 @@ def test_fencing_oneself_is_relayed() -> None:
     assert bus.fencing_runs() == [("n2", "reboot")]
     assert status(bus.result(client)) == ("0", "0")
     assert len(bus.cores["n1"].history.ops) == 1
+    [relay] = (message for message in bus.sent if message.get("st_op") == "st_relay")
+    assert not relay.xpath("//@st_origin"), "Pacemaker coordinates only a request without an origin"
 
 
 def test_request_relayed_by_pacemaker_is_executed() -> None:

@@ -154,7 +154,7 @@ def relay(op: FenceOp, command: etree._Element, data: etree._Element, timeout: i
     message.set("st_timeout", data.get("st_timeout") or command.get("st_timeout") or str(timeout))
     message.set("st_target", op.target)
     message.set("st_remote_op", op.id)
-    message.set("st_origin", op.origin)
+    # No st_origin: a Pacemaker peer would take that node for the coordinator, and discard the device's result.
     message.set("st_clientnode", op.origin)  # where a Pacemaker peer sends its timeout update
     return message
 

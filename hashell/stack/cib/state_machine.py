@@ -716,7 +716,10 @@ class CibCore:
         )
         if sender in self._renewals:
             return self._renewals.handle_version_reply(sender, theirs, self.document)
-        if root.get("dc-uuid") is not None or self.document.get("dc-uuid") is None:
+        peer_has_dc, has_dc = "dc-uuid" in root.attrib, "dc-uuid" in self.document.attrib
+        if peer_has_dc and not has_dc:  # this node has just started, and requests may since have raised a stale epoch
+            return self._compare(sender, answer, theirs, then)
+        if peer_has_dc or not has_dc:
             return self._compare(sender, answer, theirs, ours)
         # The peer has just started and had no DC yet. One with its own DC would trust our status section.
         older = then is not None and theirs[:2] <= then[:2] and not equal

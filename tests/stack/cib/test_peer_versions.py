@@ -183,3 +183,14 @@ def test_legacy_node_with_a_newer_cib_is_not_overwritten(net: Network) -> None:
     assert version(net, "n1") == (0, 4, 0)
     net["n3"].call("crmd@n3", "cib_bump")
     assert version(net, "n1") == (0, 5, 1) and version(net, "n3") == (0, 1, 0), "it waits for the newer one"
+
+
+@pytest.mark.parametrize(("stored", "is_stale"), [(0, True), (2, False)])
+def test_changes_before_the_answers_of_running_legacy_nodes_do_not_hide_a_stale_cib(net, stored, is_stale):
+    net["n1"].core = CibCore("n1", messages.with_version(empty_cib(), CibVersion(0, stored, 0)))
+    for name in ("n2", "n3"):
+        net[name].core = Older(name, configured())
+    again(net)
+    net.members()
+    net.settle()
+    assert (version(net, "n1") < version(net, "n3")) == is_stale

@@ -35,8 +35,9 @@ def read_reason(hashell: Hashell, *words: str) -> str:
 
 
 @pytest.mark.parametrize("words", ["status", "why db", "why db-server node1"])
-def test_disabled_data_leads_to_the_rebuild(hashell: Hashell, cib_file: Path, words: str) -> None:
-    record(hashell, cib_file)
+@pytest.mark.parametrize("reason", [DISABLED, 'PG_VERSION does not exist in "/srv/db"'])
+def test_disabled_or_incomplete_data_leads_to_the_rebuild(hashell, cib_file, words, reason):
+    record(hashell, cib_file, reason=reason)
     assert re.search(r"resource rebuild db(-server)? node1", hashell(*words.split()).out)
 
 

@@ -178,6 +178,7 @@ class Rebuild:
                 _run("cp", "-aT", "--", str(path), partial)
                 _run("sync", "-f", partial)
                 Path(partial).rename(old)
+            path.mkdir(exist_ok=True)  # before the slow sync: `status` suggests no rebuild for a missing directory
             sync_directory(old.parent)
             (path / _START_FILE).unlink(missing_ok=True)  # first, so that an interrupted deletion is resumed
         note(self._progress, f"the old contents of {path} are in {old}")

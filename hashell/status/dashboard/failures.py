@@ -52,9 +52,13 @@ def failures_of(ws: WorkingSet) -> Iterator[FailureView]:
         )
 
 
-def needs_rebuild(reason: str) -> bool:
-    """Return whether an exit reason is PAF's for data without a control file, as `resource guard` leaves it."""
-    return "Could not read all datas from controldata file" in reason
+def find_rebuild_cause(reason: str) -> str:
+    """Return why a PAF instance with this exit reason needs `resource rebuild`, or "" if it does not."""
+    if "Could not read all datas from controldata file" in reason:  # as `resource guard` leaves it
+        return "its data is disabled or damaged after a crash"
+    if reason.startswith("PG_VERSION does not exist"):  # as an interrupted rebuild leaves it
+        return f"{reason} (first check that the path is right and its volume is mounted)"
+    return ""
 
 
 def infer_exit_reason(entry: etree._Element) -> str:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
 from hashell.model.values.ids import base_name
-from hashell.status.dashboard.failures import needs_rebuild
+from hashell.status.dashboard.failures import find_rebuild_cause
 from hashell.status.dashboard.fencing_problems import STARTING
 from hashell.status.dashboard.problem import Problem
 from hashell.status.membership.absent_nodes import Membership
@@ -66,7 +66,7 @@ def find_excluded_nodes(ws: WorkingSet, board: Board) -> Iterator[Problem]:
             reason = f": {failure.reason}" if failure.reason else ""
             what = f"{name} cannot run on {node}, so {effect} ({failure.result}){reason}"
             verb, advice = "refresh", "; fix the cause, then run {}"
-            if needs_rebuild(failure.reason):
-                what = f"{name} needs a rebuild on {node}, so {effect}: its data is disabled or damaged after a crash"
+            if cause := find_rebuild_cause(failure.reason):
+                what = f"{name} needs a rebuild on {node}, so {effect}: {cause}"
                 verb, advice = "rebuild", "; {} copies the primary and keeps the old data"
             yield Problem(what, f"resource {verb} {name} {node}", advice, "resource", top.id, node, severe=False)

@@ -12,7 +12,7 @@ from hashell.model.result_codes import describe_agent_result
 from hashell.model.values.scalars import integer
 from hashell.stack.pengine import INF, failcount
 from hashell.stack.pengine.decision_log import Entry, Kind
-from hashell.status.dashboard.failures import infer_exit_reason, needs_rebuild
+from hashell.status.dashboard.failures import find_rebuild_cause, infer_exit_reason
 from hashell.status.why.explanation import Answer, Cause
 
 if TYPE_CHECKING:
@@ -36,8 +36,9 @@ def failure_causes(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: 
     operation = _find_operation(case, entry.id, where) if entry.id else _failed_operation(case, rsc, where)
     what = _describe(operation, where)
     id = (operation.get("id") or "") if operation is not None else entry.id
-    if entry.kind == Kind.FAILURE_BAN and operation is not None and needs_rebuild(operation.get("exit-reason", "")):
-        text = f"it needs a rebuild on{at}: its data is disabled or damaged after a crash"
+    reason = "" if operation is None else operation.get("exit-reason", "")
+    if entry.kind == Kind.FAILURE_BAN and (cause := find_rebuild_cause(reason)):
+        text = f"it needs a rebuild on{at}: {cause}"
         return [Cause(kind=entry.kind, id=id, node=said, text=text, remedy=f"resource rebuild {name}{at}")]
     if entry.kind == Kind.FAILED_STOP:
         text = f"{what}, so it may still be running there"

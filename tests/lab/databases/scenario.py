@@ -137,9 +137,9 @@ class Scenario:
         try:
             with fault(victim):
                 assert ordered.wait(60), f"{victim.name} was not fenced"
-            wait_for(
-                f"{victim.name} in the membership", lambda: victim.name in witness.run("crm_node", "-p").stdout, 15
-            )
+            # Not from the CIB: a victim that becomes the DC updates it only after its demotion, which can hang.
+            query = ("corosync-quorumtool", "-l")
+            wait_for(f"{victim.name} in the membership", lambda: victim.name in witness.run(*query).stdout, 15)
         finally:
             returned.set()
         self._check_failover(replicated, injected)

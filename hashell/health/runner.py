@@ -40,6 +40,7 @@ _CHECKS: Mapping[str, Callable[[Context], Iterable[Check]]] = {
     "replication": replication.check_replication,
     "safeguards": cib_checks.check_safeguards,
     "start-alone": start_alone.check_start_alone,
+    "stale-start": start_alone.check_stale_start,
     "hosts": host_checks.check_hosts,
     "activity": activity.check_activity,
     "differences": differences.check_differences,

@@ -1,4 +1,4 @@
-"""One attempt of a waiting node to start without its peer, and the health check of `start-alone`.
+"""One attempt of a waiting node to start without its peer, and the health checks of such a start.
 
 The membership daemon runs this module as a program, with the node's settings in JSON as the argument.
 """
@@ -27,16 +27,20 @@ from hashell.health.unblock import plan_unblock, read_start_alone, unblock
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.query.fencing import find_fence_devices
-from hashell.model.start_alone import Verdict, read_policy
+from hashell.model.start_alone import Verdict, list_replicated, read_policy
 from hashell.model.survivor_record import START_ALONE_CLIENT, Mode
+from hashell.model.values.scalars import integer
 from hashell.settings import NodeSettings
 from hashell.stack.process_setup import setup_logging
 from hashell.status.membership.start_alone import describe_no_report
 
 if TYPE_CHECKING:
     from hashell.health.context import Context
+    from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 
 _ID = "start-alone"
+#: Agents that do not promote a replica after its restart until they have compared it with its peers.
+_COMPARING_AGENTS = ("drbd", "galera")
 
 log = logging.getLogger(_ID)
 
@@ -79,6 +83,34 @@ def _check_power_reports(context: Context) -> Iterable[Check]:
         found.append(Check(_ID, State.NOTE, message, "see `help Quorum`", node))
     promise = "after an outage, either node starts alone if its fence devices report that its peer is off"
     return found or [Check(_ID, State.OK, promise, examined=CIB)]
+
+
+def check_stale_start(context: Context) -> Iterator[Check]:
+    """Note each replicated resource that could be promoted on a node that has missed the latest writes."""
+    if not (context.has_real_hosts and context.conf and _allows_stale_quorum(context.conf)):
+        return
+    for primitive in list_replicated(context.query):
+        if context.query.agent(primitive).type.lower() not in _COMPARING_AGENTS:
+            id = primitive.get("id", "")
+            message = f"a node that was down can gain quorum without the others, and run {id} with outdated data"
+            yield Check("stale-start", State.NOTE, message, "set wait_for_all; see `help Quorum`", resource=id)
+
+
+def _allows_stale_quorum(conf: CorosyncText) -> bool:
+    """Return whether starting nodes can gain quorum although none of them has the CIB of the last quorate partition.
+
+    Voters and quorum devices store no CIB, so they cannot report that a node is outdated.
+    """
+    is_two_node = conf.value("quorum.two_node") == "1"
+    if integer(conf.value("quorum.wait_for_all"), int(is_two_node)):
+        return False
+    votes = {name: integer(node.get("quorum_votes"), 1) for name, node in zip(conf.names(), conf.nodes())}
+    without_cib = sum(votes.pop(name, 0) for name in conf.voters())
+    with_cib = sum(votes.values())
+    if conf.of("quorum.device"):
+        without_cib += integer(conf.value("quorum.device.votes"), with_cib + without_cib - 1)
+    needed = 1 if is_two_node else (with_cib + without_cib) // 2 + 1
+    return len(votes) > 1 and 2 * (needed - without_cib) <= with_cib
 
 
 async def start_alone(cluster: Cluster) -> None:

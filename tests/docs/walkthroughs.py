@@ -43,6 +43,7 @@ _UNINSTALLING = "docs/operate/uninstalling.md"
 _QUORUM = "docs/operate/quorum.md"
 _BACK = "docs/migrate/back-to-pacemaker.md"
 _POSTGRESQL = "docs/recipes/postgresql.md"
+_PGSQL = "docs/recipes/postgresql-replicated.md"
 _PAF = "docs/recipes/postgresql-paf.md"
 _GALERA = "docs/recipes/galera.md"
 _HAPROXY = "docs/recipes/haproxy.md"
@@ -84,7 +85,11 @@ class Walkthrough(Enum):
     BACK_ALL_AT_ONCE = (Excerpt(_BACK, "All nodes at once"),)
     UNINSTALL = (Excerpt(_UNINSTALLING, "Removing nodes"), Excerpt(_UNINSTALLING, "Remaining files"))
     POSTGRESQL_SHARED = (Excerpt(_POSTGRESQL, "Shared storage", "console"),)
-    PGSQL = _list_database_excerpts("docs/recipes/postgresql-replicated.md")
+    PGSQL = (
+        *_list_database_excerpts(_PGSQL),
+        Excerpt(_PGSQL, "Recovering without a standby", "console"),
+        Excerpt(_QUORUM, "Replicated databases", "console"),
+    )
     PAF = (*_list_database_excerpts(_PAF), Excerpt(_PAF, "After a power loss of all nodes", "console"))
     MARIADB = _list_database_excerpts("docs/recipes/mariadb.md")
     REDIS = _list_database_excerpts("docs/recipes/redis.md")

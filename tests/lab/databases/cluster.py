@@ -26,24 +26,25 @@ class Cluster:
     Node names are short, so an agent that takes `uname -n` for its node name fails.
     """
 
-    def __init__(self, count: int, image: str) -> None:
+    def __init__(self, count: int, image: str, *, has_voter: bool = False) -> None:
         self.hosts = [Host(number) for number in range(1, count + 1)]
+        self._voters = [Host(count + 1)] if has_voter else []
         #: Called before the controller switches a host off, which it can delay.
         self.before_power_off: Callable[[Host], object] = lambda _host: None
         self._image = image
         add_controller_addresses(f"{NET}.254")
-        power = Power(is_on, lambda number: self._power_off(Host(number)), lambda number: self._power_on(Host(number)))
+        power = Power(is_on, lambda number: self._power_off(Host(number)), lambda number: self.power_on(Host(number)))
         self.controller = Controller(f"{NET}.254", tuple(host.number for host in self.hosts), power, HOME / "redfish")
 
     @classmethod
     @contextmanager
-    def start(cls, count: int, image: str, token: int | None = None) -> Iterator[Cluster]:
+    def start(cls, count: int, image: str, token: int | None = None, *, has_voter: bool = False) -> Iterator[Cluster]:
         """Yield a new cluster that has only its fence devices. The hosts remain afterwards, for their logs.
 
         `token` replaces the token timeout that `cluster init` chooses, in milliseconds.
         """
         peerlab.down()
-        cluster = cls(count, image)
+        cluster = cls(count, image, has_voter=has_voter)
         cluster.controller.start()
         try:
             cluster._set_up(token)
@@ -84,6 +85,10 @@ class Cluster:
         finally:
             subprocess.run([*port, "master", BRIDGE], check=True)
 
+    def power_on(self, host: Host) -> None:
+        self._boot(host)
+        admin.start_enabled(host)
+
     def cut_all_power(self) -> None:
         """Power all hosts off and on. Their cluster services start together, so that none is fenced for being late."""
         for host in self.hosts:
@@ -115,10 +120,12 @@ class Cluster:
 
     def _set_up(self, token: int | None) -> None:
         first = self.hosts[0]
-        for host in self.hosts:
+        for host in self.hosts + self._voters:
             self._boot(host)
-        admin.exchange_keys(self.hosts)
+        admin.exchange_keys(self.hosts + self._voters)
         self._form(token)
+        for host in self._voters:
+            run(host, "cluster", "join", "-y", "-c", first.name, "--voter")
         devices = "".join(
             f"primitive power-{host.name} stonith:fence_redfish params pcmk_host_list={host.name} "
             f"ip={self.controller.address} ipport={self.controller.port} systems_uri={SYSTEMS}/{host.number} "
@@ -142,7 +149,8 @@ class Cluster:
 
     def _boot(self, host: Host) -> None:
         admin.switch_on(host, self._image)
-        names = "".join(f"{admin.addresses(h.number)[0]} {h.name}.{_DOMAIN} {h.name}\n" for h in self.hosts)
+        known = self.hosts + self._voters
+        names = "".join(f"{admin.addresses(h.number)[0]} {h.name}.{_DOMAIN} {h.name}\n" for h in known)
         host.write("/etc/hosts", f"127.0.0.1 localhost\n{names}")
         host.run("hostname", f"{host.name}.{_DOMAIN}", check=True)
         # Lab hosts stop at basic.target, where pam_nologin still rejects the database accounts.
@@ -151,10 +159,6 @@ class Cluster:
     def _power_off(self, host: Host) -> None:
         self.before_power_off(host)
         host.kill()
-
-    def _power_on(self, host: Host) -> None:
-        self._boot(host)
-        admin.start_enabled(host)
 
 
 class PacemakerCluster(Cluster):

@@ -20,6 +20,7 @@ class Recipe:
     #: Whether a failover must keep every acknowledged write, or only those replicated before the fault.
     synchronous: bool
     nodes: int = 2
+    has_voter: bool = False
     packages: tuple[str, ...] = ("hashell", "hashelld")
     #: The token timeout in milliseconds, or None for the one that `cluster init` chooses.
     token: int | None = None

@@ -47,7 +47,7 @@ class Scenario:
     def start(cls, recipe: Recipe) -> Iterator[Self]:
         """Yield the scenario once the database replicates and accepts writes."""
         image = build_image(recipe.server, recipe.packages, recipe.revision)
-        with Cluster.start(recipe.nodes, image, recipe.token) as cluster:
+        with Cluster.start(recipe.nodes, image, recipe.token, has_voter=recipe.has_voter) as cluster:
             cluster.run_steps(recipe.read_steps(DatabaseSection.SETUP))
             (primary,) = wait_for("the virtual IP", lambda: cluster.list_holders(VIRTUAL_IP), 600, 1)
             cluster.run_steps(recipe.read_steps(DatabaseSection.CHECK), primary)
@@ -80,7 +80,7 @@ class Scenario:
     def switch_over(self) -> None:
         """Move the primary to another node."""
         target = self._cluster.list_others(self._primary)[0]
-        self._run_section(DatabaseSection.SWITCHOVER, self._primary, target)
+        self.run_section(DatabaseSection.SWITCHOVER, self._primary, target)
         self._check_health()
         assert self._primary == target
 
@@ -160,7 +160,7 @@ class Scenario:
     def recover_node(self) -> None:
         """Bring the last failed primary back as a replica."""
         failover, successor = self._failovers[-1], self._primary
-        self._run_section(DatabaseSection.RECOVERY, self._hosts[failover.victim], successor)
+        self.run_section(DatabaseSection.RECOVERY, self._hosts[failover.victim], successor)
         self._check_health()
         assert self._primary == successor
         self._failovers[-1] = replace(failover, readmitted=time.monotonic())
@@ -173,17 +173,39 @@ class Scenario:
         self._fenced.append(victim.name)
         self._check_health()
 
+    def start_stale_replica(self) -> Host:
+        """Lose the only replica, let the primary write alone, and lose it too. Start and return the replica's node."""
+        (replica,), injected = self._cluster.list_others(self._primary), time.monotonic()
+        run(self._primary, "cluster", "disable", "--all")
+        replica.kill()
+        self._cluster.wait_for_fencing(replica, injected)
+        self._fenced.append(replica.name)
+        assert self._wait_for_writer() == self._primary
+        self._primary.kill()
+        replica.run("systemctl", "start", "hashelld", check=True)
+        return replica
+
+    def restart_primary(self, heading: str) -> None:
+        """Boot the lost primary, follow the recipe's section, and check that it keeps its role and its writes."""
+        primary = self._primary
+        self._cluster.power_on(primary)
+        run(primary, "cluster", "start")
+        run(primary, "cluster", "wait_for_startup", "120")
+        self.run_section(heading, primary)
+        self._check_health()
+        assert self._primary == primary
+
     def restart_after_power_loss(self, heading: str) -> None:
         """Power all nodes off and on, follow the recipe's section, and check that the primary keeps its role."""
         primary = self._primary
         self._cluster.cut_all_power()
-        self._run_section(heading, primary)
+        self.run_section(heading, primary)
         self._check_health()
         assert self._primary == primary
 
     def restart(self) -> None:
         """Stop and start the whole cluster."""
-        self._run_section(DatabaseSection.RESTART, self._primary)
+        self.run_section(DatabaseSection.RESTART, self._primary)
         self._check_health()
 
     def check_no_alarm(self) -> None:
@@ -191,7 +213,7 @@ class Scenario:
         self._check_health()
         self._cluster.check_no_alarm()
 
-    def _run_section(self, heading: str, *leading: Host) -> None:
+    def run_section(self, heading: str, *leading: Host) -> None:
         self._cluster.run_steps(self._recipe.read_steps(heading), *leading)
 
     def _wait_for_budget(self) -> EventLog:
@@ -238,7 +260,7 @@ class Scenario:
         """Check that the database is intact and ready for the next failover."""
         self._primary = self._wait_for_writer()
         self._wait_for_replicas()
-        self._run_section(DatabaseSection.CHECK, self._primary)
+        self.run_section(DatabaseSection.CHECK, self._primary)
         status = run(self._primary, "status")
         assert "Failed Resource Actions" not in status, status
         self._check_safety()

@@ -42,7 +42,7 @@ class GaleraScenario(Scenario):
         wait_for("the agent's reason", lambda: _WAITING.format(absent.name) in run(present[0], *history), step=2)
         assert not self._list_writes(restarted)
 
-        self._run_section("Starting without a node", *sorted(present, key=lambda host: -int(commits[host])))
+        self.run_section("Starting without a node", *sorted(present, key=lambda host: -int(commits[host])))
         self._primary = self._wait_for_writer()
         run(self._primary, "node", "online", absent.name)
         self._check_health()

@@ -8,10 +8,12 @@ from collections.abc import Iterator
 
 import pytest
 
+from hashell.model.events import EventId
 from tests.lab.harness import peerlab
 from tests.lab.harness.fencing import WEB, FencedLab, is_on, mon
 from tests.lab.harness.peerlab import wait_for
 from tests.lab.harness.redfish import SYSTEMS
+from tests.lab.harness.stalls import EventLog
 
 #: A system that is no host, for devices that never get to fence.
 SPARE = 9
@@ -95,23 +97,28 @@ def test_a_lost_node_is_fenced_before_its_resource_moves(calm: FencedLab, how: s
     assert "Traceback" not in "".join(host.read("/var/log/hashelld.out") for host in calm.hosts)
 
 
-@pytest.mark.parametrize("failures", [3, 5])
-def test_nothing_starts_while_the_device_fails(calm: FencedLab, failures: int) -> None:
-    """So many requests fail (the fifth is one of a second operation: two survivors try twice each); the resource is
-    started only after those that followed have worked."""
+@pytest.mark.parametrize("failure", [EventId.FENCE_AGENT_FAILED, EventId.FENCING_FAILED], ids=["attempt", "operation"])
+def test_nothing_starts_while_the_device_fails(calm: FencedLab, failure: EventId) -> None:
+    """The device recovers after one attempt, or a whole operation, has failed.
+
+    Requests are not counted, because the fencing hold also sends a varying number of power queries.
+    """
     victim = calm.others(calm.dc())[0]
     calm.run_web_on(victim)
     calm.controller.seen.clear()
-    calm.controller.moods[victim.number].failures = failures
+    faults, events = calm.controller.moods[victim.number], EventLog(calm.others(victim))
+    faults.failures = 1_000_000
     peerlab.peerlab("freeze", str(victim.number))
+    wait_for("a failed reboot", lambda: any(event["action"] == "reboot" for event in events.find(failure, victim)))
+    assert not any(calm.started_at(host) for host in calm.others(victim))
+    faults.failures = 0
     survivor, started = calm.started_elsewhere(victim)
-    seen = [s for s in calm.controller.seen if s.system == victim.number and s.ended < started]
-    assert [s.status for s in seen[: failures + 1]] == [500] * failures + [200]
     assert calm.orders() == [f"{victim.number} ForceOff", f"{victim.number} On"]
     assert started > calm.last_order(victim).ended
     history = calm.history(survivor, victim.name)
     assert "successful" in history
-    assert failures < 4 or re.search("failed .*Unable to get PowerState", history), history
+    if failure is EventId.FENCING_FAILED:
+        assert re.search("failed .*Unable to get PowerState", history), history
 
 
 @pytest.mark.parametrize(

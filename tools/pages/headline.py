@@ -43,8 +43,8 @@ def list_rows(directory: Path) -> list[tuple[str, ...]]:
         ("Virtual IP, three nodes", "Power loss", *compare_address("power loss")),
         ("Virtual IP, three nodes", "Cluster network down for 2 s", *compare_address("2.0 s dropout")),
         ("nginx", "Crash", *nginx, ""),
-        ("PostgreSQL, three nodes", "Power loss", *compare_database("power loss")),
-        ("PostgreSQL, three nodes", "Crash", *compare_database("process killed")),
+        ("PostgreSQL with PAF, three nodes", "Power loss", *compare_database("power loss")),
+        ("PostgreSQL with PAF, three nodes", "Crash", *compare_database("process killed")),
         ("DRBD, two nodes", "Power loss", *drbd, ""),
     ]
 

@@ -190,7 +190,6 @@ class Scenario:
         primary = self._primary
         self._cluster.power_on(primary)
         run(primary, "cluster", "start")
-        run(primary, "cluster", "wait_for_startup", "120")
         self.run_section(heading, primary)
         self._check_health()
         assert self._primary == primary

@@ -123,9 +123,11 @@ def wait_for_goals(
     if seconds == 0 or context.is_file:
         return
     context.note("waiting for the cluster to settle" + (f", at most {seconds:.0f} s" if seconds else ""))
-    if goals is not None and baseline is not None:
-        goals = [*goals, *derive_goals(baseline.cib.root, context.run(context.cluster().newest()))]
     wait = _Wait(context, Deadline(seconds, is_fixed=seconds is not None), until)
+    if goals is not None and baseline is not None:
+        newest = context.run(context.cluster().newest())
+        wait.record_configuration(newest)
+        goals = [*goals, *derive_goals(baseline.cib.root, newest)]
     while wait.follow_transition():
         cib = context.cib()
         _refuse_stalled_transition(cib)
@@ -150,6 +152,7 @@ class _Wait:
         self._context, self._deadline, self._until = context, deadline, until
         self._reported = ""
         self._idle_since = 0.0  # when the DC was first seen idle
+        self._configuration: tuple[int, int] | None = None  # admin_epoch and epoch at the last look
         self._pending: dict[str, str] = {}
         self.unwritten: list[str] = []  #: the dampened node attributes
 
@@ -161,6 +164,11 @@ class _Wait:
         )
         self._idle_since = self._idle_since or time.monotonic()
         return is_idle
+
+    def record_configuration(self, root: _Element) -> bool:
+        """Remember the version of the configuration, and return whether it is new to this wait."""
+        previous, self._configuration = self._configuration, CibVersion.of(root)[:2]
+        return previous != self._configuration
 
     def awaits_nodes(self, board: Board) -> bool:
         self._pending = explain_pending_nodes(board)
@@ -177,7 +185,10 @@ class _Wait:
         return was_dampened and not self.unwritten  # the write may have begun a transition
 
     def awaits_goals(self, cib: Cib, unmet: Sequence[UnmetGoal]) -> bool:
-        may_resolve = unmet and (all(each.is_pending for each in unmet) or _is_outdated(self._context, cib))
+        # The DC may have been seen idle just before this change, such as that of `have-watchdog`.
+        has_changed = self.record_configuration(cib.root)
+        is_pending = has_changed or all(each.is_pending for each in unmet)
+        may_resolve = unmet and (is_pending or _is_outdated(self._context, cib))
         if may_resolve and self._is_within(_PENDING_SECONDS):
             self._report(f"{unmet[0].message} yet")
             return True

@@ -39,6 +39,7 @@ def wait(
     idle: bool = True,
     lag: int = 0,
     began: float = 0,
+    is_changed_when_idle: bool = False,
 ) -> int:
     """Wait for a cluster that shows the next of the boards `after` each time it becomes idle."""
     root, boards = cluster(), iter(after)
@@ -49,19 +50,30 @@ def wait(
         newest.set("num_updates", str(int(root.get("num_updates")) + lag))
         return newest
 
+    async def wait_idle(*_: object) -> bool:
+        if is_changed_when_idle:
+            root.set("epoch", "1000")
+        return idle
+
     session: Any = SimpleNamespace(
         is_file=False,
         on_operations=None,
         board=lambda: next(boards),
         cib=lambda: Cib(root),
-        cluster=lambda: SimpleNamespace(
-            cib=read, newest=read, wait_idle=lambda *_: asyncio.sleep(0, idle), failures=failures or {}
-        ),
+        cluster=lambda: SimpleNamespace(cib=read, newest=read, wait_idle=wait_idle, failures=failures or {}),
         run=lambda answer: asyncio.run(answer) if asyncio.iscoroutine(answer) else answer,
         note=print,
         tell=print,
     )
     return wait_for_transition(session, Baseline(Cib(root), before, began), goals=goals)
+
+
+def test_goal_is_not_missed_until_the_dc_has_been_idle_with_the_latest_configuration() -> None:
+    fine, down = board_of(cluster()), board_of(without(cluster(), "db"))
+    goals = [Goal("db", State.STARTED)]
+    assert wait(down, down, fine, goals=goals, is_changed_when_idle=True) == ExitCode.OK
+    with pytest.raises(HashellError):
+        wait(down, down, down, goals=goals, is_changed_when_idle=True)
 
 
 def test_an_earlier_failure_counts_only_for_the_requested_resource() -> None:

@@ -164,9 +164,8 @@ def check_stack_switch(cib: Cib, conf: str, machines: Sequence[Facts], after: St
         yield from _check_host_software(one, after)
         if one.services.stack is not None and one.services.starting is None:
             what = f"{one.name}: {one.services.stack.title} is not enabled at boot, but {after.title} will be"
-            yield Warned(
-                message=what, hint="if the cluster should not start at boot, run `cluster disable` after the migration"
-            )
+            undo = f"systemctl disable {' '.join(after.units)}"
+            yield Warned(message=what, hint=f"if it should not be, run this on that host after the migration: {undo}")
     for path, resources in agent_files(cib, after).items():
         without = [one.name for one in machines if path in one.lacks]
         what = f"{' '.join(resources)} cannot run under {after.title} on {', '.join(without)}: there is no {path}"

@@ -80,6 +80,13 @@ def test_missing_prerequisite_is_reported_with_its_host(line: str, after: Stack,
     assert "node2" in found and said in found
 
 
+@pytest.mark.parametrize(("before", "after"), [(HASHELL, PACEMAKER), (PACEMAKER, HASHELL)])
+def test_node_that_does_not_start_at_boot_is_advised_to_disable_the_new_stack(before, after):
+    machine = parse_facts("node1", SAID, Services(dict.fromkeys(before.units, "active")))
+    remedies = " ".join(each.remedy() for each in check_stack_switch(cib(), CONF, [machine], after))
+    assert f"systemctl disable {' '.join(after.units)}" in remedies
+
+
 def test_agent_missing_from_the_target_stack_is_an_obstacle() -> None:
     ours = '<primitive id="web" class="ocf" provider="hashell" type="webserver"/>'
     fence = '<primitive id="power" class="stonith" type="fence_none"/>'

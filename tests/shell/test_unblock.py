@@ -51,3 +51,12 @@ def test_a_failed_service_is_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(HashellError) as raised:
         quorum.unblock(build_session(monkeypatch, DEVICE, "power", "db"), Arguments())
     assert [each.text().split()[0] for each in raised.value.diagnostics] == ["db"]
+
+
+@pytest.mark.parametrize("missing", [(), ("node2",)])
+def test_check_warns_of_newer_data_only_if_a_full_node_is_missing(monkeypatch, missing):
+    session = build_session(monkeypatch, DEVICE)
+    monkeypatch.setattr(quorum, "plan_unblock", AsyncMock(return_value=Mock(nodes=missing)))
+    monkeypatch.setattr(quorum, "read_start_alone", AsyncMock(return_value=None))
+    assert quorum.unblock(session, Mock(has={"--check"}.__contains__)) == ExitCode.ERROR
+    assert ("newer data" in session.out.call_args.args[0]) == bool(missing)

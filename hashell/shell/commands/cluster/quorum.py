@@ -48,6 +48,9 @@ def _check(session: Session) -> ExitCode:
     if plan is None:
         session.out("this partition has quorum" + (f"; {view.describe()}" if view else ""))
         return ExitCode.OK
+    if not plan.nodes:
+        session.out("this partition will not start alone, but lacks only a voter or a quorum device, which has no data")
+        return ExitCode.ERROR
     if view is None:
         session.out(f"this partition will not start alone, and {' '.join(plan.nodes)} may hold newer data")
         return ExitCode.ERROR

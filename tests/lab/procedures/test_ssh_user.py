@@ -107,7 +107,9 @@ def test_upgrade_runs_its_command_as_root_on_each_node(site: Website) -> None:
 def test_replacement_adopts_the_user_and_loses_the_proof_of_a_drill(site: Website) -> None:
     run(ONE, "sudo hashell cluster drill -y")
     explanation = run(ONE, "sudo hashell why node2")
-    assert "not searched" not in explanation and "COMMAND=" not in explanation
+    assert "not searched" not in explanation
+    # sudo also logs hashell's own scripts, which are no evidence. The administrator's recent commands may be quoted.
+    assert explanation.count("COMMAND=") == explanation.count("COMMAND=/usr/local/bin/hashell ")
     assert PROOF_ATTRIBUTE in run(ONE, "sudo hashell configure show")
     run(ONE, "sudo hashell cluster stop -y node2")
     run(TWO, f"{WIPE} /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh", user="root")

@@ -2,7 +2,7 @@
 
 VERSION = "1.4.0"
 #: For the man pages and the changelogs of packages.
-RELEASED = "2027-01-02"
+RELEASED = "2027-01-03"
 # Identifies hashell in a DC's version and messages.
 HASHELL_MARKER = "hashell"
 # The CRM feature set that hashell implements.

@@ -138,8 +138,8 @@ def completion(folder: Path, runs: int) -> None:
     ).stdout.split()
     median, high, own = (float(number) * 1000 for number in out)
     print(
-        f"completion with 1000 resources: median {median:.1f} ms, p99 {high:.1f} ms, of which {own:.1f} ms of "
-        f"CPU time\n`_complete` as a cold process: {cold * 1000:.0f} ms"
+        f"completion with 1000 resources: median {median:.1f} ms, p99 {high:.1f} ms; p99 of CPU time "
+        f"{own:.1f} ms\ncompletion in bash (`_complete`), as a cold process: {cold * 1000:.0f} ms"
     )
 
 

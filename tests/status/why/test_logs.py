@@ -90,7 +90,8 @@ def test_pending_fencing_shows_its_failed_attempts_and_no_unrelated_failure(tmp_
     event = "event=fence-agent.failed resource=pdu action=reboot node=n2 rc=1"
     attempt = f"n1 stonithd[3] WARNING: reboot of n2 with pdu failed: quux | {event}"
     unrelated = "n1 hashelld[4] NOTICE: start of db failed on n3 (Error occurred)"
-    write_log(tmp_path / "hashell.log", (1, unrelated), (2, attempt), stamp="%F %T,000")
+    now = int(time.time()) - BEGAN  # Only recent lines are searched, and the test may run long after its collection.
+    write_log(tmp_path / "hashell.log", (now - 29, unrelated), (now - 28, attempt), stamp="%F %T,000")
     state = Answer(question="state", text="n2 is lost", causes=(Cause(kind="unclean", text=""),))
     pending = FencingEvent("n2", "reboot", "pending", "", "n1", "crmd.4", 0)
     explanation = mark_loss(Explanation(resource="", node="n2", answers=(state,)), [pending])

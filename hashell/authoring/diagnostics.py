@@ -1,9 +1,10 @@
-"""The diagnostic for a refused configuration commit."""
+"""The diagnostics for a configuration commit that is refused, or that puts data at risk."""
 
 from __future__ import annotations
 
 from typing import ClassVar
 
+from hashell.client.diagnostics import Warned
 from hashell.model.diagnostics import Diagnostic
 
 
@@ -24,3 +25,15 @@ class NotCommitted(Diagnostic):
 
     def remedy(self) -> str:
         return "correct the configuration" + ("; `configure commit force` commits it anyway" if self.forcible else "")
+
+
+class RecordOverridden(Warned):
+    """A change contradicts what an agent or handler has recorded about which node has the current data."""
+
+    code: ClassVar[str] = "H120"
+
+
+class UnfencedData(Warned):
+    """Shared or replicated data is not protected by fencing."""
+
+    code: ClassVar[str] = "H121"

@@ -30,7 +30,7 @@ class Validation:
     def run(self, everything: bool) -> tuple[list[Diagnostic], list[Diagnostic]]:
         """Return (errors that nothing overrides, other problems), for the changed objects or for `everything`."""
         from hashell.authoring.duplicate_addresses import check_duplicate_addresses
-        from hashell.authoring.fencing_warnings import check_fencing_loss
+        from hashell.authoring.fencing_warnings import check_fencing_loss, check_unfenced_data
         from hashell.grammar.checks.host_files import check_files_exist, check_interfaces_exist
         from hashell.grammar.checks.objects import check
         from hashell.grammar.checks.schema_rules import find_schema_errors
@@ -48,6 +48,8 @@ class Validation:
             *check_duplicate_addresses(self.original, self.config),
             *check_fencing_loss(self.original, self.config),
         ]
+        if everything:  # a commit announces only the data that it exposes
+            found += check_unfenced_data(None, self.config)
         return [*find_schema_errors(self.config), *masks], [each for each in found if each not in masks]
 
     def find_new_masks(self) -> list[Diagnostic]:

@@ -1,11 +1,11 @@
-"""The working copy of the CIB that the shell's `configure` commands edit, validate and commit.
+"""The working copy of the CIB that the shell's `configure` commands edit, and `operations.commit` commits.
 
 See docs/reference/crm-language.md 5.1 and 5.3.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Protocol
 
@@ -14,6 +14,7 @@ from lxml.etree import _Element as Element
 from hashell.authoring.cluster_agents import ClusterAgents
 from hashell.authoring.diagnostics import NotCommitted
 from hashell.authoring.edit_rollback import revert_resources
+from hashell.authoring.record_keeping import is_same_configuration, keep_records, list_changed_keys
 from hashell.authoring.validation import Validation, downgrade_to_warning, is_fatal
 from hashell.client.diagnostics import Conflict, Note
 from hashell.grammar.configuration import Configuration
@@ -21,17 +22,18 @@ from hashell.grammar.diagnostics import CheckError, CheckWarning
 from hashell.grammar.editable_cib import Cib, object_id
 from hashell.grammar.parse.parser import CrmParser
 from hashell.lightclass import dataclass
-from hashell.model.cib.merge import MergeConflict, are_elements_equal, merge
+from hashell.model.cib.merge import MergeConflict, merge
 from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.hints import commands_in
-from hashell.model.secrets import has_secrets, redact_diff
+from hashell.model.secrets import redact_diff
 
 if TYPE_CHECKING:
     from hashell.client.cluster import Cluster
     from hashell.client.connection import Connection
     from hashell.grammar.edit.statements import Mode
     from hashell.grammar.syntax_tree import Statement
+    from hashell.model.data_records import Record, RecordKey
 
 UNDO_DEPTH = 50
 
@@ -77,7 +79,7 @@ class _UndoStep:
 
 
 class Workspace:
-    """A working copy of the CIB, with undo, validation, merging and commit."""
+    """A working copy of the CIB, with undo, validation and merging."""
 
     def __init__(self, connection: Connection, dialogue: Dialogue, choices: WorkspaceOptions | None = None) -> None:
         self._connection, self._dialogue = connection, dialogue
@@ -94,6 +96,8 @@ class Workspace:
         self._refused = b""
         self._planned: tuple[bytes, object] = (b"", None)  # the working copy last previewed, and that plan
         self.loaded: set[str] = set()  # ids loaded from a file, which may name nodes that have not joined yet
+        self.overrides: set[RecordKey] = set()  #: the data records that the user has changed explicitly
+        self.kept_records: list[Record] = []  #: the data records that the last edit would otherwise have changed
         self._read_by: Cluster | None = None  # the connection that read the CIB; None if the cluster is stopped
         # A container that a script defined and that was rejected. Without it, the configuration would be incomplete.
         self.incomplete = ""
@@ -105,6 +109,7 @@ class Workspace:
         self._base, self._read_by = cib, self._connection.opened
         self.incomplete = ""
         self.loaded.clear()
+        self.overrides.clear()
         self._earlier.clear()
         self._later.clear()
         self._said.clear()
@@ -201,7 +206,7 @@ class Workspace:
             return self.config.root
         base = current if replace else self._base
         try:
-            return _merge_or_raise(base, self.config.root, current)
+            return keep_records(current, _merge_or_raise(base, self.config.root, current), self.overrides).root
         except HashellError:
             self._show_conflicts(base, self.config.root, current)
             raise
@@ -209,14 +214,19 @@ class Workspace:
     # -- changes -------------------------------------------------------------------------------------------
 
     @contextmanager
-    def change(self) -> Iterator[Element]:
+    def change(self, *, is_explicit: bool = False) -> Iterator[Element]:
         """Make the edits to the working copy inside a `with` block one atomic step that the user can undo.
 
         Yield the CIB as it was before the edits. When the block ends, the user is shown any notes about side effects of
-        the edits.
+        the edits. They leave the data records as they are, unless the user has made each edit (`is_explicit`).
         """
         with self.config.attempt() as before:
             yield before
+        if is_explicit:
+            self.overrides |= list_changed_keys(before, self.config.root)
+        else:
+            self.overrides -= list_changed_keys(before, self.config.root)
+            self.keep_records()
         self._earlier.append(_UndoStep(self._base, before))
         del self._earlier[:-UNDO_DEPTH]
         self._later.clear()
@@ -225,11 +235,17 @@ class Workspace:
         if self._choices.at_once and self._choices.checked:
             self._warn(before)
 
-    def apply(self, statements: Iterable[Statement], mode: Mode) -> None:
+    def keep_records(self) -> None:
+        """Give the working copy the cluster's data records, except those that the user overrides, and report that."""
+        result = keep_records(self._base, self.config.root, self.overrides)
+        self.config.root, self.kept_records = result.root, result.kept
+        self._dialogue.tell(*result.list_notes())
+
+    def apply(self, statements: Iterable[Statement], mode: Mode, *, is_explicit: bool = False) -> None:
         """Apply crm statements to the working copy as one undoable step. Raises HashellError with nothing changed."""
         from hashell.grammar.edit.statements import apply_statements
 
-        with self.change():
+        with self.change(is_explicit=is_explicit):
             apply_statements(self.config, statements, mode)
 
     def _warn(self, before: Element) -> None:
@@ -327,22 +343,10 @@ class Workspace:
 
     # -- commit --------------------------------------------------------------------------------------------
 
-    def commit(
-        self,
-        *,
-        force: bool = False,
-        replace: bool = False,
-        last: bool = False,
-        known: Collection[Diagnostic] = (),
-        shown: Element | None = None,
-    ) -> bool:
-        """Validate and commit the pending changes. Return False if there are none. Raises HashellError.
+    def begin_commit(self, *, force: bool, known: Collection[Diagnostic], shown: Element | None) -> bool:
+        """Validate the pending changes for a commit, and return whether there are any. Raises HashellError.
 
-        Set `last` if the working copy will not be used again, to skip reloading it. `known` lists validation problems
-        that existed before and are to be ignored.
-
-        `shown` is the CIB that the user approved in a preview. If it is given, the commit fails with Conflict when it
-        would produce any other configuration, even if only unrelated objects differ.
+        `known` lists validation problems that existed before and are to be ignored. `shown` is as for `build_edit`.
         """
         text = _canonical_text(self.config)
         if not self._differs(text):
@@ -353,38 +357,31 @@ class Workspace:
         cluster = self._connection.cluster()  # fails early if the cluster is not running
         self._approve(force, known)
         self.warn_of_unsafe_timing(cluster)
-        self._connection.approve_change()
-
-        def send() -> None:
-            if replace:
-                self._connection.run(cluster.replace(self.config.root))
-            else:
-                self._commit(shown)
-
-        with self._connection.deferring_caveats(to_outer=True):  # a change that is in effect keeps its secrets
-            if cluster.live and has_secrets(self.config.root):
-                from hashell.client.secrets.delivery import SecretDelivery
-
-                old, new, forced = self.present(), self.outcome(replace=replace), force or self._choices.forced
-                SecretDelivery(self._connection, old, new, self._dialogue.tell, force=forced).commit(
-                    self.config.root, send
-                )
-            else:
-                send()
-            self._refused = b""
-            if not last:
-                self.reload()
         return True
+
+    def end_commit(self, *, reload: bool) -> None:
+        """Record that the commit has succeeded, and optionally read the new CIB. Raises HashellError."""
+        self._refused = b""
+        if reload:
+            self.reload()
+
+    @property
+    def is_forced(self) -> bool:
+        """Whether the user's preferences or options force every commit."""
+        return self._choices.forced
 
     @property
     def was_refused(self) -> bool:
         """Whether a commit of the working copy, in exactly its current state, has already failed."""
         return bool(self._refused) and self._refused == _canonical_text(self.config)
 
-    def _commit(self, shown: Element | None) -> None:
-        """Write the working copy's changes to the CIB, merging non-conflicting concurrent commits.
+    @contextmanager
+    def build_edit(self, *, replace: bool, shown: Element | None) -> Iterator[Callable[[Cib], None]]:
+        """Yield an edit that merges the pending changes into a CIB, and report any concurrent changes afterwards.
 
-        Raises HashellError.
+        With `replace`, the edit overwrites concurrent changes. `shown` is the CIB that the user approved in a preview.
+        If it is given, the edit fails with Conflict when it would produce any other configuration, even if only
+        unrelated objects differ.
         """
         base, mine = self._base, self.config.root
         meanwhile: list[Element] = []
@@ -393,6 +390,9 @@ class Workspace:
             if cib.root is base:
                 cib.root = mine
                 return
+            if replace:
+                cib.root = _merge_or_raise(cib.root, mine, cib.root)
+                return
             meanwhile.append(cib.root)
             merged = _merge_or_raise(base, mine, cib.root)
             if shown is not None:
@@ -400,13 +400,12 @@ class Workspace:
             cib.root = merged
 
         try:
-            self._connection.change(edit, read=base)
+            yield edit
         except HashellError as error:
             if meanwhile and isinstance(error.diagnostics[0], Conflict):
                 self._show_conflicts(base, mine, meanwhile[-1])
             raise
-        # not just a version bump
-        if meanwhile and not are_elements_equal(base.find("configuration"), meanwhile[-1].find("configuration")):
+        if meanwhile and not is_same_configuration(base, meanwhile[-1]):
             self._note("another user changed other parts of the configuration meanwhile; both changes are kept")
 
     def _show_conflicts(self, base: Element, mine: Element, current: Element) -> None:
@@ -488,7 +487,7 @@ class Workspace:
 
 def _require_same_configuration(shown: Element, wanted: Element) -> None:
     """Raise HashellError with Conflict if the two CIBs have different configurations."""
-    if not are_elements_equal(shown.find("configuration"), wanted.find("configuration")):
+    if not is_same_configuration(shown, wanted):
         raise HashellError(Conflict(expected=str(CibVersion.of(shown)), found=str(CibVersion.of(wanted))))
 
 

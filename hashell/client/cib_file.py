@@ -80,9 +80,6 @@ class CibFile(Cluster):
         if compact(old) != compact(new):
             self._store(current, new)
 
-    async def _replace(self, new: etree._Element) -> None:
-        self._store(self.read(), new)
-
     async def set_ticket(self, ticket: str, values: Mapping[str, str] | None) -> None:
         root = self.read()
         put_ticket(root, ticket, values)

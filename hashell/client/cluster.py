@@ -174,18 +174,6 @@ class Cluster(ABC):
             cib = Cib(copy.deepcopy(old))
         return old, cib
 
-    async def replace(self, new: etree._Element) -> None:
-        """Replace the whole CIB with `new`, overwriting any concurrent changes."""
-        old = await self.newest()
-        await self._replace(new)
-        self._count_commit(old, new)
-        self.record.note(old, new, self.purpose, self.takes_back)
-        self._report_caveats()
-
-    @abstractmethod
-    async def _replace(self, new: etree._Element) -> None:
-        """Write `new` over the entire CIB. Each subclass implements this for its storage: a live cluster or a file."""
-
     @abstractmethod
     async def set_ticket(self, ticket: str, values: Mapping[str, str] | None) -> None:
         """Set attributes of a site ticket's state (granted, standby, last-granted); None deletes the state."""

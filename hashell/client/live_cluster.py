@@ -204,19 +204,6 @@ class LiveCluster(Cluster):
     async def _send(self, one: CibCommand, options: CallOption = CallOption.NONE) -> None:
         await self._cib.call(one.op, section=one.section, data=one.data, options=one.options | options)
 
-    async def _replace(self, new: etree._Element) -> None:
-        configuration = new.find("configuration")
-        if configuration is None:
-            raise HashellError(Refused(what="the new CIB", reason="it has no configuration"))
-        try:
-            async with self._daemons.translate_errors("the CIB manager", 120):
-                await self._cib.replace("configuration", configuration)
-        except CibError as error:
-            raise self._watchdog_error(error) or self._daemons.explain_result(
-                "the new configuration", error.rc
-            ) from None
-        await self._note_missing_quorum()
-
     def _watchdog_error(self, error: CibError) -> HashellError | None:
         """Return the error for a change that was rejected because watchdog fencing is unavailable, or else None."""
         reason = find_watchdog_problem(self.settings) if error.rc == Rc.EOPNOTSUPP else ""

@@ -353,7 +353,8 @@ def edit_copy(cib: _Element, edit: Edit) -> _Element:
 
 
 def rollback_edit(change: Change) -> Edit:
-    """Return a CIB edit that rolls back `change` and preserves later changes."""
+    """Return a CIB edit that rolls back `change` and preserves later changes and the data records."""
+    from hashell.authoring.record_keeping import keep_records
     from hashell.client.undo.change import revert_changes
 
     def edit(cib: Cib) -> None:
@@ -361,7 +362,9 @@ def rollback_edit(change: Change) -> Edit:
             raise HashellError(
                 Refused(what=f"rolling back {change.command}", reason="the configuration has been reset since then")
             )
-        cib.root = revert_changes([change], cib.root)
+        result = keep_records(cib.root, revert_changes([change], cib.root))
+        cib.root = result.root
+        cib.notes += result.list_notes()
 
     return edit
 

@@ -20,9 +20,11 @@ from hashell.client.diagnostics import Conflict, failed
 from hashell.client.sources import LiveSource
 from hashell.deploy.secrets.cluster_secrets import ClusterSecrets
 from hashell.grammar.configuration import Configuration
+from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.operations.caller import Caller
+from hashell.operations.commit import Commit, announce_risks, require_unchanged, stopped_for_deletion
 from hashell.operations.deletions import build_stopping_cib
 from hashell.operations.errors import with_exit_code
 from hashell.operations.goals import Goal, State
@@ -66,6 +68,7 @@ def converge(caller: Caller, request: TextRequest, allow: Collection[str], expec
                 stack.enter_context(ClusterSecrets(caller.connection, source.settings, caller.tell).lock())
                 is_locked = True
                 continue  # the files were read without the lock
+            announce_risks(caller, proposal.before, proposal.after)
             try:
                 if proposal.to_stop and not caller.is_file:
                     request = _stop_resources(caller, request, proposal, wait or None)
@@ -93,7 +96,13 @@ def _commit(caller: Caller, before: etree._Element, after: etree._Element) -> No
     if after is before:
         caller.connection.check_stored()
     else:
-        caller.connection.result_of(caller.cluster().commit(before, after))
+        # The proposal has kept the data records, and any concurrent change calls for a new one.
+        Commit(caller, partial(_replace_unchanged, before, after), is_explicit=True, read=before).run(must_stop=True)
+
+
+def _replace_unchanged(before: etree._Element, after: etree._Element, cib: Cib) -> None:
+    require_unchanged(before, cib.root)
+    cib.root = after
 
 
 def _stop_resources(caller: Caller, request: TextRequest, proposal: Proposal, seconds: float | None) -> TextRequest:
@@ -102,10 +111,8 @@ def _stop_resources(caller: Caller, request: TextRequest, proposal: Proposal, se
     A request may be tied to one revision (a hash) of the configuration. Stopping resources changes the configuration,
     so the returned request is tied to the new revision.
     """
-    stopping, baseline = build_stopping_cib(proposal.before, proposal.to_stop), take_baseline(caller)
-    caller.note(f"stopping {' '.join(proposal.to_stop)} before the deletion")
-    _commit(caller, proposal.before, stopping)
-    wait_for_goals(caller, baseline, seconds, [Goal(name, State.STOPPED) for name in proposal.to_stop])
+    with stopped_for_deletion(caller, proposal.to_stop, seconds, may_undo=False, read=proposal.before):
+        stopping = build_stopping_cib(proposal.before, proposal.to_stop)
     if request.revision is None:
         return request
     text = render_editable(Configuration(stopping, ClusterAgents(caller.connection)))

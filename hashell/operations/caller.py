@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import pwd
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext, suppress
 
 from hashell.client.cib_commands import is_acl_filtered
@@ -19,6 +19,7 @@ from hashell.operations.context import Context
 from hashell.operations.conversion import convert_diagnostics
 from hashell.operations.errors import Incomplete, Refused, with_exit_code
 from hashell.operations.results import Plan, Result
+from hashell.operations.risks import Risk
 from hashell.stack.wire.pacemaker.unix_accounts import unix_groups
 from hashell.status.dashboard.acl_filter import has_history
 
@@ -35,6 +36,7 @@ class Caller(Context):
         read_only: bool = False,
         local: bool = False,
         on_progress: Callable[[str], None] = lambda message: None,
+        on_risks: Callable[[Sequence[Risk]], None] = lambda risks: None,
     ) -> None:
         self.connection = Connection(lambda: environ, self.tell, lambda: source, user=user, is_local=local)
         self.read_only = read_only
@@ -43,6 +45,7 @@ class Caller(Context):
         #: What a local connection can roll back, since it keeps no rollback record.
         self.observed_changes: Sequence[Change] = ()
         self._on_progress = on_progress
+        self._on_risks = on_risks  # may ask a user, and raise HashellError to prevent the change
         self._change_count = 0
 
     def tell(self, *diagnostics: Diagnostic) -> None:
@@ -53,6 +56,10 @@ class Caller(Context):
 
     def out(self, text: str) -> None:
         self._on_progress(text)
+
+    def confirm_risks(self, risks: Iterable[Risk]) -> None:
+        """Let `on_risks` refuse a change. The caller has seen the risks in the plan, which has the stops as steps."""
+        self._on_risks(list(risks))
 
     def insist(self, question: str) -> bool:
         return False
@@ -68,6 +75,7 @@ class Caller(Context):
         The cached CIB of a lost connection would be stale.
         """
         self.messages, self.plan, self.is_committed = [], None, False
+        self.announced.clear()
         self._change_count = self.connection.change_count
         if self.connection.opened is not None:
             try:

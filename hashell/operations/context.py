@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Iterable
+from functools import cached_property
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from hashell.client.connection import Connection
@@ -13,6 +14,7 @@ from hashell.model.diagnostics import Diagnostic
 if TYPE_CHECKING:
     from hashell.client.cluster import Cluster
     from hashell.grammar.editable_cib import Cib
+    from hashell.operations.risks import Risk
     from hashell.status.dashboard.board import Board
 
 T = TypeVar("T")
@@ -33,6 +35,22 @@ class Context(ABC):
     def note(self, message: str) -> None:
         """Report progress."""
         self.tell(Note(message=message))
+
+    @cached_property
+    def announced(self) -> set[str]:
+        """The messages of the risks that the user has seen during the current command."""
+        return set()
+
+    def warn_once(self, *warnings: Diagnostic) -> None:
+        """Report the warnings that the user has not seen during the current command."""
+        for warning in warnings:
+            if warning.text() not in self.announced:
+                self.announced.add(warning.text())
+                self.tell(warning)
+
+    def confirm_risks(self, risks: Iterable[Risk]) -> None:
+        """Warn of the risks of a change. A front end that can ask the user raises HashellError if they decline."""
+        self.warn_once(*(risk.as_diagnostic() for risk in risks))
 
     def run(self, work: Coroutine[Any, Any, T]) -> T:
         """Run a coroutine to completion and return its result."""

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from copy import deepcopy
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from hashell.authoring.deletion_checks import deleted_resources, refuse_deleting_active_nodes, resources_of
+from hashell.client.cib_commands import is_acl_filtered
 from hashell.client.diagnostics import failed
 from hashell.grammar.edit.nvpairs import set_parameter
 from hashell.grammar.editable_cib import Cib
@@ -45,16 +46,65 @@ def list_stops_before_deletion(board: Board, before: _Element, after: _Element) 
     They must be stopped before the commit, while their order constraints and stop timeouts still exist. Fence devices
     are not stopped early, because a failed stop of another resource may require fencing.
     """
-    spared = {each.get("id") for each in (*resources_of(after), *find_fence_primitives(CibQuery(before)))}
-    deleted = [
-        e.get("id", "") for e in resources_of(before) if e.tag in ("primitive", "bundle") and e.get("id") not in spared
-    ]
+    deleted = _list_deleted_services(before, after)
     refuse_deleting_unclean(board, deleted)
     old_nodes, new_nodes = (
         {e.get("uname", "") for e in cib.iterfind("configuration/nodes/node")} for cib in (before, after)
     )
     refuse_deleting_active_nodes(before, old_nodes - new_nodes)
     return select_active(board, deleted)
+
+
+def _list_deleted_services(before: _Element, after: _Element) -> list[str]:
+    """Return the primitives and bundles that a change deletes, except for fence devices."""
+    spared = {each.get("id") for each in (*resources_of(after), *find_fence_primitives(CibQuery(before)))}
+    services = (each for each in resources_of(before) if each.tag in ("primitive", "bundle"))
+    return [each.get("id", "") for each in services if each.get("id") not in spared]
+
+
+def require_stops(before: _Element, after: _Element) -> list[str]:
+    """Return the resources to stop before a change deletes them. Raises HashellError if they would not stop."""
+    from hashell.status.dashboard.board_builder import build_board
+
+    if is_acl_filtered(before):
+        message = "cannot delete safely: ACLs hide part of the cluster, so a running resource may appear stopped"
+        raise failed(message, "stop the resource, then use `configure delete`", reason="permission-denied")
+    names = list_stops_before_deletion(build_board(before), before, after)
+    if names:
+        predict_stopped(build_stopping_cib(before, names), names)
+    return names
+
+
+class Stops(NamedTuple):
+    """The running resources that a change deletes."""
+
+    stoppable: list[str]
+    stuck: list[str]  #: unmanaged or blocked
+
+
+def plan_stops(before: _Element, after: _Element) -> Stops:
+    """Return which of the running resources that a change deletes the cluster can stop first.
+
+    Resources that run only on lost nodes are omitted, because fencing ends them. So are all resources if
+    `stop-orphan-resources=false` asks that they keep running.
+    """
+    deleted = _list_deleted_services(before, after)
+    has_history = before.find("status/node_state/lrm") is not None
+    if not deleted or not has_history or not CibQuery(after).is_enabled("stop-orphan-resources"):
+        return Stops([], [])
+    from hashell.status.dashboard.board_builder import build_board
+    from hashell.status.simulation.resulting_cib import cib_after_transition
+
+    def select_running(cib: _Element, names: Sequence[str]) -> list[str]:
+        running = {base_name(view.id) for view in build_board(cib).resources if view.nodes and not view.lost}
+        return [name for name in names if name in running]
+
+    try:
+        running = select_running(before, deleted)
+        stuck = select_running(cib_after_transition(build_stopping_cib(before, running)), running) if running else []
+    except HashellError:  # the scheduler rejects the configuration, so only this change may let anything stop
+        return Stops([], [])
+    return Stops([name for name in running if name not in stuck], stuck)
 
 
 def predict_stopped(stopping: _Element, names: Sequence[str]) -> _Element:

@@ -19,6 +19,7 @@ from hashell.authoring.declarative_config.reconciliation import Leftovers, recon
 from hashell.authoring.declarative_config.runtime_values import find_lost_constraints
 from hashell.authoring.declarative_config.secret_masking import mask_attribute
 from hashell.authoring.declarative_config.text_editing import apply_edited, compute_revision, render_editable
+from hashell.authoring.record_keeping import check_adoptions
 from hashell.authoring.validation import downgrade_to_warning
 from hashell.authoring.workspace import Workspace
 from hashell.client.diagnostics import Warned, failed
@@ -35,6 +36,7 @@ from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
 from hashell.operations.actions import Edit, edit_copy
 from hashell.operations.caller import Caller, deny
+from hashell.operations.commit import check_data
 from hashell.operations.deletions import (
     build_stopping_cib,
     list_stops_before_deletion,
@@ -44,7 +46,7 @@ from hashell.operations.deletions import (
 from hashell.operations.errors import with_exit_code
 from hashell.operations.plans import ReviewRequired, build_plan, convert_risks, list_changes
 from hashell.operations.results import Plan, Step
-from hashell.operations.risks import find_address_risks, find_maintenance_risks
+from hashell.operations.risks import Harm, find_commit_risks
 from hashell.operations.secrets import SecretSync, read_secret_directory
 from hashell.operations.steps import join_transitions, predict_steps
 from hashell.status.dashboard.board import Board
@@ -94,6 +96,7 @@ def propose(caller: Caller, request: TextRequest) -> Proposal:
     if request.secrets is not None and is_local:
         raise deny("this connection cannot copy secrets", "run `hashell apply --secrets` on a node")
     statements, leftovers = _build_target(workspace, request)
+    leftovers.add_records(workspace.kept_records)
     after, named = workspace.config.root, [each.id for each in statements if not each.is_node]
     if is_local:
         refuse_secret_values(statements if caller.read_only else ())
@@ -127,7 +130,7 @@ def _build_target(workspace: Workspace, request: TextRequest) -> tuple[list[Stat
         raise with_exit_code(error, ExitCode.OLD)
     try:
         statements = parse_files(request.files, deletes=request.prune)
-        with workspace.change():
+        with workspace.change(is_explicit=request.revision is not None):
             if request.revision is None:
                 workspace.loaded.update(each.id for each in statements)
                 return statements, reconcile(workspace.config, statements, prune=request.prune)
@@ -171,11 +174,12 @@ def _predict(caller: Caller, before: Element, after: Element, changed: set[str])
         steps = join_transitions(predict_steps(caller, before, stopping), predict_steps(caller, stopped, final))
     else:
         steps = predict_steps(caller, before, after)
-    if not caller.is_file:  # the steps show the stops
-        source = caller.cluster().source
-        caller.tell(
-            *convert_risks([*find_maintenance_risks(before, after), *find_address_risks(before, after, source)])
-        )
+    if caller.is_file:
+        caller.tell(*check_data(before, after))
+    else:
+        risks = find_commit_risks(before, after, caller.cluster().source)
+        caller.tell(*convert_risks(risk for risk in risks if risk.harm is not Harm.STOP))  # the steps show the stops
+    caller.tell(*check_adoptions(before, after))
     for constraint, members in find_lost_constraints(before, after):
         caller.tell(
             ReviewRequired(message=f"{constraint} would be deleted, and no longer restrict {' '.join(members)}")

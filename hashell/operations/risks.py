@@ -8,12 +8,15 @@ from copy import deepcopy
 from enum import Enum, auto
 from typing import TYPE_CHECKING, NamedTuple
 
+from hashell.authoring.deletion_checks import deleted_resources
+from hashell.authoring.record_keeping import describe_override
 from hashell.client.cib_commands import is_acl_filtered
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import Note, Warned
 from hashell.client.sources import LiveSource, Source
 from hashell.grammar.editable_cib import Cib
 from hashell.model.cib.node_kinds import NodeKind, RemoteNode, has_remote_node_in_maintenance, remote_nodes
+from hashell.model.data_records import SCORE_PREFIX, RecordReader
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.operation.history import was_active
@@ -24,6 +27,9 @@ from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.durations import interval_ms
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
+from hashell.model.values.scores import INFINITY, score
+from hashell.operations.commit import check_data
+from hashell.operations.deletions import build_stopping_cib, plan_stops
 from hashell.operations.goals import Goal, explain_unmet_goal, find_unmet_goals
 from hashell.operations.node_loss import request_shutdown
 from hashell.status.membership.absent_nodes import Membership
@@ -55,6 +61,7 @@ class Harm(Enum):
     """
 
     DUPLICATE = auto()  #: a resource could run twice; needs confirmation in the shell and the API
+    DATA_LOSS = auto()  #: a data record is overridden, or data has no fencing; needs confirmation only if typed
     OUTAGE = auto()  #: a service has no node left, or an absent node is fenced; needs confirmation in the shell
     DEFERRED = auto()  #: maintenance has held back a stop or a fencing; needs confirmation only at a terminal
     FUTILE = auto()  #: the action is predicted to miss its goal; needs confirmation only at a terminal
@@ -68,12 +75,23 @@ class Risk(NamedTuple):
     message: str
     hint: str = ""
     question: str = ""  #: for a prompt, if the message is not suitable
+    warning: Diagnostic | None = None  #: the diagnostic that reports the risk, if it has a code of its own
 
-    def needs_confirmation(self, *, is_attended: bool, in_scripts: bool) -> bool:
+    @classmethod
+    def of_data_loss(cls, warning: Diagnostic) -> Risk:
+        """Return the risk that a warning about data describes."""
+        text = warning.text()
+        return cls(Harm.DATA_LOSS, text, warning.remedy(), f"{text[:1].upper()}{text[1:]}", warning)
+
+    def needs_confirmation(self, *, is_attended: bool, in_scripts: bool, is_typed: bool = True) -> bool:
         """Return whether the shell must ask. `in_scripts` is false for a command that never fails a script."""
+        if self.harm is Harm.DATA_LOSS:
+            return is_attended and is_typed
         return self.harm is not Harm.STOP if is_attended else in_scripts and self.harm in (Harm.DUPLICATE, Harm.OUTAGE)
 
     def as_diagnostic(self) -> Diagnostic:
+        if self.warning is not None:
+            return self.warning
         return Note(message=self.message) if self.harm is Harm.STOP else Warned(message=self.message, hint=self.hint)
 
 
@@ -85,16 +103,53 @@ def find_risks(
     `named` lists the resources that the user asked to stop, which need no announcement. With `outage`, it is also a
     risk that a running resource is left without a node.
     """
-    risks = list(find_address_risks(before, after, source))
+    risks = find_commit_risks(before, after, source)
     try:
-        risks += find_maintenance_risks(before, after)
         if outage and (words := predict_outage(before, after).words()):
             risks.append(Risk(Harm.OUTAGE, words, question=f"{words[:1].upper()}{words[1:]}"))
         if not is_acl_filtered(before) and not any(risk.harm is Harm.DEFERRED for risk in risks):
             risks += _find_stops(before, after, named)
     except HashellError as error:  # the change may be the one that repairs the configuration
-        risks.append(Risk(Harm.STOP, f"cannot predict which resources will stop: {error.diagnostics[0].text()}"))
+        risks.append(_describe_failed_prediction(error))
+    return list(dict.fromkeys(risks))
+
+
+def find_commit_risks(before: _Element, after: _Element, source: Source | None) -> list[Risk]:
+    """Return the risks that every commit announces: those that its plan of actions does not show."""
+    risks = [*map(Risk.of_data_loss, check_data(before, after)), *find_address_risks(before, after, source)]
+    try:
+        risks += find_maintenance_risks(before, after)
+        risks += _find_deletion_effects(before, after)
+    except HashellError as error:  # the change may be the one that repairs the configuration
+        risks.append(_describe_failed_prediction(error))
     return risks
+
+
+def _describe_failed_prediction(error: HashellError) -> Risk:
+    return Risk(Harm.STOP, f"cannot predict which resources will stop: {error.diagnostics[0].text()}")
+
+
+def _find_deletion_effects(before: _Element, after: _Element) -> Iterator[Risk]:
+    """Yield the resources that stop along with the deleted ones, and the deleted ones that cannot be stopped first."""
+    stops = plan_stops(before, after)
+    if stops.stoppable:
+        yield from _find_stops(before, build_stopping_cib(before, stops.stoppable), deleted_resources(before, after))
+    if stops.stuck:
+        yield Risk(
+            Harm.DEFERRED,
+            f"{format_name_list(stops.stuck)} cannot be stopped before the deletion (unmanaged or blocked), "
+            "and may keep running or be stopped without regard to its constraints",
+            f"see `why {stops.stuck[0]}`",
+        )
+
+
+def find_forced_promotion(cib: _Element, name: str, node: str) -> Iterator[Risk]:
+    """Yield a risk if a move's preference for a node outweighs the negative promotion score that the agent gave it."""
+    resources = members(cib, name)
+    for record in RecordReader(cib).read(cib, transient=True).values():
+        is_score = record.resource in resources and record.key.name.startswith(SCORE_PREFIX)
+        if is_score and record.key.node == node and -INFINITY < score(record.value) < 0:
+            yield Risk.of_data_loss(describe_override(cib, [record]))
 
 
 def find_fencing_risks(verb: str, node: str, before: _Element, after: _Element) -> Iterator[Risk]:

@@ -6,12 +6,12 @@ from collections.abc import Callable, Sequence
 from functools import cached_property, reduce
 from typing import TYPE_CHECKING
 
-from hashell.client.diagnostics import Warned, failed
-from hashell.client.fencing.gaps import fencing_gap_warnings_for_edit
+from hashell.client.diagnostics import failed
 from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
-from hashell.operations.actions import Action, Edit, MoveRequest, edit_copy, prepare_move, rollback_edit
+from hashell.operations.actions import Action, MoveRequest, prepare_move
+from hashell.operations.commit import commit_edit
 from hashell.operations.context import Context
 from hashell.operations.goals import Goal, State, find_unmet_goals
 
@@ -41,7 +41,6 @@ class Runner:
         if first.verb == "move":
             move = prepare_move(self.before, first)
             self.goals, self.move = move.goals, move if move.is_temporary and not context.is_file else None
-        self._end_stops: Edit | None = None
         self.restart: Restart | None = None
         if first.verb == "restart" and not context.is_file:
             from hashell.operations import restart
@@ -67,8 +66,6 @@ class Runner:
         if self.restart is not None:
             self.restart.start_idle(cib)
             return
-        if self._end_stops is not None:
-            self._end_stops(cib)
         for action in self.actions:
             action.edit(cib)
 
@@ -105,10 +102,8 @@ class Runner:
         if self.restart is not None:
             self._run_restart(self.restart, seconds)
             return False
-        if self.declaration.may_delete and not context.is_file:
-            self._stop_deleted(seconds)
         if seconds == 0 or context.is_file:
-            return self._execute(is_edit_needed)
+            return self._execute(is_edit_needed, seconds)
         from hashell.operations.move import move_and_wait
         from hashell.operations.wait import take_baseline, wait_for_goals
 
@@ -119,41 +114,11 @@ class Runner:
         baseline = take_baseline(context)
         if baseline is not None:
             baseline = baseline._replace(targets=tuple(each.subject for each in self.actions if each.verb == "fence"))
-        is_edited = self._execute(is_edit_needed)
+        is_edited = self._execute(is_edit_needed, seconds)
         wait_for_goals(
             context, baseline, seconds, self.goals, until=None if until_idle else self._build_arrival_check()
         )
         return is_edited
-
-    def _stop_deleted(self, seconds: float | None) -> None:
-        """Stop the resources that the edit will delete, and wait for that even if `seconds` is 0."""
-        from hashell.client.undo.change import change_between
-        from hashell.operations.deletions import build_stopping_cib
-        from hashell.operations.wait import take_baseline, wait_for_goals
-
-        context = self._context
-        current = context.cib().root  # a prompt may have taken long
-        names = _check_deletion(current, edit_copy(current, self.edit))
-        if not names:
-            return
-
-        def stop(cib: Cib) -> None:
-            cib.root = build_stopping_cib(cib.root, names)
-
-        baseline = take_baseline(context)
-        context.note(f"stopping {' '.join(names)} before the deletion")
-        before, after = context.connection.change(stop)
-        message = f"nothing was deleted, and target-role=Stopped remains set on {' '.join(names)}"
-        unfinished = Warned(message=message, hint=f"try again, or: resource start {' '.join(names)}")
-        try:
-            wait_for_goals(context, baseline, seconds or None, [Goal(name, State.STOPPED) for name in names])
-        except HashellError as error:
-            raise HashellError(*error.diagnostics, unfinished, exit_code=error.exit_code) from None
-        except KeyboardInterrupt:
-            context.tell(unfinished)
-            raise
-        # A rollback would take the new target roles for a conflicting change.
-        self._end_stops = rollback_edit(change_between(before, after.root, "", 0, "the stop"))
 
     def _run_restart(self, restart: Restart, seconds: float | None) -> None:
         """Restart resources. The stop is awaited even if `seconds` is 0, because the start must follow it."""
@@ -163,15 +128,13 @@ class Runner:
         self._context.is_committed = True
         wait_for_goals(self._context, restart.baseline, seconds, self.goals)
 
-    def _execute(self, is_edit_needed: bool) -> bool:
+    def _execute(self, is_edit_needed: bool, seconds: float | None) -> bool:
         context, request = self._context, self.declaration.request
         is_edited = self.declaration.edit is not None and is_edit_needed
         if is_edited:
-            context.cluster().takes_back = tuple(each.change.ident for each in self.actions if each.change)
-            try:
-                commit_edit(context, self.edit)
-            finally:
-                context.cluster().takes_back = ()
+            reverted = [each.change.ident for each in self.actions if each.change]
+            must_stop = self.declaration.may_delete
+            commit_edit(context, self.edit, must_stop=must_stop, seconds=seconds, takes_back=reverted)
         elif self.declaration.edit is not None:
             context.connection.check_stored()
         if request is not None:
@@ -190,7 +153,7 @@ def find_action_risks(
     actions: Sequence[Action], before: _Element, after: _Element, source: Source | None
 ) -> list[Risk]:
     """Return the risks of one action on several subjects, given the CIB before it and its predicted result."""
-    from hashell.operations.risks import Harm, find_fencing_risks, find_missed_goals, find_risks
+    from hashell.operations.risks import Harm, find_fencing_risks, find_forced_promotion, find_missed_goals, find_risks
     from hashell.status.dashboard.board_builder import build_board
 
     first, subjects = actions[0], {action.subject for action in actions}
@@ -203,6 +166,8 @@ def find_action_risks(
     risks = find_risks(before, after, source, named=named, outage=outage)
     if first.declaration.is_fencing:
         risks = [*find_fencing_risks(first.verb, first.subject, before, after), *risks]
+    if first.verb == "move":
+        risks += find_forced_promotion(before, first.subject, first.argument)
     if first.verb == "move" and not any(risk.harm is Harm.OUTAGE for risk in risks):
         risks += find_missed_goals(f"move of {first.subject}", after, prepare_move(Cib(before), first).goals)
     # A restart does not wait for instances on lost nodes, so they would make this prediction too pessimistic.
@@ -212,41 +177,19 @@ def find_action_risks(
     return risks
 
 
-def _check_deletion(before: _Element, after: _Element) -> list[str]:
-    """Return the resources to stop before a change deletes them. Raises HashellError if they would not stop."""
-    from hashell.client.cib_commands import is_acl_filtered
-    from hashell.operations.deletions import build_stopping_cib, list_stops_before_deletion, predict_stopped
-    from hashell.status.dashboard.board_builder import build_board
-
-    if is_acl_filtered(before):
-        message = "cannot delete safely: ACLs hide part of the cluster, so a running resource may appear stopped"
-        raise failed(message, "stop the resource, then use `configure delete`", reason="permission-denied")
-    names = list_stops_before_deletion(build_board(before), before, after)
-    if names:
-        predict_stopped(build_stopping_cib(before, names), names)
-    return names
-
-
 def _find_deletion_risks(before: _Element, after: _Element, source: Source | None) -> list[Risk]:
     """Return the risks of stopping resources and of then deleting them. Raises HashellError."""
     from hashell.authoring.deletion_checks import deleted_resources
-    from hashell.operations.deletions import build_stopping_cib, select_active
+    from hashell.operations.deletions import build_stopping_cib, require_stops, select_active
     from hashell.operations.risks import Harm, Risk, find_risks
     from hashell.status.dashboard.board_builder import build_board
 
-    stopping = build_stopping_cib(before, _check_deletion(before, after))
+    stopping = build_stopping_cib(before, require_stops(before, after))
     running = select_active(build_board(before), deleted_resources(before, after))
     risks = [risk for cib in (stopping, after) for risk in find_risks(before, cib, source, named=running)]
     if running:
         risks.append(Risk(Harm.OUTAGE, f"{', '.join(running)} will be stopped and then deleted"))
     return list(dict.fromkeys(risks))
-
-
-def commit_edit(context: Context, edit: Edit) -> Cib:
-    """Commit a CIB edit, retrying on conflict, report its messages, and return the new CIB. Raises HashellError."""
-    before, after = context.connection.change(edit)
-    context.tell(*after.notes, *fencing_gap_warnings_for_edit(Cib(before), after))
-    return after
 
 
 def build_arrival_check(committed: _Element, goals: Sequence[Goal]) -> Callable[[_Element], bool]:

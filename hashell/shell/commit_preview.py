@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.client.diagnostics import Warned
 from hashell.model.diagnostics import HashellError
+from hashell.operations.commit import announce_risks
 from hashell.operations.shadows import with_live_status
 from hashell.shell.lease_state import read_expired_node_ids, read_lease_state
 from hashell.shell.session import Session
@@ -49,25 +49,21 @@ def preview_if_disruptive(session: Session, *, replace: bool = False) -> bool:
 
 
 def print_plan(session: Session, plan: Plan, *, replace: bool = False) -> None:
-    """Print the actions that a commit would cause, any warnings, and how it would change failover behaviour."""
+    """Print the actions that a commit would cause, and how it would change failover behaviour."""
     before, after = session.workspace.present(), session.workspace.outcome(replace=replace)
     _print_effects(session, plan, before, after)
-    if plan.stopped and not session.terminal:  # at a terminal, the user is asked instead
-        from hashell.status.simulation.outages import describe_disconnect_risk
 
-        if harm := describe_disconnect_risk(before, after):
-            session.tell(Warned(message=harm))
+
+def warn_of_risks(session: Session, *, replace: bool = False) -> None:
+    """Print the risks that committing the working copy would announce, for a command that only shows the plan."""
+    space = session.workspace
+    announce_risks(session, space.present(), space.outcome(replace=replace), may_ask=False)
 
 
 def _print_effects(session: Session, plan: Plan, before: _Element, after: _Element) -> None:
     for line in plan.lines():
         session.out(line)
     _note_held_fencing(session, plan)
-    if not session.is_file:
-        from hashell.operations.risks import find_address_risks
-
-        risks = find_address_risks(before, after, session.cluster().source)
-        session.tell(*(risk.as_diagnostic() for risk in risks))
     lease = read_lease_state(session)
     if lease is not None:
         from hashell.status.failover_summary import changed_takeovers

@@ -23,7 +23,6 @@ from hashell.operations.runner import Runner
 from hashell.operations.shadows import with_live_status
 from hashell.shell.command_options import Arguments
 from hashell.shell.command_table import Command
-from hashell.shell.commands.actions import confirm_risks
 from hashell.shell.commands.resource.relocation import parse_placement
 from hashell.shell.lease_state import read_expired_node_ids
 from hashell.shell.session import Session
@@ -111,7 +110,7 @@ class PreviewSession(Session):
         if not request.is_temporary:
             super().invoke(command, arguments)
             return
-        confirm_risks(self, Runner(self, request.action).find_risks())
+        self.confirm_risks(Runner(self, request.action).find_risks(), in_scripts=True)
         move = Move(self.cluster(), request.action.subject, request.edit, request.action.argument, request.origins)
         self.run(move.begin())
         self.run_transition()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from hashell.authoring.workspace import Workspace, WorkspaceOptions
     from hashell.grammar.syntax_tree import Statement
     from hashell.operations.goals import Goal
+    from hashell.operations.risks import Risk
     from hashell.status.history.history_files import Records
     from hashell.status.simulation.trial_status import TrialStatus
 
@@ -267,6 +268,27 @@ class Session(Context):
         if not self.ask(question):
             raise HashellError(Note(message="nothing was done"))
 
+    @property
+    def is_typed(self) -> bool:
+        """Whether a user typed the command at a terminal. A script may have a terminal too, but expects no question."""
+        return self.terminal and (self.interactive or self.one_line)
+
+    def confirm_risks(self, risks: Iterable[Risk], *, in_scripts: bool = False) -> None:
+        """Print each new risk, or ask about it if its kind of harm requires that. Raises HashellError on a refusal.
+
+        With `in_scripts`, a script fails for the gravest risks unless it has -y. Otherwise, it is only warned.
+        """
+        asked = []
+        for risk in (each for each in risks if each.message not in self.announced):
+            asks = risk.needs_confirmation(is_attended=self.terminal, is_typed=self.is_typed, in_scripts=in_scripts)
+            if asks and not self.has_agreed:
+                asked.append(risk)
+            else:
+                self.warn_once(risk.as_diagnostic())
+        if asked:
+            self.confirm(f"{'. '.join(risk.question or risk.message for risk in asked)}. Continue anyway")
+            self.announced.update(risk.message for risk in asked)
+
     # -- the cluster ---------------------------------------------------------------------------------------
 
     @property
@@ -344,6 +366,7 @@ class Session(Context):
         """
         if all(level.name != "configure" for level in self.stack):
             self._workspace = None
+        self.announced.clear()
         cluster = self.connection.opened
         if cluster is not None and cluster.unrecorded and self.terminal:
             self.tell(Warned(message=f"the change was applied, but cannot be rolled back: {cluster.unrecorded}"))

@@ -15,12 +15,14 @@ from hashell.grammar.edit.nvpairs import set_parameter
 from hashell.grammar.edit.objects import delete
 from hashell.grammar.edit.statements import Mode
 from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.operations.commit import commit_workspace
+from hashell.operations.context import Context
 from hashell.status.simulation.plan import plan_of
 from tests.authoring.connections import close_connections  # noqa: F401
 from tests.status.clusters import cluster
 
 
-class User:
+class User(Context):
     """A fake user who records all messages, and confirms either every question or none."""
 
     def __init__(self, insists: bool = False) -> None:
@@ -47,7 +49,12 @@ def path(tmp_path: Path) -> Path:
 
 
 def open_workspace(path: Path, user: User, choices: WorkspaceOptions | None = None) -> Workspace:
-    return Workspace(Connection(lambda: {"CIB_file": str(path)}), user, choices)
+    user.connection = Connection(lambda: {"CIB_file": str(path)})
+    return Workspace(user.connection, user, choices)
+
+
+def commit(space: Workspace, **options) -> bool:
+    return commit_workspace(space._dialogue, space, **options)
 
 
 def write(space: Workspace, text: str) -> None:
@@ -61,7 +68,7 @@ def test_a_change_is_written_planned_checked_and_committed(path: Path) -> None:
     assert any(line.startswith("+primitive new") for line in space.diff())
     assert any("new" in line for line in plan_of(space.config.root).lines())
     assert space.findings() == ([], [])
-    assert space.commit() and not space.pending
+    assert commit(space) and not space.pending
     assert etree.parse(path).find(".//primitive[@id='new']") is not None
     assert user.told == [] and user.asked == []
 
@@ -72,10 +79,10 @@ def test_error_blocks_the_commit_unless_confirmed_or_forced(path: Path, insists:
     space = open_workspace(path, user, WorkspaceOptions(forced=forced))
     write(space, "primitive new ocf:pacemaker:Dummy params nonsense=1")
     if insists or forced:
-        assert space.commit()
+        assert commit(space)
     else:
         with pytest.raises(HashellError) as refused:
-            space.commit()
+            commit(space)
         assert isinstance(refused.value.diagnostics[0], NotCommitted) and space.pending
     assert any("nonsense" in text for text in user.told) and bool(user.asked) is not forced
 
@@ -87,7 +94,7 @@ def test_disabling_fencing_gives_a_warning(path: Path) -> None:
     user = User()
     space = open_workspace(path, user)
     write(space, "property stonith-enabled=false")
-    assert space.commit()
+    assert commit(space)
     assert any("fencing is disabled: a lost node" in text for text in user.told)
 
 
@@ -97,7 +104,7 @@ def _with_address(path: Path) -> None:
     with space.change():
         block = etree.SubElement(space.config.get("ip"), "instance_attributes", id="i")
         etree.SubElement(block, "nvpair", id="i1", name="ip", value="::1")
-    space.commit()
+    commit(space)
 
 
 def test_reusing_the_address_of_a_running_resource_needs_confirmation(path: Path) -> None:
@@ -106,7 +113,7 @@ def test_reusing_the_address_of_a_running_resource_needs_confirmation(path: Path
     space = open_workspace(path, user)
     write(space, "primitive second IPaddr2 params ip=0::1 op monitor interval=10s")
     with pytest.raises(HashellError):
-        space.commit()
+        commit(space)
     assert "second: ::1 is already used by the running resource ip" in user.told
     told = next(one for one in space.findings()[1] if "already used by the running" in one.text())
     assert "choose another ip for second" in told.remedy() and "`" not in told.remedy()  # the cluster has no second
@@ -120,7 +127,7 @@ def test_deleting_a_group_reports_unchanged_members_that_it_separates(path: Path
     write(space, "primitive vip IPaddr2 params ip=::1 op monitor interval=10s")
     write(space, "primitive site ocf:hashell:webserver params listenaddress=::1 port=80 op monitor interval=10s")
     write(space, "group sites vip site")
-    space.commit(force=True)
+    commit(space, force=True)
     apart = "site: the resource is not colocated with its virtual IP vip, so the two may run on different nodes"
     write(space, "primitive other ocf:pacemaker:Dummy op monitor interval=10s")
     assert apart not in [each.text() for each in space.findings()[1]]
@@ -133,11 +140,11 @@ def test_existing_unsafe_clone_only_warns_on_an_unrelated_change(path: Path) -> 
     user = User(insists=True)
     space = open_workspace(path, user)
     write(space, "primitive vip IPaddr2 params ip=192.0.2.9\nclone all vip")
-    assert space.commit() and user.asked
+    assert commit(space) and user.asked
     space = open_workspace(path, user := User())
     with space.change():
         etree.SubElement(space.config.get("all").find("meta_attributes"), "nvpair", id="n", name="notify", value="true")
-    assert space.commit() and not user.asked and any("on several nodes at once" in text for text in user.told)
+    assert commit(space) and not user.asked and any("on several nodes at once" in text for text in user.told)
 
 
 def test_redaction_placeholder_is_refused_as_a_value(path: Path) -> None:
@@ -146,7 +153,7 @@ def test_redaction_placeholder_is_refused_as_a_value(path: Path) -> None:
     space = open_workspace(path, user)
     write(space, "primitive power stonith:fence_apc params ip=192.0.2.1 username=u password=******")
     with pytest.raises(HashellError):
-        space.commit()
+        commit(space)
     assert any("password is ******, the placeholder for a redacted secret" in text for text in user.told)
     with pytest.raises(HashellError, match="placeholder for a redacted secret"):
         set_parameter(space.config, "db", "passwd", "******")
@@ -156,13 +163,13 @@ def test_redaction_placeholder_is_refused_as_a_value(path: Path) -> None:
 def test_mask_of_another_length_cannot_overwrite_a_secret(path: Path, mask: str) -> None:
     space = open_workspace(path, User(), WorkspaceOptions(relaxed=True))
     write(space, "primitive new ocf:pacemaker:Dummy params passwd=Hush1")
-    assert space.commit()
+    assert commit(space)
     with pytest.raises(HashellError):
         set_parameter(space.config, "new", "passwd", mask)
     statement = f'primitive new ocf:pacemaker:Dummy params passwd="{mask}"'
     space.apply(space.parser.parse_text(statement).check(), Mode.UPDATE)
     with pytest.raises(HashellError):
-        space.commit()
+        commit(space)
     assert "Hush1" in path.read_text()
 
 
@@ -170,14 +177,14 @@ def test_relaxed_mode_reports_errors_without_blocking_the_commit(path: Path) -> 
     user = User()
     space = open_workspace(path, user, WorkspaceOptions(relaxed=True))
     write(space, "primitive new ocf:pacemaker:Dummy params nonsense=1")
-    assert space.commit() and any("nonsense" in text for text in user.told) and not user.asked
+    assert commit(space) and any("nonsense" in text for text in user.told) and not user.asked
 
 
 def test_concurrent_commits_keep_both_changes(path: Path) -> None:
     one, other = open_workspace(path, User()), open_workspace(path, User())
     write(one, "primitive one ocf:pacemaker:Dummy")
     write(other, "primitive other ocf:pacemaker:Dummy")
-    assert one.commit() and other.commit()
+    assert commit(one) and commit(other)
     found = {element.get("id") for element in etree.parse(path).iterfind(".//primitive")}
     assert {"one", "other"} <= found
 
@@ -187,8 +194,8 @@ def test_commit_is_refused_if_the_cluster_changed_since_the_preview(path: Path) 
     one, other = open_workspace(path, User()), open_workspace(path, User())
     write(one, "primitive one ocf:pacemaker:Dummy")
     write(other, "primitive other ocf:pacemaker:Dummy")
-    assert one.commit(shown=one.config.root)
+    assert commit(one, shown=one.config.root)
     with pytest.raises(HashellError) as refused:
-        other.commit(shown=other.config.root)
+        commit(other, shown=other.config.root)
     assert isinstance(refused.value.diagnostics[0], Conflict) and other.pending
     assert etree.parse(path).find(".//primitive[@id='other']") is None

@@ -36,15 +36,11 @@ async def _change(cluster: Cluster) -> None:
     await cluster.commit(old, new)
 
 
-async def _replace(cluster: Cluster) -> None:
-    await cluster.replace(await cluster.cib())
-
-
 async def _ticket(cluster: Cluster) -> None:
     await cluster.set_ticket("paris", {"granted": "true"})
 
 
-@pytest.mark.parametrize("change", [_change, _replace, _ticket])
+@pytest.mark.parametrize("change", [_change, _ticket])
 async def test_acl_refusal_is_reported_as_such(manager, change) -> None:
     cluster = await open_cluster(LiveSource(manager.settings))
     with pytest.raises(HashellError, match=r"ACLs.*nothing was changed") as refused:

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from hashell.client.diagnostics import UnreadableFile
+from hashell.operations.commit import commit_workspace
 from tests.hashellcommand import Hashell
 
 TWO = "primitive a Dummy\nprimitive b Dummy\ngroup g a b\n"
@@ -133,7 +134,7 @@ def test_edit_applies_the_edited_text(
     monkeypatch.delenv("VISUAL", raising=False)
     session = Session(interactive=True)
     edit(session, [])
-    session.workspace.commit()
+    commit_workspace(session, session.workspace)
     session.close()
     shown = hashell("configure", "show").out
     assert all(line in shown.splitlines() for line in expected)
@@ -206,7 +207,7 @@ def test_concurrent_changes_survive_a_commit(hashell: Hashell, cib_file: Path) -
     rename(session, ["g", "h"])
     hashell("configure", "primitive", "z", "Dummy")
     hashell("node", "attribute", "node2", "set", "rack", "7")
-    session.workspace.commit()
+    commit_workspace(session, session.workspace)
     session.close()
     shown = hashell("configure", "show").out
     assert "group h a b" in shown and "primitive z Dummy" in shown and "rack=7" in shown
@@ -222,7 +223,7 @@ def test_conflicting_commit_is_refused(hashell: Hashell, cib_file: Path) -> None
     set_value(session, ["a.fake", "2"])
     hashell("resource", "param", "a", "set", "fake", "3")
     with pytest.raises(HashellError, match="changed meanwhile"):
-        session.workspace.commit()
+        commit_workspace(session, session.workspace)
     session.close()
     assert "fake=3" in hashell("configure", "show").out
 

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from pathlib import Path
-from types import SimpleNamespace
-from typing import cast
 
 import pytest
 from lxml import etree
@@ -15,7 +13,6 @@ from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import HashellError
 from hashell.operations.actions import edit_copy
 from hashell.operations.risks import find_risks
-from hashell.shell.commands.actions import confirm_risks
 from hashell.shell.session import Session
 from hashell.status.simulation.impact import effects
 from hashell.status.simulation.outages import check_leaves_nothing, describe_stop_risk, find_fenced_by_stop
@@ -41,8 +38,9 @@ def cib(hashell: Hashell, cib_file: Path) -> etree._Element:
 
 def questions(cib: etree._Element, edit: Callable[[Cib], object]) -> list[str]:
     asked: list[str] = []
-    session = SimpleNamespace(has_agreed=False, terminal=False, confirm=asked.append, tell=print)
-    confirm_risks(cast(Session, session), find_risks(cib, edit_copy(cib, edit), None))
+    session = Session()
+    session.confirm = asked.append
+    session.confirm_risks(find_risks(cib, edit_copy(cib, edit), None), in_scripts=True)
     return asked
 
 

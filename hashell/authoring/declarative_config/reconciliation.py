@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from copy import deepcopy
 from dataclasses import dataclass, field
 
@@ -41,6 +41,8 @@ from hashell.grammar.syntax_tree import (
     keyword_of,
 )
 from hashell.lightclass import replace
+from hashell.model.cib.merge import owner_of
+from hashell.model.data_records import Record
 from hashell.model.fencing_proofs import PROOF_ATTRIBUTE
 from hashell.model.options.cluster import newer_name
 from hashell.model.query import CibQuery
@@ -53,6 +55,14 @@ class Leftovers:
 
     kept: list[tuple[str, Element | None]] = field(default_factory=list)  #: an object with one nvpair, or as a whole
     extra: list[str] = field(default_factory=list)  #: ids, and SET.NAME for properties and defaults
+
+    def add_records(self, records: Iterable[Record]) -> None:
+        """List data records as kept, although the files give them other values."""
+        for record in records:
+            pair = None if record.key.kind == "ban" else record.element
+            entry = (record.key.name if pair is None else owner_of(pair), pair)
+            if entry not in self.kept:
+                self.kept.append(entry)
 
 
 def reconcile(config: Configuration, statements: Sequence[Statement], *, prune: bool = False) -> Leftovers:

@@ -14,6 +14,7 @@ from lxml.etree import _Element as Element
 from hashell.authoring.declarative_config.comparison import compute_signature
 from hashell.grammar.id_store import IdStore
 from hashell.model.cib.secret_references import list_bans
+from hashell.model.data_records import DRBD_BAN_PREFIX
 from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES, SET_BY_CLUSTER
 from hashell.model.query import CibQuery
 from hashell.model.values.scalars import boolean
@@ -52,14 +53,14 @@ def list_runtime_constraints(cib: Element) -> list[Element]:
     bans that hashell adds when a node lacks a resource's secret.
     """
     locations = cib.iterfind("configuration/constraints/rsc_location")
-    return [each for each in locations if each.get("id", "").startswith(("cli-", "drbd-fence-by-"))] + list_bans(cib)
+    return [each for each in locations if each.get("id", "").startswith(("cli-", DRBD_BAN_PREFIX))] + list_bans(cib)
 
 
 def find_lost_constraints(before: Element, after: Element) -> Iterator[tuple[str, list[str]]]:
     """Find the constraints created at run time, such as bans, that vanish with a deleted group or clone.
 
     Yield (constraint id, primitive ids). The primitives are the former members that still exist and have lost the
-    constraint.
+    constraint. DRBD's ban is never lost in this way, because it passes to the new clone.
     """
     remaining = {
         each.get("id") for path in ("resources//*", "constraints/*") for each in after.iterfind(f"configuration/{path}")
@@ -69,10 +70,11 @@ def find_lost_constraints(before: Element, after: Element) -> Iterator[tuple[str
     }
     for constraint in list_runtime_constraints(before):
         container = deleted.get(constraint.get("rsc"))
-        if container is None or constraint.get("id") in remaining:
+        ident = constraint.get("id", "")
+        if container is None or ident in remaining or ident.startswith(DRBD_BAN_PREFIX):
             continue
         if members := [each.get("id", "") for each in container.iter("primitive") if each.get("id") in remaining]:
-            yield constraint.get("id", ""), members
+            yield ident, members
 
 
 def list_volatile_pairs(cib: Element) -> list[Element]:

@@ -6,6 +6,8 @@ from collections.abc import Collection, Sequence
 from functools import partial
 from pathlib import Path
 
+from lxml import etree
+
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host, Permissions, find_local_name, last_line, local_or_first, map_hosts
 from hashell.client.ssh import USERS_FILE, SshUsers, decode_users, read_users
@@ -21,8 +23,10 @@ from hashell.deploy.node_files import NodeFile, plan_files, read_files
 from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.sbd.host_operations import disable_if_unconfigured, is_in_use
 from hashell.deploy.setup_plan import Plan, Step
+from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
-from hashell.model.text.xml_format import pretty
+from hashell.model.query import CibQuery
+from hashell.model.text.xml_format import parse, pretty
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 
@@ -163,6 +167,19 @@ def _check_host(backup: Backup, host: Host) -> None:
             f"on that host: {format_install_on(host, 'sbd')}; nothing was changed",
             reason="not-installed",
         )
+
+
+def read_newest_cib(hosts: Sequence[Host], backup: Backup) -> etree._Element | None:
+    """Return the newest CIB that any of the hosts has stored for the backup's cluster, or None. Raises HashellError."""
+
+    def read(host: Host) -> etree._Element | None:
+        try:
+            cib = parse(host.read_optional(host.settings.cib_dir / "cib.xml") or b"")
+        except (ValueError, etree.XMLSyntaxError):
+            return None  # a lost or damaged CIB is a reason for the restore
+        return cib if CibQuery(cib).options().get("cluster-name") in (None, backup.conf.cluster) else None
+
+    return max((cib for cib in map_hosts(hosts, read) if cib is not None), key=CibVersion.of, default=None)
 
 
 def plan_rebuild(progress: ProgressCallback, backup: Backup, hosts: Sequence[Host], stopped: Sequence[Host]) -> Plan:

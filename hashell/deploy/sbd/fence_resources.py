@@ -106,28 +106,29 @@ def _set_race(cib: Cib, name: str, race: int) -> None:
         nvpairs.delete_parameter(cib, name, _DELAY)
 
 
-def delete_devices(progress: ProgressCallback, running: LocalCluster) -> None:
+def remove_devices(cib: Cib) -> None:
     """Delete the fencing devices that use sbd. Disable fencing only if no other device or watchdog fencing remains.
 
     With fencing enabled and no way to fence, no resource would start.
     """
-    last: list[bool] = []
+    config = Configuration(cib.root)
+    names = [e.get("id", "") for e in fencing_devices(config.configuration)]
+    if not names:
+        return
+    objects.delete(config, names)
+    for pair in find_option_pairs(config.root, _TIMEOUT):
+        detach(pair)
+    if not has_fencing_method(config.query):
+        nvpairs.set_option(config, "stonith-enabled", "false")
+    cib.root = config.root
 
-    def work(cib: Cib) -> None:
-        config = Configuration(cib.root)
-        names = [e.get("id", "") for e in fencing_devices(config.configuration)]
-        objects.delete(config, names)
-        for pair in find_option_pairs(config.root, _TIMEOUT):
-            detach(pair)
-        last[:] = [not has_fencing_method(config.query)]
-        if last[0]:
-            nvpairs.set_option(config, "stonith-enabled", "false")
-        cib.root = config.root
 
+def delete_devices(progress: ProgressCallback, running: LocalCluster) -> None:
+    """Commit `remove_devices`, and warn if that disables fencing."""
     if not fencing_devices(running.ask(lambda cluster: cluster.cib())):
         return
-    running.ask(lambda cluster: cluster.change(work))
-    if last[0]:
+    _, after = running.ask(lambda cluster: cluster.change(remove_devices))
+    if not has_fencing_method(after.query):
         warn(
             progress,
             "no fencing device is left, and fencing is off: resources may run twice in a split brain",

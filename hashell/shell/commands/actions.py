@@ -2,19 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from typing import TYPE_CHECKING
-
 from hashell.grammar.edit.meta_attributes import find_overriding_members
 from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError, Severity
 from hashell.operations.actions import DECLARATIONS, Action, Edit, edit_copy
-from hashell.operations.runner import Runner, commit_edit
+from hashell.operations.commit import commit_edit
+from hashell.operations.runner import Runner
 from hashell.shell.session import Session
-
-if TYPE_CHECKING:
-    from hashell.operations.risks import Risk
 
 
 def run(verb: str, session: Session, words: list[str]) -> None:
@@ -34,7 +29,7 @@ def run_actions(session: Session, *actions: Action) -> Runner:
     declaration = runner.declaration
     if declaration.may_delete:
         _validate_deletion(session, runner.edit)
-    confirm_risks(session, runner.find_risks(), in_scripts=declaration.edit is not None or declaration.warns_of_outage)
+    session.confirm_risks(runner.find_risks(), in_scripts=declaration.edit is not None or declaration.warns_of_outage)
     runner.run(None if runner.move else 0)
     session.goals += runner.goals
     return runner
@@ -78,35 +73,20 @@ def apply_edit(session: Session, edit: Edit, *, outage: bool = False, in_scripts
     return commit_edit(session, edit)
 
 
-def confirm_edit(session: Session, edit: Edit, *, outage: bool = False, in_scripts: bool = True) -> None:
-    """Confirm the risks of a CIB edit. With `outage`, it is also a risk that a resource is left without a node."""
+def confirm_edit(
+    session: Session, edit: Edit, *, outage: bool = False, in_scripts: bool = True, transient: bool = False
+) -> None:
+    """Confirm the risks of a CIB edit. With `outage`, it is also a risk that a resource is left without a node.
+
+    Set `transient` if the edit stands for a change of a status attribute, which may be a data record too.
+    """
     if session.checks_risks:
-        from hashell.operations.risks import find_risks
+        from hashell.authoring.record_keeping import check_overrides
+        from hashell.operations.risks import Risk, find_risks
 
         before = session.cib().root
-        risks = find_risks(before, edit_copy(before, edit), session.cluster().source, outage=outage)
-        confirm_risks(session, risks, in_scripts=in_scripts)
-
-
-def confirm_commit(session: Session, *, replace: bool = False) -> None:
-    """Ask a user at a terminal to confirm a commit that ends maintenance with harmful effects."""
-    if session.terminal and not session.is_file:
-        from hashell.operations.risks import find_maintenance_risks
-
-        space = session.workspace
-        confirm_risks(session, find_maintenance_risks(space.present(), space.outcome(replace=replace)))
-
-
-def confirm_risks(session: Session, risks: Iterable[Risk], *, in_scripts: bool = True) -> None:
-    """Print each risk, or ask about it if its kind of harm requires that. Raises HashellError if the user declines.
-
-    Without `in_scripts`, only a user at a terminal is asked.
-    """
-    questions = []
-    for risk in risks:
-        if not session.has_agreed and risk.needs_confirmation(is_attended=session.terminal, in_scripts=in_scripts):
-            questions.append(risk.question or risk.message)
-        else:
-            session.tell(risk.as_diagnostic())
-    if questions:
-        session.confirm(f"{'. '.join(questions)}. Continue anyway")
+        after = edit_copy(before, edit)
+        risks = find_risks(before, after, session.cluster().source, outage=outage)
+        if transient:
+            risks += map(Risk.of_data_loss, check_overrides(before, after, transient=True))
+        session.confirm_risks(risks, in_scripts=in_scripts)

@@ -21,9 +21,10 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.text.node_names import unknown_node_hint
 from hashell.model.values.scalars import boolean, is_true
 from hashell.operations.actions import Action
-from hashell.operations.runner import Runner, commit_edit
+from hashell.operations.commit import commit_edit
+from hashell.operations.runner import Runner
 from hashell.shell.command_options import Arguments
-from hashell.shell.commands.actions import apply_edit, confirm_edit, confirm_risks, run_actions
+from hashell.shell.commands.actions import apply_edit, confirm_edit, run_actions
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
 
@@ -300,13 +301,13 @@ def status_attr(session: Session, words: list[str]) -> None:
         if name.lower() not in map(str.lower, known):
             raise unknown_node_error(name, unknown_node_hint(name, known))
         if attribute == "standby" and is_true(value):
-            confirm_risks(session, Runner(session, Action("standby", name)).find_risks())
+            session.confirm_risks(Runner(session, Action("standby", name)).find_risks(), in_scripts=True)
         else:
-            confirm_edit(
-                session,
-                lambda cib: edit_nodes.set_transient(cib.root, name, attribute, value),
-                in_scripts=attribute == "maintenance",
-            )
+
+            def edit(cib: Cib) -> None:
+                edit_nodes.set_transient(cib.root, name, attribute, value)
+
+            confirm_edit(session, edit, in_scripts=attribute == "maintenance", transient=True)
         session.run(session.cluster().set_attribute(name, attribute, value))
     else:
         raise usage_error("node", "status-attr NODE set NAME VALUE | show NAME | delete NAME", given=len(words))

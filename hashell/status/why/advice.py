@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from hashell.grammar.edit.nodes import set_transient
 from hashell.lightclass import replace
+from hashell.model.data_records import find_overridden
 from hashell.model.diagnostics import HashellError
 from hashell.stack.pengine import promotion_score
 from hashell.status.why.action_dependencies import blocked_stop_causes, will_be_promoted, will_run
@@ -100,6 +101,9 @@ class Adviser:
                 cib = deepcopy(self._case.original)
                 for command in commands:
                     cib = apply_remedy(cib, command)
+                # Overriding a data record can lose data, so only the user may decide on it.
+                if find_overridden(self._case.original, cib):
+                    return None
                 # An agent sets its promotion score only after the start, which a remedy may make possible.
                 for leaf in {each.xml_id(): each for each in self._case.leaves if each.top().promotable}.values():
                     active = [node for each in leaf.top().leaves() for node in each.active_nodes]

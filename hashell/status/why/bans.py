@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from hashell.client.fencing.devices import targets_of
 from hashell.grammar.constraint_text.rule_expressions import condition_text
 from hashell.lightclass import replace
+from hashell.model.data_records import describe_holders, find_holders
 from hashell.model.fencing_lease_policy.pending_stops import stopping_resource_of_ban
 from hashell.model.values.rules import Context, evaluate
 from hashell.model.values.scores import score_text
@@ -152,6 +153,18 @@ def rule_causes(case: SchedulerDecisions, id: str, node: Node) -> Iterator[Cause
         yield cause
 
 
+def record_causes(case: SchedulerDecisions, id: str, node: Node) -> tuple[Cause, ...]:
+    """Explain that a constraint or promotion score protects the data, and which node has that; () for any other id."""
+    record = case.find_record(id)
+    holders = [] if record is None else find_holders(case.original, record.resource)
+    if record is None or node.name in holders or not (holders or record.key.kind == "ban"):
+        return ()
+    text = f"{describe_holders(case.original, record.resource)}, and that on {node.name} may be outdated"
+    others = [each for each in case.ws.nodes if each.name in holders]
+    because = tuple(cause for each in others for cause in node_causes(case, each))
+    return (Cause(kind="outdated-data", node=node.name, text=text, because=because),)
+
+
 def pending_stop_cause(constraint: str, node: Node) -> Cause | None:
     """Explain a temporary ban that keeps a resource off a node until a stop operation there has finished.
 
@@ -171,7 +184,7 @@ def _location(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node)
     remedy = constraint_remedy(case, id, rsc)
     if rsc.fence_device and targets_of(case.original, rsc.xml_id()) == [node.name]:
         text, remedy = f"{text}, as intended: it is that node's fence device", ""
-    seen = tuple(rule_causes(case, entry.id, node))
+    seen = record_causes(case, id, node) or tuple(rule_causes(case, entry.id, node))
     return Cause(kind=entry.kind, id=id, node=node.name, value=-INF, text=text, remedy=remedy, because=seen)
 
 

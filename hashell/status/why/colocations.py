@@ -55,9 +55,12 @@ def find_colocation_partner(case: SchedulerDecisions, rsc: Resource, entry: Entr
 
 
 def constraint_remedy(case: SchedulerDecisions, id: str, rsc: Resource) -> str:
-    """Return the command that removes a constraint, or "" if `id` names something else, such as a group."""
+    """Return the command that removes a constraint, or "" if `id` names something else, such as a group.
+
+    A data record gets no command either, because removing it can lose data.
+    """
     element = case.elements.get(id)
-    if element is None or element.tag not in ("rsc_location", "rsc_colocation", "rsc_order"):
+    if element is None or element.tag not in ("rsc_location", "rsc_colocation", "rsc_order") or case.find_record(id):
         return ""
     if id.startswith(("cli-ban-", "cli-prefer-")):
         return f"resource clear {element.get('rsc') or rsc.top(include_bundle=True).id}"

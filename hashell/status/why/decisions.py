@@ -5,9 +5,11 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Collection, Iterable
 from copy import deepcopy
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import ChangeImpossible
+from hashell.model.data_records import Record, RecordReader
 from hashell.model.diagnostics import HashellError
 from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.query import CibQuery
@@ -100,6 +102,15 @@ class SchedulerDecisions(ABC):
     def decide_again(self, cib: _Element) -> SchedulerDecisions:
         """Run the scheduler on another CIB under the same circumstances. Raises HashellError."""
         return type(self)(cib, self.ws.now, self._silent, self._waits, self.excluded)
+
+    def find_record(self, id: str) -> Record | None:
+        """Return the data record that is stored in the CIB element with this id, or None."""
+        return self._records.get(id)
+
+    @cached_property
+    def _records(self) -> dict[str, Record]:
+        records = RecordReader(self.original).read(self.original, transient=True)
+        return {record.element.get("id", ""): record for record in records.values()}
 
     def describe_condition(self, *nodes: Node) -> str:
         """Return " if NODE is fenced" for those of a resource's nodes that may still return, or "" if there is none."""

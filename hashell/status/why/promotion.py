@@ -17,7 +17,14 @@ from hashell.status.why.action_dependencies import (
     unrunnable_causes,
     will_be_promoted,
 )
-from hashell.status.why.bans import format_points, location_name, pending_stop_cause, rule_causes, ticket_cause
+from hashell.status.why.bans import (
+    format_points,
+    location_name,
+    pending_stop_cause,
+    record_causes,
+    rule_causes,
+    ticket_cause,
+)
 from hashell.status.why.colocations import assigned_node_names, constraint_remedy
 from hashell.status.why.explanation import Answer, Cause, Goal
 
@@ -101,14 +108,21 @@ def _scores(case: SchedulerDecisions, rsc: Resource, instance: Resource, node: N
     score, given = promotion_score(rsc, node)
     if given:
         id, _ = case.node_pair(node, f"master-{rsc.history_id or rsc.id}", f"master-{rsc.xml_id()}")
-        add("promotion-score", id, score, f"its agent set a promotion score of {score_text(score)}")
+        outdated = record_causes(case, id, node) if score < 0 else ()
+        add("promotion-score", id, score, f"its agent set a promotion score of {score_text(score)}", outdated)
     for location in (*instance.location_constraints, *rsc.top().location_constraints):
         for entry in location.nodes:
             if location.role_filter == Role.PROMOTED and entry.node is node:
                 id, rule = location_name(case, location.id)
                 by = f" with the rule {rule}" if rule else ""
                 text = f"{format_points(entry.score)} from a location constraint for the promoted role{by}"
-                add("location", id, entry.score, text, rule_causes(case, location.id, node))
+                add(
+                    "location",
+                    id,
+                    entry.score,
+                    text,
+                    record_causes(case, id, node) or rule_causes(case, location.id, node),
+                )
     for written in case.facts(instance, Kind.PROMOTED_WITH):
         if written.other is not None and written.node is node and written.value:
             where = assigned_node_names(written.other) or "no node"

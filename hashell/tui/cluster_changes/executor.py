@@ -11,19 +11,21 @@ from typing import Protocol
 
 from lxml.etree import _Element as Element
 
+from hashell.authoring.record_keeping import is_same_configuration
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import Refused
 from hashell.client.factory import connect
 from hashell.client.reconnection import running_peers
 from hashell.client.sources import LiveSource, Source
 from hashell.client.transition_progress import follow_transition
-from hashell.client.undo.change import Change, effective_changes
+from hashell.client.undo.change import Change, effective_changes, revert_changes
 from hashell.client.undo.history_file import Record
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.operations.actions import Action, rollback_edit
+from hashell.operations.commit import commit_edit
 from hashell.operations.context import Context
 from hashell.operations.fencing import ask_fencing_history
-from hashell.operations.runner import Runner, commit_edit
+from hashell.operations.runner import Runner
 from hashell.operations.wait import take_baseline, wait_for_goals
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.board_builder import build_board
@@ -108,8 +110,7 @@ class _MonitorContext(Context):
         """Roll back a change, and wait until the resources that it concerns are in their configured state."""
         self.connection.purpose = "monitor: undo"
         baseline = take_baseline(self)
-        self.cluster().takes_back = (change.ident,)
-        commit_edit(self, rollback_edit(change))
+        commit_edit(self, rollback_edit(change), takes_back=[change.ident])
         wait_for_goals(self, baseline, None, ())
         return False
 
@@ -154,6 +155,14 @@ async def _run_in_thread(
         running.remove(context)
 
 
+def _can_undo(change: Change, cib: Element) -> bool:
+    """Return whether rolling back a change would alter more than the data records, which no rollback changes."""
+    try:
+        return not is_same_configuration(cib, revert_changes([change], cib))
+    except HashellError:  # a conflict, which a rollback must report
+        return True
+
+
 class ClusterChangeExecutor:
     """Applies changes to a live cluster or a CIB file."""
 
@@ -179,7 +188,7 @@ class ClusterChangeExecutor:
             await asyncio.sleep(_COMMIT_POLL_SECONDS)
 
     def last(self, cib: Element) -> Change | None:
-        return next((change for change in effective_changes(self._changes(cib)) if change.matters(cib)), None)
+        return next((change for change in effective_changes(self._changes(cib)) if _can_undo(change, cib)), None)
 
     def undone(self, cib: Element) -> list[float]:
         changes = self._changes(cib)

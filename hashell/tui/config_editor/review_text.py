@@ -13,7 +13,7 @@ from hashell.grammar.configuration import Configuration
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.values.ids import base_name
-from hashell.operations.risks import find_address_risks, find_maintenance_risks
+from hashell.operations.risks import find_commit_risks
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.simulation.forecast import Forecast
 from hashell.status.simulation.impact import format_name_list
@@ -74,11 +74,8 @@ def review_text(
 
 
 def describe_risks(before: etree._Element, wanted: etree._Element, source: Source | None) -> list[str]:
-    """Return the warnings that a commit ends maintenance with harmful effects, or could make a resource run twice."""
-    try:
-        risks = [*find_address_risks(before, wanted, source), *find_maintenance_risks(before, wanted)]
-    except HashellError as error:
-        return [f"cannot check whether a resource could run twice: {error.diagnostics[0].text()}"]
+    """Return the warnings that every commit announces, such as that it overrides a data record."""
+    risks = find_commit_risks(before, wanted, source)
     return ["; ".join(filter(None, (risk.message, risk.hint))) for risk in risks]
 
 

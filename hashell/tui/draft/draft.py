@@ -34,6 +34,8 @@ from hashell.lightclass import dataclass, replace
 from hashell.model.cib.merge import MergeConflict, merge
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.secrets import SECRET_PARAMETERS
+from hashell.operations.commit import commit_workspace
+from hashell.operations.context import Context
 from hashell.stack.limited_reads import read_text
 from hashell.tui.draft.changes import GONE, differences
 from hashell.tui.draft.command_log import (
@@ -50,6 +52,7 @@ from hashell.tui.draft.store import DraftStore, ResumedDraft
 if TYPE_CHECKING:
     from hashell.authoring.cluster_agents import ClusterAgents
     from hashell.client.connection import Connection
+    from hashell.operations.risks import Risk
 
 # The command recorded in the change history for a committed draft.
 DRAFT_COMMIT_COMMAND = "monitor: configuration"
@@ -68,17 +71,24 @@ class Finding:
         return self.diagnostic.severity is Severity.ERROR
 
 
-class Notes:
+class Notes(Context):
     """A collector of validation and commit messages, to be displayed later.
 
     It never prompts, because the user has already reviewed the changes.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, connection: Connection) -> None:
+        self.connection = connection
         self.lines: list[str] = []
 
     def tell(self, *diagnostics: Diagnostic) -> None:
         self.lines += [diagnostic.text() for diagnostic in diagnostics]
+
+    def note(self, message: str) -> None:
+        """Discard a progress message, which would be outdated when it is displayed."""
+
+    def confirm_risks(self, risks: Iterable[Risk]) -> None:
+        """Accept the risks of a commit, which the review has shown."""
 
     def out(self, text: str) -> None:
         self.lines.append(text)
@@ -102,7 +112,7 @@ class Draft:
     def __init__(
         self, connection: Connection, active: Callable[[Element], Collection[str]] = lambda cib: frozenset()
     ) -> None:
-        self.notes = Notes()
+        self.notes = Notes(connection)
         self._connection, self._active = connection, active
         self._space = Workspace(connection, self.notes, WorkspaceOptions(hidden=SECRET_PARAMETERS))
         self._done: list[LoggedCommand] = []
@@ -146,7 +156,7 @@ class Draft:
                 "stop the resource and commit, then rename it",
                 reason="resource-running",
             )
-        with self._space.change() as before:
+        with self._space.change(is_explicit=True) as before:
             self.config.root = trial.root
             self.config.notes += trial.notes
             self._space.keep_order(before)
@@ -178,7 +188,7 @@ class Draft:
     def delete(self, *ids: str, force: bool = False) -> None:
         """Delete objects and those that depend on them. Running resources are deleted only with `force`."""
         refuse_deleting_active_nodes(self._space.present(), ids)
-        with self._space.change() as before:
+        with self._space.change(is_explicit=True) as before:
             objects.delete(self.config, list(ids))
             if not force and (running := self._deleted_running_resources(before)):
                 raise failed(
@@ -342,7 +352,7 @@ class Draft:
         self.notes.taken()
         began = time.time()
         try:
-            self._space.commit(force=force, shown=shown)
+            commit_workspace(self.notes, self._space, force=force, shown=shown)
         except HashellError:
             self._connection.end()  # the connection may be broken, so retry with a new one
             raise

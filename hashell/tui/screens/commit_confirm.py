@@ -13,8 +13,8 @@ from textual.screen import ModalScreen
 from textual.widgets import Label
 
 from hashell.client.commit_confirm import UnconfirmedChange, read_decision
-from hashell.client.guard import Guard
 from hashell.client.sources import LiveSource, Source
+from hashell.operations.guard import Guard
 from hashell.settings import NodeSettings
 from hashell.tui.cluster_changes.lockout import Lockout, predict_lockout
 from hashell.tui.cluster_changes.preview import PlannedChange

@@ -15,6 +15,7 @@ from lxml import etree
 
 from hashell.atomicfile import write_atomically
 from hashell.authoring.deletion_checks import deleted_resources, resources_of
+from hashell.authoring.record_keeping import is_same_configuration, keep_records
 from hashell.client.diagnostics import NotConnected, Note, Warned, failed
 from hashell.client.factory import connect, fetch_cib
 from hashell.client.sources import FileSource, Source, find_shadow, find_source, list_shadows
@@ -22,14 +23,12 @@ from hashell.grammar.checks.order_cycles import list_order_cycles
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.editable_cib import Cib
 from hashell.model.cib.document import empty_cib
-from hashell.model.cib.merge import are_elements_equal
 from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.exit_codes import ExitCode
-from hashell.model.secrets import has_secrets
 from hashell.model.text.xml_format import pretty
+from hashell.operations.commit import Commit, deliver_secrets, needs_secrets
 from hashell.operations.shadows import base_path, with_later_changes
 from hashell.shell.command_results import run_and_wait
-from hashell.shell.commands.actions import confirm_risks
 from hashell.shell.commit_preview import show_disruption
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
@@ -204,13 +203,14 @@ def _replace_configuration(session: Session, path: Path, wanted: etree._Element)
     A user at a terminal confirms reverted changes, validation errors and disruptions. A script is only warned.
     """
     from hashell.authoring.workspace import Workspace
-    from hashell.client.secrets.delivery import SecretDelivery
     from hashell.operations.actions import edit_copy
     from hashell.operations.risks import find_maintenance_risks
 
     space = Workspace(session.connection, session)
     before = space.original.root
-    after = space.config.root = edit_copy(before, _build_replacement(path, wanted))
+    space.config.root = edit_copy(before, _build_replacement(path, wanted))
+    space.keep_records()
+    after = space.config.root
     _refuse_new_cycles(Cib(before), Cib(after), force=session.options.force)
     refused, found = space.faults()
     findings = [*refused, *found]
@@ -219,25 +219,26 @@ def _replace_configuration(session: Session, path: Path, wanted: etree._Element)
     is_invalid = any(each.severity is Severity.ERROR for each in findings)
     reverts = _warn_of_reverts(session, path, before, after)
     disrupts = show_disruption(session, before, after)
-    confirm_risks(session, find_maintenance_risks(before, after))
-    is_typed = session.terminal and (session.interactive or session.one_line)
-    asks = is_typed and not session.has_agreed and (is_invalid or reverts or disrupts)
+    session.confirm_risks(find_maintenance_risks(before, after), in_scripts=True)
+    asks = session.is_typed and not session.has_agreed and (is_invalid or reverts or disrupts)
     if asks:
         session.confirm("Do you want to commit this")
 
     def edit(cib: Cib) -> None:
-        if not are_elements_equal(cib.configuration, Cib(before).configuration):
+        if not is_same_configuration(before, cib.root):
             if asks:
                 message = "the live configuration changed while you were asked: nothing was committed"
                 raise failed(message, "repeat the command to see the new effects", reason="plan-changed")
             _warn_of_reverts(session, path, cib.root, after)
         _build_replacement(path, after)(cib)
 
-    if not session.is_file and has_secrets(after):
-        delivery = SecretDelivery(session.connection, before, after, session.tell, force=True)
-        delivery.commit(after, lambda: session.connection.change(edit))
+    def send() -> None:
+        Commit(session, edit).run()
+
+    if needs_secrets(session, after):
+        deliver_secrets(session, before, after, after, send, force=True)
     else:
-        session.connection.change(edit)
+        send()
 
 
 def _warn_of_reverts(session: Session, path: Path, live: etree._Element, shadow: etree._Element) -> bool:
@@ -251,7 +252,7 @@ def _warn_of_reverts(session: Session, path: Path, live: etree._Element, shadow:
     except HashellError:
         kept = live
         effect = "the shadow CIB has no record of its origin, so the commit may revert later changes"
-    changes = list_changes(Configuration(kept), Configuration(shadow))
+    changes = list_changes(Configuration(kept), Configuration(keep_records(kept, shadow).root))
     if changes:
         names = ", ".join(f"{each.action}s {each.kind} {each.id}" for each in changes)
         hint = f"`hashell -c {path.name.removeprefix('shadow.')} cib diff` shows the details before a commit"

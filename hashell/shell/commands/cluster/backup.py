@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from copy import deepcopy
+from dataclasses import replace
 from pathlib import Path
 
 from lxml import etree
 
+from hashell.authoring.record_keeping import check_adoptions, keep_records
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.host import Host, all_hosts, local_or_first, map_hosts, this_host
 from hashell.deploy import node_control
@@ -18,12 +22,14 @@ from hashell.deploy.host_setup.system import enable_running
 from hashell.deploy.nodelist_lock import lock_node_list
 from hashell.deploy.setup_plan import execute_plan
 from hashell.grammar.selectors import changed_statements
+from hashell.model.cib.document import empty_cib
 from hashell.model.cib.revoked_tokens import read_revoked, write_revoked
+from hashell.model.cib.version import COUNTERS, CibVersion
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.rolling_markers import find_rolling_markers
+from hashell.operations.commit import announce_risks, check_data, commit_workspace
 from hashell.settings import NodeSettings
-from hashell.shell.commands.actions import confirm_commit
 from hashell.shell.commands.cluster.session_cluster import SessionCluster, exclusive
 from hashell.shell.commands.cluster.setup import require_real_host
 from hashell.shell.commands.configure.load_command import apply_loaded, xml_statements
@@ -121,12 +127,12 @@ def _restore_running(session: Session, found: Backup) -> ExitCode:
         if space.pending:
             session.out(f"  replace the configuration{', which changes: ' * bool(changed)}{' '.join(changed)}")
             preview_if_disruptive(session)
-            confirm_commit(session)
+            announce_risks(session, space.present(), space.outcome())
         session.confirm("Restore this backup")
         execute_plan(plan, session.tell)
         try:
             # The findings were made before the agents were restored, and the configuration has been in use.
-            space.commit(force=True, last=True, known=known)
+            commit_workspace(session, space, force=True, last=True, known=known)
         except HashellError:
             session.tell(Warned(message="the files remain restored", hint="repeat the command for the configuration"))
             raise
@@ -152,6 +158,7 @@ def _rebuild(session: Session, found: Backup, *, is_unfinished: bool) -> ExitCod
                 "restore the backup there; to bring this host back, use `cluster start` or `cluster replace`",
                 reason="cluster-running",
             )
+        found = _with_current_records(session, found, hosts)
         plan = plans.plan_rebuild(session.tell, found, hosts, stopped)
         session.out("\n".join([*plan.lines(), "  start all nodes, and with them the resources"]))
         session.confirm("Any former hosts of these nodes must be off. Restore this backup")
@@ -167,3 +174,16 @@ def _rebuild(session: Session, found: Backup, *, is_unfinished: bool) -> ExitCod
         this_host().remove(plans.locate_rebuild_marker(settings))
     session.note("the backup was restored; check `cluster health`, and test fencing")
     return ExitCode.OK if local_or_first(hosts).name in voters else SessionCluster(session).settle()
+
+
+def _with_current_records(session: Session, found: Backup, hosts: Sequence[Host]) -> Backup:
+    """Return a backup with the data records of the hosts' newest CIB, because their disks may still have that data."""
+    newest = plans.read_newest_cib(hosts, found)
+    current = empty_cib() if newest is None else newest
+    result = keep_records(current, found.cib)
+    session.tell(*result.list_notes(), *check_adoptions(current, result.root), *check_data(current, result.root))
+    cib = deepcopy(result.root)
+    # After an interrupted restore, a host that still has an older CIB must not appear to have the newest records.
+    if CibVersion.of(current) > CibVersion.of(cib):
+        cib.attrib.update({name: current.get(name, "0") for name in COUNTERS})
+    return replace(found, cib=cib)

@@ -8,11 +8,14 @@ from hashell.client.diagnostics import failed
 from hashell.client.host import Host, all_hosts
 from hashell.deploy.corosync.conf_updates import check_one_cluster
 from hashell.deploy.sbd import cluster_status, fence_resources, host_operations, rollout, setup
+from hashell.deploy.sbd.fence_resources import remove_devices
 from hashell.deploy.sbd.settings import TIMEOUTS
 from hashell.deploy.sbd.setup import CRASHDUMP, WATCHDOG_DEVICE, Setup
 from hashell.deploy.setup_plan import execute_plan
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.suspicious_characters import check_lines
+from hashell.operations.actions import edit_copy
+from hashell.operations.commit import announce_risks
 from hashell.shell.commands.cluster.session_cluster import SessionCluster, exclusive
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
@@ -207,6 +210,7 @@ def purge(session: Session, words: list[str]) -> ExitCode:
         return _apply_setup(session, hosts, setup.without_crashdump(setup.current_setup(hosts)), crashdump=False)
     if words:
         raise usage_error("sbd", "purge [crashdump]", f"unexpected argument '{words[0]}'")
-    return execute_plan(
-        rollout.plan_purge(SessionCluster(session), hosts, setup.require_settings(hosts).devices), session.tell
-    )
+    plan = rollout.plan_purge(SessionCluster(session), hosts, setup.require_settings(hosts).devices)
+    before = session.cib().root
+    announce_risks(session, before, edit_copy(before, remove_devices))  # sbd cannot be brought back afterwards
+    return execute_plan(plan, session.tell)

@@ -15,6 +15,7 @@ from hashell.deploy.nodelist_lock import lock_node_list
 from hashell.grammar.edit.statements import Mode
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.operations.commit import commit_workspace
 from hashell.operations.wait import wait_for_startup
 from hashell.shell.commands import corosync
 from hashell.shell.session import Session
@@ -65,7 +66,7 @@ class SessionCluster:
         space = self._session.workspace
         space.apply(space.parser.parse_text(statements, self._session.command).check(), Mode.UPDATE)
         # The setup code has validated its statements, and reports missing packages itself.
-        space.commit(force=True, last=True, known=space.findings()[1])
+        commit_workspace(self._session, space, force=True, may_ask=False, last=True, known=space.findings()[1])
         self._session.drop_workspace()
 
     def reload_ring(self) -> None:

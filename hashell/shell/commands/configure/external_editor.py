@@ -24,8 +24,8 @@ from hashell.grammar.selectors import select
 from hashell.grammar.syntax_tree import Statement
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import pretty
+from hashell.operations.commit import commit_workspace
 from hashell.operations.deletions import refuse_deleting_running, refuse_empty_input
-from hashell.shell.commands.actions import confirm_commit
 from hashell.shell.commands.configure.load_command import xml_statements
 from hashell.shell.commit_preview import preview_if_disruptive
 from hashell.shell.session import Session
@@ -63,8 +63,7 @@ def edit(session: Session, words: list[str]) -> None:
             replace_selection(session, elements, current, as_xml)
             if not session.interactive:
                 preview_if_disruptive(session)
-                confirm_commit(session)
-                session.workspace.commit()  # commit here, so that rejected text can be edited again
+                commit_workspace(session, session.workspace)  # commit here, so that rejected text can be edited again
             return
         except HashellError as error:
             session.workspace.config.root = before
@@ -141,7 +140,7 @@ def replace_selection(session: Session, elements: list[Element], text: str, as_x
     if elements and len(elements) == len(space.config.objects()):
         refuse_empty_input(statements)
     known = [(e.tag == "node", object_id(e)) for e in elements]
-    with space.change() as before:
+    with space.change(is_explicit=True) as before:
         _refuse_unselected_ids(session, known, statements)
         statements = convert_legacy(space.config, statements)
         apply_statements(space.config, statements, Mode.EDIT)

@@ -26,7 +26,8 @@ def define(session: Session, words: list[Word]) -> None:
         return
     statement = session.workspace.parser.parse_words(words)
     try:
-        session.workspace.apply([statement], Mode.CREATE)
+        # A script's statements may be those of an exported configuration.
+        session.workspace.apply([statement], Mode.CREATE, is_explicit=session.interactive or session.one_line)
     except HashellError as error:
         if any(isinstance(d, UnusableMember) for d in error.diagnostics) and not session.interactive:
             session.workspace.incomplete = statement.id

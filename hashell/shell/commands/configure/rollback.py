@@ -12,10 +12,10 @@ from hashell.client.undo.change import Change, revert_changes
 from hashell.client.user_identity import describe_user
 from hashell.model.diagnostics import HashellError
 from hashell.model.values.dates import format_local_time
+from hashell.operations.commit import commit_workspace
 from hashell.shell.command_options import Arguments
-from hashell.shell.commands.actions import confirm_commit
 from hashell.shell.commands.configure.working_copy import diff
-from hashell.shell.commit_preview import show_plan
+from hashell.shell.commit_preview import show_plan, warn_of_risks
 from hashell.shell.diagnostics import usage_error
 
 if TYPE_CHECKING:
@@ -101,6 +101,7 @@ def _revert(session: Session, changes: list[Change], *, plan_only: bool, force: 
         )
     _, known = space.findings(everything=True)
     space.config.root = before
+    space.keep_records()
     committed = False
     try:
         if not space.pending:
@@ -111,13 +112,13 @@ def _revert(session: Session, changes: list[Change], *, plan_only: bool, force: 
         diff(session, [])
         show_plan(session)
         if plan_only:
+            warn_of_risks(session)
             return
         if not session.ask("Do you want to commit this?", default=True):
             session.note("rollback cancelled; nothing was done")
             return
-        confirm_commit(session)
-        session.cluster().takes_back = tuple(change.ident for change in changes)
-        committed = space.commit(force=force, known=known)
+        reverted = [change.ident for change in changes]
+        committed = commit_workspace(session, space, force=force, known=known, takes_back=reverted)
     except HashellError as error:
         more = Note(message="`configure rollback list` shows earlier changes, which `rollback N` also reverts")
         raise HashellError(*error.diagnostics, more, exit_code=error.exit_code) from None

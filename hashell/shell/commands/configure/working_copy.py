@@ -15,12 +15,12 @@ from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import pretty
 from hashell.model.values.scalars import is_true
+from hashell.operations.commit import commit_workspace
 from hashell.operations.deletions import find_running, refuse_deleting_running
 from hashell.operations.goals import Goal, State
 from hashell.operations.shadows import with_live_status
 from hashell.shell.command_options import Arguments, is_option
-from hashell.shell.commands.actions import confirm_commit
-from hashell.shell.commit_preview import preview_if_disruptive, print_plan
+from hashell.shell.commit_preview import preview_if_disruptive, print_plan, warn_of_risks
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.lease_state import read_expired_node_ids
 from hashell.shell.session import Session
@@ -147,14 +147,15 @@ def upgrade(session: Session, words: list[str]) -> None:
 # -- the working copy --------------------------------------------------------------------------------------------
 
 
-def _edit(session: Session, edit: Callable[[Cib], object], *, forced: str = "") -> None:
+def _edit(session: Session, edit: Callable[[Cib], object], *, forced: str = "", is_explicit: bool = True) -> None:
     """Apply an edit function to the uncommitted configuration.
 
     To protect running resources from deletion, pass the command line that overrides the protection as `forced`.
-    Deleting a running resource then raises a HashellError that suggests that command.
+    Deleting a running resource then raises a HashellError that suggests that command. `is_explicit` is as for
+    `Workspace.change`.
     """
     space = session.workspace
-    with space.change() as before:
+    with space.change(is_explicit=is_explicit) as before:
         edit(space.config)
         if forced:
             refuse_deleting_running(session, session.workspace, before, forced)
@@ -198,7 +199,7 @@ def rename(session: Session, words: list[str]) -> None:
             f"stop it first: resource stop {words[0]}; or: hashell -F configure rename {' '.join(words)}",
             reason="resource-running",
         )
-    _edit(session, lambda cib: objects.rename(cib, *words))
+    _edit(session, lambda cib: objects.rename(cib, *words), is_explicit=False)
 
 
 def modgroup(session: Session, words: list[str]) -> None:
@@ -222,7 +223,9 @@ def erase(session: Session, words: Arguments) -> None:
     if words not in ([], ["nodes"]):
         raise failed(f"configure.erase: expected 'nodes' (found '{words[0]}')", reason="unexpected-argument")
     forced = "" if words or words.has("--force") else "configure erase --force"
-    _edit(session, lambda cib: objects.erase(cib, nodes=words == ["nodes"]), forced=forced)
+    _edit(
+        session, lambda cib: objects.erase(cib, nodes=words == ["nodes"]), forced=forced, is_explicit=words == ["nodes"]
+    )
 
 
 def refresh(session: Session, words: list[str]) -> None:
@@ -269,10 +272,9 @@ def commit(session: Session, words: Arguments) -> None:
     if disturbing and session.interactive and not session.ask("Do you want to commit this?"):
         session.note("not committed; the changes are still pending")
         return
-    if "force" not in words:
-        confirm_commit(session, replace="replace" in words)
     _expect_loaded(session)
-    space.commit(force="force" in words, replace="replace" in words)
+    force = "force" in words
+    commit_workspace(session, space, force=force, may_ask=not force, replace="replace" in words)
 
 
 def _expect_loaded(session: Session) -> None:
@@ -291,6 +293,7 @@ def _plan_only(session: Session, *, replace: bool) -> None:
     cib = with_live_status(session, space.outcome(replace=replace))
     plan = plan_after_cleanup(cib, read_expired_node_ids(session, cib))
     print_plan(session, plan, replace=replace)
+    warn_of_risks(session, replace=replace)
     space.mark_planned(plan)
 
 
@@ -346,9 +349,8 @@ def leave(session: Session) -> bool:
         with suppress(HashellError):  # the commit hits the same error and reports it
             disturbing = preview_if_disruptive(session)
     try:
-        confirm_commit(session)
         _expect_loaded(session)
-        session.workspace.commit(last=True)
+        commit_workspace(session, session.workspace, last=True)
         if disturbing:
             session.note("`configure rollback` reverts this change, `configure rollback list` shows earlier ones")
     finally:

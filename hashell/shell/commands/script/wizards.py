@@ -9,8 +9,8 @@ from hashell.grammar.edit.statements import Mode
 from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.scalars import is_true
-from hashell.shell.commands.actions import confirm_commit
-from hashell.shell.commit_preview import show_plan
+from hashell.operations.commit import commit_workspace
+from hashell.shell.commit_preview import show_plan, warn_of_risks
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.output import format_table
 from hashell.shell.session import Session
@@ -120,10 +120,10 @@ def apply_text(session: Session, text: str, origin: str, *, commit: bool, mode: 
         raise HashellError(NotCommitted(errors=len(bad), forcible=not refused))
     show_plan(session)
     if not commit:
+        warn_of_risks(session)
         return ExitCode.OK
     if not session.ask("Do you want to commit this?", default=True):
         session.note("the wizard's configuration was not committed")
         return ExitCode.OK
-    confirm_commit(session)
-    space.commit()
+    commit_workspace(session, space)
     return ExitCode.OK

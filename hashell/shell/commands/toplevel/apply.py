@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import asdict, replace
 
 from hashell import api
@@ -18,6 +18,7 @@ from hashell.operations.apply import check_disruption_names
 from hashell.operations.caller import Caller
 from hashell.operations.errors import with_exit_code
 from hashell.operations.plans import authorize
+from hashell.operations.risks import Harm, Risk
 from hashell.shell.command_options import Arguments
 from hashell.shell.script_files import refuse_script
 from hashell.shell.session import Session
@@ -70,7 +71,13 @@ def _run(session: Session, words: Arguments) -> api.Result:
     def report_progress(message: str) -> None:
         session.output.tell(Note(message=message), stderr=True)
 
-    with api.Cluster(Caller(session.environ(), session.connection.place(), on_progress=report_progress)) as cluster:
+    def confirm_data_loss(risks: Sequence[Risk]) -> None:
+        if session.is_typed and session.options.form == "text" and not (session.has_agreed or force or expect):
+            session.confirm_risks(risk for risk in risks if risk.harm is Harm.DATA_LOSS)
+
+    place = session.connection.place()
+    caller = Caller(session.environ(), place, on_progress=report_progress, on_risks=confirm_data_loss)
+    with api.Cluster(caller) as cluster:
         if not words.has("--check"):
             return cluster.apply(
                 files, prune=prune, secrets=secrets, force=force, allow=allow, expect=expect, wait=wait

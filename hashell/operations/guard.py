@@ -15,19 +15,24 @@ import subprocess
 import sys
 import threading
 import time
+from copy import deepcopy
 
 from lxml import etree
 from lxml.etree import _Element as Element
 
+from hashell.authoring.deletion_checks import deleted_resources, resources_of
 from hashell.client import commit_confirm
+from hashell.client.connection import Connection
 from hashell.client.diagnostics import ChangedSince, failed
-from hashell.client.factory import open_cluster
-from hashell.client.sources import LiveSource
+from hashell.client.sources import LiveSource, Source
 from hashell.client.undo.change import Change, change_between, revert_changes
 from hashell.grammar.editable_cib import Cib
+from hashell.grammar.syntax_tree import substitute
 from hashell.lightclass import dataclass
-from hashell.model.diagnostics import HashellError
+from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.text.xml_format import parse
+from hashell.operations.commit import commit_edit
+from hashell.operations.context import Context
 from hashell.settings import NodeSettings
 from hashell.stack.launcher import python_command, with_hashell_pythonpath
 
@@ -60,7 +65,7 @@ class Guard:
         texts = [etree.tostring(cib) for cib in (before, after)]
         order = {"seconds": seconds, "settings": source.settings.to_json(), "lengths": [len(text) for text in texts]}
         process = subprocess.Popen(
-            python_command("hashell.client.guard"),
+            python_command("hashell.operations.guard"),
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.DEVNULL,
@@ -134,7 +139,7 @@ def main() -> int:
     asyncio.run(commit_confirm.publish_decision(place.settings, change.ident, stays=stays))
     if stays:
         return _KEPT
-    asyncio.run(_roll_back(place, change))
+    _roll_back(place, before, change)
     asyncio.run(
         commit_confirm.publish_decision(place.settings, change.ident, stays=False)
     )  # overwrite a late confirmation
@@ -161,25 +166,41 @@ def _is_confirmed(settings: NodeSettings, mark: str, deadline: float) -> bool:
             return False
 
 
-async def _roll_back(place: LiveSource, change: Change) -> None:
+class _Unattended(Context):
+    """The connection of the rollback, whose messages nobody reads."""
+
+    def __init__(self, place: Source) -> None:
+        self.connection = Connection(place=lambda: place)
+        self.connection.purpose = "automatic rollback of an unconfirmed change"
+
+    def tell(self, *diagnostics: Diagnostic) -> None:
+        """Discard the messages."""
+
+
+def _roll_back(place: Source, before: Element, change: Change) -> None:
+    """Revert a change to the CIB `before`, retrying until the cluster answers. Raises HashellError."""
+    stoppable = {each.get("id"): each for each in resources_of(before) if each.tag in ("primitive", "bundle")}
+    deleted = stoppable.keys() & deleted_resources(change.before, change.after)
+
     def edit(cib: Cib) -> None:
+        # Stopping a virtual IP for its deletion may have ended the session before the commit.
+        for resource in resources_of(cib.root):
+            if resource.get("id") in deleted:
+                substitute(resource, deepcopy(stoppable[resource.get("id")]))
         cib.root = revert_changes([change], cib.root)
 
-    async with asyncio.timeout(_TRY_SECONDS):
-        while True:
-            try:
-                cluster = await open_cluster(place)
-                cluster.purpose = "automatic rollback of an unconfirmed change"
-                cluster.on_caveat = lambda caveat: None  # the rollback is in effect, so it must not be repeated
-                try:
-                    await cluster.change(edit)
-                    return
-                finally:
-                    await cluster.close()
-            except HashellError as error:
-                if isinstance(error.diagnostics[0], ChangedSince):
-                    raise
-            await asyncio.sleep(_RETRY_SECONDS)  # the change itself may keep the cluster from answering for a while
+    deadline = time.monotonic() + _TRY_SECONDS
+    while True:
+        context = _Unattended(place)
+        try:
+            with contextlib.closing(context.connection):
+                commit_edit(context, edit, is_explicit=False)
+            return
+        except HashellError as error:
+            if isinstance(error.diagnostics[0], ChangedSince) or time.monotonic() > deadline:
+                raise
+        # The change itself may keep the cluster from answering for a while. Repeating a rollback changes nothing.
+        time.sleep(_RETRY_SECONDS)
 
 
 if __name__ == "__main__":

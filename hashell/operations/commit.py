@@ -1,0 +1,266 @@
+"""The step through which every front end changes the configuration.
+
+It keeps the cluster's data records, announces the change's risks, and stops running resources under their old
+constraints before it deletes them. tests/operations/test_writers.py fails for code that writes the configuration in
+another way.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from copy import deepcopy
+from typing import TYPE_CHECKING
+
+from hashell.authoring.deletion_checks import deleted_resources
+from hashell.authoring.fencing_warnings import check_unfenced_data
+from hashell.authoring.record_keeping import check_adoptions, check_overrides, keep_records
+from hashell.client.diagnostics import Warned
+from hashell.grammar.editable_cib import Cib
+from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.secrets import has_secrets
+from hashell.operations.actions import Edit, rollback_edit
+from hashell.operations.context import Context
+from hashell.operations.goals import Goal, State
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element as Element
+
+    from hashell.authoring.workspace import Workspace
+    from hashell.model.data_records import RecordKey
+
+
+class Commit:
+    """One change of the configuration, which `edit` makes on the newest CIB. Everything may raise HashellError.
+
+    The change keeps all data records but those in `overrides`. With `is_explicit`, the user has named everything that
+    `edit` changes, so it may override any record. If `read` is given, it is the current CIB, which `edit` must replace
+    instead of modifying it.
+    """
+
+    def __init__(
+        self,
+        context: Context,
+        edit: Edit,
+        *,
+        is_explicit: bool = False,
+        overrides: Collection[RecordKey] = (),
+        read: Element | None = None,
+    ) -> None:
+        self._context, self._edit = context, edit
+        self._is_explicit, self._overrides = is_explicit, overrides
+        self.before = context.cib().root if read is None else read
+        self.after = Cib(deepcopy(self.before) if read is None else read)
+        self._apply(self.after)
+
+    def _apply(self, cib: Cib) -> None:
+        if self._is_explicit:
+            self._edit(cib)
+            return
+        current = cib.root if cib.root is self.before else deepcopy(cib.root)
+        self._edit(cib)
+        result = keep_records(current, cib.root, self._overrides)
+        cib.root = result.root
+        cib.notes += result.list_notes()
+
+    def run(
+        self,
+        *,
+        may_ask: bool = True,
+        must_stop: bool = False,
+        seconds: float | None = None,
+        takes_back: Sequence[str] = (),
+    ) -> tuple[Element, Cib]:
+        """Announce the risks, stop what is to be deleted, and commit. Return the CIB before and after the commit.
+
+        With `must_stop`, the change is refused if a deleted resource cannot be stopped, and an unfinished stop is not
+        undone. `seconds` limits the wait for the stop. `takes_back` has the ids of the changes that this one reverts.
+        """
+        context = self._context
+        announce_risks(context, self.before, self.after.root, may_ask=may_ask)
+        with ExitStack() as stack:
+            end_stops = None
+            if not context.is_file and deleted_resources(self.before, self.after.root):
+                end_stops = self._stop_deleted(stack, must_stop=must_stop, seconds=seconds)
+            before, after = self._write(end_stops, takes_back)
+        context.tell(*after.notes)
+        return before, after
+
+    def _stop_deleted(self, stack: ExitStack, *, must_stop: bool, seconds: float | None) -> Edit | None:
+        """Stop the running resources that the change deletes. Return an edit that restores their target roles."""
+        from hashell.operations.deletions import plan_stops, require_stops
+
+        current = self._context.cib().root  # a prompt may have taken long
+        wanted = Cib(deepcopy(current))
+        self._apply(wanted)
+        names = require_stops(current, wanted.root) if must_stop else plan_stops(current, wanted.root).stoppable
+        if not names:
+            return None
+        return stack.enter_context(stopped_for_deletion(self._context, names, seconds, may_undo=not must_stop))
+
+    def _write(self, end_stops: Edit | None, takes_back: Sequence[str]) -> tuple[Element, Cib]:
+        def edit(cib: Cib) -> None:
+            if cib.root is self.before:
+                cib.root, cib.notes = self.after.root, self.after.notes
+                return
+            if end_stops is not None:  # the edit would take the target roles for a conflicting change
+                end_stops(cib)
+            self._apply(cib)
+
+        cluster = self._context.cluster()
+        cluster.takes_back = tuple(takes_back)
+        try:
+            return self._context.connection.change(edit, read=self.before if end_stops is None else None)
+        finally:
+            cluster.takes_back = ()
+
+
+def check_data(before: Element, after: Element) -> list[Diagnostic]:
+    """Return the warnings that a change overrides data records, or leaves data without fencing."""
+    return [*check_overrides(before, after), *check_unfenced_data(Cib(before), Cib(after))]
+
+
+def announce_risks(context: Context, before: Element, after: Element, *, may_ask: bool = True) -> None:
+    """Ask a user at a terminal about the risks of a commit, and warn any other. Raises HashellError if they decline.
+
+    A front end can call this ahead of the commit, which then repeats nothing.
+    """
+    context.warn_once(*check_adoptions(before, after))
+    if not context.checks_risks:
+        context.warn_once(*check_data(before, after))
+        return
+    from hashell.operations.risks import find_commit_risks
+
+    risks = find_commit_risks(before, after, context.cluster().source)
+    if may_ask:
+        context.confirm_risks(risks)
+    else:
+        context.warn_once(*(risk.as_diagnostic() for risk in risks))
+
+
+@contextmanager
+def stopped_for_deletion(
+    context: Context, names: Sequence[str], seconds: float | None, *, may_undo: bool, read: Element | None = None
+) -> Iterator[Edit]:
+    """Stop resources and wait for that, for a `with` block that deletes them. Yield an edit that undoes the stop.
+
+    If the wait or the block fails, the stop is undone or, without `may_undo`, reported. `read` is the CIB for which the
+    stop was planned; after a concurrent change of it, HashellError is raised with Conflict.
+    """
+    from hashell.client.undo.change import change_between
+    from hashell.deploy.interrupts import all_or_nothing
+    from hashell.operations.deletions import build_stopping_cib
+    from hashell.operations.runner import build_arrival_check
+    from hashell.operations.wait import take_baseline, wait_for_goals
+
+    def stop(cib: Cib) -> None:
+        if read is not None:
+            require_unchanged(read, cib.root)
+        cib.root = build_stopping_cib(cib.root, names)
+
+    baseline, goals = take_baseline(context), [Goal(name, State.STOPPED) for name in names]
+    context.note(f"stopping {' '.join(names)} before the deletion")
+    before, after = context.connection.change(stop)
+    undo = rollback_edit(change_between(before, after.root, "", 0, "the stop"))
+    guard = (
+        all_or_nothing(context.tell, lambda: context.connection.change(undo))
+        if may_undo
+        else _reporting(context, names)
+    )
+    with guard:
+        # Unrelated actions, such as a long migration, need not finish first.
+        until = build_arrival_check(context.run(context.cluster().newest()), goals) if may_undo else None
+        wait_for_goals(context, baseline, seconds or None, goals, until=until)
+        yield undo
+
+
+@contextmanager
+def _reporting(context: Context, names: Sequence[str]) -> Iterator[None]:
+    """Add to an error or an interruption that resources were stopped, but not deleted."""
+    message = f"nothing was deleted, and target-role=Stopped remains set on {' '.join(names)}"
+    unfinished = Warned(message=message, hint=f"try again, or: resource start {' '.join(names)}")
+    try:
+        yield
+    except HashellError as error:
+        raise HashellError(*error.diagnostics, unfinished, exit_code=error.exit_code) from None
+    except KeyboardInterrupt:
+        context.tell(unfinished)
+        raise
+
+
+def require_unchanged(read: Element, current: Element) -> None:
+    """Raise HashellError with Conflict unless a CIB still has the configuration version that was read."""
+    from hashell.client.diagnostics import Conflict
+    from hashell.model.cib.version import CibVersion
+
+    expected, found = CibVersion.of(read), CibVersion.of(current)
+    if expected[:2] != found[:2]:
+        raise HashellError(Conflict(expected=str(expected), found=str(found)))
+
+
+def commit_edit(
+    context: Context,
+    edit: Edit,
+    *,
+    is_explicit: bool = True,
+    must_stop: bool = False,
+    seconds: float | None = None,
+    takes_back: Sequence[str] = (),
+) -> Cib:
+    """Commit the edit of a command that changes single settings or objects, and return the new CIB."""
+    from hashell.client.fencing.gaps import fencing_gap_warnings_for_edit
+
+    commit = Commit(context, edit, is_explicit=is_explicit)
+    before, after = commit.run(must_stop=must_stop, seconds=seconds, takes_back=takes_back)
+    context.tell(*fencing_gap_warnings_for_edit(Cib(before), after))
+    return after
+
+
+def commit_workspace(
+    context: Context,
+    space: Workspace,
+    *,
+    force: bool = False,
+    may_ask: bool = True,
+    replace: bool = False,
+    last: bool = False,
+    known: Collection[Diagnostic] = (),
+    shown: Element | None = None,
+    takes_back: Sequence[str] = (),
+) -> bool:
+    """Validate and commit the pending changes of a working copy. Return False if there are none.
+
+    `force` accepts validation errors, and `known` lists those that existed before. `replace` and `shown` are as for
+    `Workspace.build_edit`. Set `last` if the working copy will not be used again, to skip reloading it.
+    """
+    if not space.begin_commit(force=force, known=known, shown=shown):
+        return False
+    context.connection.approve_change()
+
+    def send() -> None:
+        with space.build_edit(replace=replace, shown=shown) as edit:
+            commit = Commit(context, edit, overrides=space.overrides, read=space.present())
+            commit.run(may_ask=may_ask, takes_back=takes_back)
+
+    with context.connection.deferring_caveats(to_outer=True):  # a change that is in effect keeps its secrets
+        if needs_secrets(context, space.config.root):
+            before, after = space.present(), space.outcome(replace=replace)
+            deliver_secrets(context, before, after, space.config.root, send, force=force or space.is_forced)
+        else:
+            send()
+        space.end_commit(reload=not last)
+    return True
+
+
+def needs_secrets(context: Context, wanted: Element) -> bool:
+    """Return whether committing a configuration may require secret files on the nodes."""
+    return not context.is_file and has_secrets(wanted)
+
+
+def deliver_secrets(
+    context: Context, before: Element, after: Element, draft: Element, send: Callable[[], object], *, force: bool
+) -> None:
+    """Copy the secrets that the nodes will need, and call `send`. Bans for unreachable nodes are added to `draft`."""
+    from hashell.client.secrets.delivery import SecretDelivery
+
+    SecretDelivery(context.connection, before, after, context.tell, force=force).commit(draft, send)

@@ -19,7 +19,7 @@ from hashell.client.diagnostics import Warned
 from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.secrets import has_secrets
-from hashell.operations.actions import Edit, rollback_edit
+from hashell.operations.actions import Edit
 from hashell.operations.context import Context
 from hashell.operations.goals import Goal, State
 
@@ -147,29 +147,39 @@ def stopped_for_deletion(
     If the wait or the block fails, the stop is undone or, without `may_undo`, reported. `read` is the CIB for which the
     stop was planned; after a concurrent change of it, HashellError is raised with Conflict.
     """
-    from hashell.client.undo.change import change_between
+    from hashell.client.undo.change import Change, change_between, revert_changes
     from hashell.deploy.interrupts import all_or_nothing
     from hashell.operations.deletions import build_stopping_cib
     from hashell.operations.runner import build_arrival_check
     from hashell.operations.wait import take_baseline, wait_for_goals
 
+    stops: list[Change] = []
+
     def stop(cib: Cib) -> None:
         if read is not None:
             require_unchanged(read, cib.root)
-        cib.root = build_stopping_cib(cib.root, names)
+        stopping = build_stopping_cib(cib.root, names)
+        stops[:] = [change_between(cib.root, stopping, "", 0, "the stop")]
+        cib.root = stopping
+
+    def undo(cib: Cib) -> None:
+        cib.root = revert_changes(stops, cib.root)
+
+    def read_newest() -> Element:
+        return context.run(context.cluster().newest())
 
     baseline, goals = take_baseline(context), [Goal(name, State.STOPPED) for name in names]
     context.note(f"stopping {' '.join(names)} before the deletion")
-    before, after = context.connection.change(stop)
-    undo = rollback_edit(change_between(before, after.root, "", 0, "the stop"))
-    guard = (
-        all_or_nothing(context.tell, lambda: context.connection.change(undo))
-        if may_undo
-        else _reporting(context, names)
-    )
-    with guard:
+    with ExitStack() as stack:
+        if may_undo:  # before the stop, which an interruption may overtake
+            stack.enter_context(
+                all_or_nothing(context.tell, lambda: context.connection.change(undo, read=read_newest()))
+            )
+        context.connection.change(stop)
+        if not may_undo:
+            stack.enter_context(_reporting(context, names))
         # Unrelated actions, such as a long migration, need not finish first.
-        until = build_arrival_check(context.run(context.cluster().newest()), goals) if may_undo else None
+        until = build_arrival_check(read_newest(), goals) if may_undo else None
         wait_for_goals(context, baseline, seconds or None, goals, until=until)
         yield undo
 

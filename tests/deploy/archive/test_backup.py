@@ -12,15 +12,21 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from lxml import etree
 
 from hashell.client.host import Permissions
 from hashell.deploy import backups
 from hashell.deploy.archive import backup, restore
 from hashell.deploy.node_files import NodeFile
 from hashell.deploy.setup_plan import execute_plan
+from hashell.grammar.edit.nodes import set_node_attribute
+from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import replace
+from hashell.model.data_records import find_holders
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import parse
+from hashell.shell.commands.cluster.backup import _with_current_records
+from hashell.shell.session import Session
 from hashell.stack.cib.storage import CibDirectory, CibStorage
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
@@ -252,3 +258,25 @@ def test_a_rebuild_restores_the_quorum_device_and_enables_sbd_where_it_ran(
     for host in hosts:
         assert host.conf() == str(conf) and [read(host, name).decode() for name in private] == list(private)
         assert host.place(host.top / private[0]).stat().st_mode & 0o777 == 0o600
+
+
+def with_status(epoch: int, *statuses: str) -> etree._Element:
+    """Return a CIB with a pgsql resource, and the data status of each node."""
+    cib = Cib(parse(CIB.replace('epoch="7"', f'epoch="{epoch}"')))
+    etree.SubElement(cib.section("resources"), "primitive", {"id": "db", "class": "ocf", "type": "pgsql"})
+    for number, status in enumerate(statuses, 1):
+        etree.SubElement(cib.section("nodes"), "node", id=str(number), uname=f"node{number}")
+        set_node_attribute(cib, f"node{number}", "db-data-status", status)
+    return cib.root
+
+
+@pytest.mark.parametrize("has_cibs", [True, False])
+def test_a_rebuild_takes_the_data_records_from_the_newest_cib_on_the_hosts(tmp_path: Path, has_cibs: bool) -> None:
+    old = Saved(tmp_path)
+    found = replace(old.backup, cib=with_status(7, "LATEST", "STREAMING|SYNC"))
+    stored = (with_status(8, "LATEST", "STREAMING|SYNC"), with_status(9, "DISCONNECT", "LATEST"))
+    for host, cib in zip(old.hosts, stored if has_cibs else ()):
+        host.place(host.settings.cib_dir).mkdir(parents=True, exist_ok=True)
+        host.place(host.settings.cib_dir / "cib.xml").write_bytes(etree.tostring(cib))
+    result = _with_current_records(Session(), found, old.hosts).cib
+    assert (find_holders(result, "db"), result.get("epoch")) == ((["node2"], "9") if has_cibs else (["node1"], "7"))

@@ -185,14 +185,31 @@ class Scenario:
         replica.run("systemctl", "start", "hashelld", check=True)
         return replica
 
-    def restart_primary(self, heading: str) -> None:
-        """Boot the lost primary, follow the recipe's section, and check that it keeps its role and its writes."""
+    def strand_stale_replica(self) -> Host:
+        """Stop the only replica, let the primary write alone, and fence it. Start the replica again, and return it."""
+        (replica,), primary = self._cluster.list_others(self._primary), self._primary
+        run(replica, "-w", "node", "standby", replica.name)
+        assert self._wait_for_writer() == primary
+        injected = time.monotonic()
+        primary.kill()
+        self._cluster.wait_for_fencing(primary, injected)
+        self._fenced.append(primary.name)
+        run(replica, "-y", "node", "online", replica.name)
+        return replica
+
+    def resume_primary(self, heading: str) -> None:
+        """Follow the recipe's section on the former primary, and check that it gets its role back, with its writes."""
         primary = self._primary
-        self._cluster.power_on(primary)
-        run(primary, "cluster", "start")
         self.run_section(heading, primary)
         self._check_health()
         assert self._primary == primary
+        print(f"all {len(self._list_writes())} acknowledged writes are there", flush=True)
+
+    def restart_primary(self, heading: str) -> None:
+        """Boot the lost primary, follow the recipe's section, and check that it keeps its role and its writes."""
+        self._cluster.power_on(self._primary)
+        run(self._primary, "cluster", "start")
+        self.resume_primary(heading)
 
     def restart_after_power_loss(self, heading: str) -> None:
         """Power all nodes off and on, follow the recipe's section, and check that the primary keeps its role."""

@@ -1,0 +1,349 @@
+"""Every way to change the configuration keeps the data records, and announces overrides and unfenced data."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from contextlib import closing
+from pathlib import Path
+from typing import NamedTuple
+
+import pytest
+from lxml import etree
+
+from hashell import api
+from hashell.client.connection import Connection
+from hashell.client.sources import FileSource
+from hashell.grammar.edit.nodes import set_node_attribute
+from hashell.grammar.editable_cib import Cib
+from hashell.model.data_records import RecordReader, find_holders
+from hashell.model.drbd_constraint import find_constraint
+from hashell.operations.caller import Caller
+from hashell.operations.commit import Commit
+from hashell.operations.risks import Harm, find_commit_risks, find_forced_promotion
+from hashell.shell.session import Options, Session
+from hashell.tui.draft.draft import Draft
+from tests.hashellcommand import CIB, Hashell
+
+Edit = Callable[[Cib], object]
+CLONE = "clone dbs db meta promotable=true"
+FENCING = "primitive power stonith:fence_embedded\nproperty stonith-enabled=true\n"
+BAN = "drbd-fence-by-handler-r0-dbs"
+
+
+def attributes(name: str, *values: str | None) -> Edit:
+    return lambda cib: [set_node_attribute(cib, f"node{n}", name, value) for n, value in enumerate(values, 1)]
+
+
+def prop(block: str, name: str, value: str) -> Edit:
+    """Set a property as `crm_attribute --type crm_config --set-name` does."""
+
+    def edit(cib: Cib) -> None:
+        for old in cib.section("crm_config").findall(f"*[@id='{block}']"):
+            old.getparent().remove(old)
+        properties = etree.SubElement(cib.section("crm_config"), "cluster_property_set", id=block)
+        etree.SubElement(properties, "nvpair", id=f"{block}-{name}", name=name, value=value)
+
+    return edit
+
+
+def ban(node: str | None) -> Edit:
+    """Write or remove the constraint as DRBD's handler does."""
+
+    def edit(cib: Cib) -> None:
+        cib.section("constraints")[:] = [find_constraint(cib.root, "r0", node).build(f"token-{node}")] if node else []
+
+    return edit
+
+
+def pgsql_ban(cib: Cib) -> None:
+    options = {"id": "cli-ban-db-on-node1", "rsc": "db", "role": "Started", "node": "node1", "score": "-INFINITY"}
+    etree.SubElement(cib.section("constraints"), "rsc_location", options)
+
+
+class Agent(NamedTuple):
+    """An agent's records when the export is saved, and later, when node2 has the data."""
+
+    definition: str
+    earlier: Edit
+    later: Edit
+    holders: tuple[str, ...] = ("node2",)
+
+
+DRBD = "ocf:linbit:drbd params drbd_resource=r0"
+AGENTS = {
+    "pgsql": Agent(
+        "ocf:heartbeat:pgsql",
+        attributes("db-data-status", "LATEST", "STREAMING|SYNC"),
+        attributes("db-data-status", "DISCONNECT", "LATEST"),
+    ),
+    "pgsql-later": Agent("ocf:heartbeat:pgsql", attributes(""), attributes("db-data-status", "DISCONNECT", "LATEST")),
+    "pgsql-ban": Agent('ocf:heartbeat:pgsql params rep_mode=sync node_list="a b c"', attributes(""), pgsql_ban, ()),
+    "paf": Agent(
+        "ocf:heartbeat:pgsqlms",
+        attributes("master-db", "1001", "1000", "990"),
+        attributes("master-db", "-1000", "1001", None),
+    ),
+    "mariadb": Agent(
+        "ocf:heartbeat:mariadb",
+        prop("mysql_replication", "db_REPL_INFO", "node1"),
+        prop("mysql_replication", "db_REPL_INFO", "node2|bin.000003|42"),
+    ),
+    "redis": Agent("ocf:heartbeat:redis", attributes(""), prop("redis_replication", "db_REPL_INFO", "node2")),
+    "galera": Agent(
+        "ocf:heartbeat:galera", attributes("db-last-committed", "7", "7"), attributes("db-last-committed", "7", "9")
+    ),
+    "hana": Agent(
+        "ocf:suse:SAPHana params SID=HA1",
+        attributes("lpa_ha1_lpt", "1700000000", "30"),
+        attributes("lpa_ha1_lpt", "10", "1700000900"),
+    ),
+    "hana-hook": Agent(
+        "ocf:suse:SAPHanaController params SID=HA1",
+        prop("SAPHanaSR", "hana_ha1_site_srHook_B", "SOK"),
+        prop("SAPHanaSR", "hana_ha1_site_srHook_B", "SFAIL"),
+        (),
+    ),
+    "unknown": Agent(
+        "ocf:site:store", attributes("db_generation", "4", "4"), attributes("db_generation", "4", "5"), ()
+    ),
+    "drbd": Agent(DRBD, ban(None), ban("node2")),
+    "drbd-moved": Agent(DRBD, ban("node1"), ban("node2")),
+    "drbd-synced": Agent(DRBD, ban("node1"), ban(None), ()),
+}
+
+
+class Site:
+    """A CIB file with one replicated resource, whose agent can write to it."""
+
+    def __init__(self, hashell: Hashell, path: Path) -> None:
+        self.hashell, self.path = hashell, path
+
+    def run(self, *words: str, stdin: str = "") -> str:
+        result = self.hashell("-F", *words, stdin=stdin)
+        assert result.code == 0, result.out + result.err
+        return result.out + result.err
+
+    def load(self, text: str, method: str = "update") -> str:
+        return self.run("configure", "load", method, "-", stdin=text)
+
+    def write(self, edit: Edit) -> None:
+        cib = Cib(self.cib())
+        edit(cib)
+        cib.root.set("epoch", str(int(cib.root.get("epoch")) + 1))
+        self.path.write_bytes(etree.tostring(cib.root))
+
+    def cib(self) -> etree._Element:
+        return etree.parse(self.path, etree.XMLParser(remove_blank_text=True)).getroot()
+
+    def records(self) -> dict[object, object]:
+        """Return each record's value. A ban must stay exactly as it is, and a property must stay in its set."""
+        cib, found = self.cib(), {}
+        for key, record in RecordReader(cib).read(cib).items():
+            place = record.element.getparent().get("id") if key.kind == "property" else ""
+            found[key] = etree.tostring(record.element, method="c14n") if key.kind == "ban" else (place, record.value)
+        return found
+
+    def prepare(self, agent: Agent) -> None:
+        """Save the configuration in every form, and then let the agent and an administrator change it."""
+        self.load(f"primitive db {agent.definition}\n{CLONE}\nnode node1 attributes rack=1\n")
+        self.write(agent.earlier)
+        self.run("configure", "save", "old.crm")
+        self.run("configure", "save", "xml", "old.xml")
+        Path("shadow.old").write_bytes(self.path.read_bytes())
+        self.write(agent.later)
+        self.run("node", "attribute", "node1", "set", "rack", "2")
+
+
+@pytest.fixture
+def site(hashell: Hashell, cib_file: Path) -> Site:
+    return Site(hashell, cib_file)
+
+
+def load_in_monitor(site: Site) -> None:
+    with closing(Draft(Connection(place=lambda: FileSource(site.path)))) as draft:
+        draft.load(Path("old.crm"))
+        draft.commit(force=True)
+
+
+def apply_in_api(site: Site) -> None:
+    with api.Cluster(Caller({}, FileSource(site.path))) as cluster:
+        cluster.apply(Path("old.crm").read_text(), prune=True, force=True)
+
+
+WRITERS: dict[str, Callable[[Site], object]] = {
+    "apply": lambda site: site.run("apply", "old.crm"),
+    "update": lambda site: site.run("configure", "load", "update", "old.crm"),
+    "replace": lambda site: site.run("configure", "load", "replace", "old.crm"),
+    "push": lambda site: site.run("configure", "load", "push", "old.crm"),
+    "xml": lambda site: site.run("configure", "load", "xml", "replace", "old.xml"),
+    "file": lambda site: site.run("-f", "old.crm"),
+    "erase-and-load": lambda site: site.run("configure", stdin="erase\nload update old.crm\ncommit replace\n"),
+    "shadow": lambda site: site.run("cib", "commit", "old"),
+    "monitor": load_in_monitor,
+    "api": apply_in_api,
+}
+
+
+@pytest.mark.parametrize("writer", WRITERS)
+@pytest.mark.parametrize("name", AGENTS)
+def test_old_configuration_is_restored_without_its_records(site: Site, name: str, writer: str) -> None:
+    site.prepare(AGENTS[name])
+    records = site.records()
+    assert records or name == "drbd-synced"
+    WRITERS[writer](site)
+    assert site.records() == records
+    assert site.cib().find(".//nvpair[@name='rack']").get("value") == "1"
+
+
+@pytest.mark.parametrize("name", AGENTS)
+def test_records_are_no_difference_for_apply(site: Site, name: str) -> None:
+    site.prepare(AGENTS[name])
+    site.run("node", "attribute", "node1", "set", "rack", "1")
+    result = json.loads(site.hashell("--output-as=json", "apply", "--check", "--prune", "--force", "old.crm").out)
+    assert (result["code"], result["changes"]) == (0, [])
+    kept = {each["name"] or each["id"] for each in result["kept"]}
+    assert {key.name for key in site.records()} <= kept
+
+
+@pytest.mark.parametrize("name", AGENTS)
+def test_records_name_the_node_with_the_data(site: Site, name: str) -> None:
+    site.prepare(AGENTS[name])
+    assert tuple(find_holders(site.cib(), "db")) == AGENTS[name].holders
+
+
+@pytest.mark.parametrize("name", ["pgsql", "paf", "mariadb", "drbd-moved"])
+def test_new_cluster_takes_the_records_of_the_export(site: Site, name: str) -> None:
+    site.prepare(AGENTS[name])
+    site.path.write_text(CIB)
+    site.run("configure", "load", "replace", "old.crm")
+    assert find_holders(site.cib(), "db") == ["node1"]
+
+
+def test_new_cluster_ignores_a_ban_that_allows_none_of_its_nodes(site: Site) -> None:
+    site.load(f"primitive db {DRBD}\n{CLONE}\nlocation {BAN} dbs rule $role=Promoted -inf: #uname ne elsewhere\n")
+    assert not site.records()
+
+
+def test_records_outlast_the_deletion_and_return_of_their_resource(site: Site) -> None:
+    site.prepare(AGENTS["pgsql"])
+    records = site.records()
+    site.run("configure", "delete", "dbs", "db")
+    site.run("configure", "load", "update", "old.crm")
+    assert site.records() == records
+
+
+def test_ban_passes_to_a_renamed_clone_under_the_id_that_the_handler_expects(site: Site) -> None:
+    site.prepare(AGENTS["drbd"])
+    site.load(Path("old.crm").read_text().replace("dbs", "disks").replace(" db", " disk"), "replace")
+    assert find_constraint(site.cib(), "r0", "node2").is_own(site.cib())
+
+
+def test_script_with_exported_statements_sets_no_record(site: Site) -> None:
+    site.prepare(AGENTS["pgsql"])
+    records = site.records()
+    site.run("configure", stdin="node node1 attributes db-data-status=LATEST rack=3\ncommit\n")
+    assert site.records() == records and site.cib().find(".//nvpair[@name='rack']").get("value") == "3"
+
+
+def test_rollback_keeps_the_records(site: Site) -> None:
+    site.prepare(AGENTS["pgsql"])
+    site.run("configure", "node", "node2", "attributes", "db-data-status=DISCONNECT", "rack=9")
+    records = site.records()
+    site.run("configure", "rollback")
+    assert site.records() == records and site.cib().find(".//nvpair[@value='9']") is None
+
+
+def test_record_that_is_written_during_a_commit_is_kept(site: Site) -> None:
+    site.prepare(AGENTS["drbd-synced"])
+    session, old = Session(), site.cib().find("configuration")
+
+    def overwrite(cib: Cib) -> None:
+        cib.root.replace(cib.configuration, etree.fromstring(etree.tostring(old)))
+
+    with closing(session):
+        commit = Commit(session, overwrite)
+        site.write(ban("node2"))
+        commit.run()
+    assert find_holders(site.cib(), "db") == ["node2"]
+
+
+def test_settings_of_administrators_are_not_records(site: Site) -> None:
+    site.prepare(AGENTS["mariadb"])
+    rule = "location near dbs rule 10: db-site eq a"
+    site.load(f"node node3 attributes db-site=a db_mysql_master_IP=192.0.2.3 master-key=1 dbx=1\n{rule}\n")
+    assert len(site.cib().findall(".//node[@uname='node3']//nvpair")) == 4
+
+
+@pytest.mark.parametrize(
+    ("name", "command"),
+    [
+        ("drbd", f"configure delete {BAN}"),
+        ("drbd", "resource delete dbs"),
+        ("pgsql", "node attribute node1 set db-data-status LATEST"),
+        ("pgsql", "node attribute node1 delete db-data-status"),
+        ("pgsql", "configure filter sed\ts/DISCONNECT/LATEST/"),
+        ("pgsql", "configure rename db other"),
+        ("pgsql-ban", "resource clear db"),
+        ("paf", "node attribute node3 set master-db 2000"),
+        ("redis", "configure property redis_replication: db_REPL_INFO=node1"),
+    ],
+)
+def test_explicit_override_succeeds_in_a_script_with_a_warning(site: Site, name: str, command: str) -> None:
+    site.prepare(AGENTS[name])
+    site.load(FENCING)
+    before = site.cib()
+    printed = site.run("--output-as=json", *command.split(" "))
+    assert printed.count("record-overridden") == 1 and all(node in printed for node in AGENTS[name].holders)
+    assert [risk.harm for risk in find_commit_risks(before, site.cib(), None)] == [Harm.DATA_LOSS]
+
+
+@pytest.mark.parametrize(
+    ("is_typed", "options", "is_asked"),
+    [(True, Options(), True), (True, Options(yes=True), False), (False, Options(), False)],
+)
+def test_only_a_typed_command_asks_about_data_loss(
+    site: Site, is_typed: bool, options: Options, is_asked: bool
+) -> None:
+    site.prepare(AGENTS["drbd"])
+    after, session, asked = Cib(site.cib()), Session(options), []
+    ban(None)(after)
+    session.terminal, session.one_line, session.confirm = True, is_typed, asked.append
+    for _ in range(2):
+        session.confirm_risks(find_commit_risks(site.cib(), after.root, None), in_scripts=True)
+    assert len(asked) == is_asked
+
+
+def test_move_to_a_standby_with_a_negative_score_is_an_override(site: Site) -> None:
+    site.prepare(AGENTS["paf"])
+    assert [len(list(find_forced_promotion(site.cib(), "dbs", node))) for node in ("node1", "node2")] == [1, 0]
+
+
+DISK = "primitive disk ocf:heartbeat:Filesystem params device=/dev/sdb directory=/srv fstype=ext4\n"
+
+
+@pytest.mark.parametrize("command", [("configure", "load", "update"), ("apply",), ("--dry-run", "-f")])
+@pytest.mark.parametrize(
+    ("first", "second", "is_announced"),
+    [
+        ("property stonith-enabled=false", DISK, True),
+        ("property stonith-enabled=false", f"primitive db {DRBD}\n{CLONE}", True),
+        (FENCING + DISK, "property stonith-enabled=false", True),
+        (FENCING + DISK, "property fencing-enabled=no", True),
+        (FENCING + DISK, "rsc_defaults requires=quorum", True),
+        (FENCING, DISK, False),
+        (DISK, "primitive web ocf:pacemaker:Dummy", False),
+        ("property stonith-enabled=false", DISK.replace("ext4", "nfs"), False),
+    ],
+)
+def test_data_without_fencing_is_announced_whichever_half_comes_last(
+    site: Site, command: tuple[str, ...], first: str, second: str, is_announced: bool
+) -> None:
+    site.load(first)
+    Path("second.crm").write_text(second)
+    assert ("unfenced-data" in site.run("--output-as=json", *command, "second.crm")) == is_announced
+
+
+def test_verify_names_data_without_fencing(site: Site) -> None:
+    site.load(DISK)
+    assert "unfenced-data" in site.hashell("--output-as=json", "configure", "verify").err

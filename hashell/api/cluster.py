@@ -172,6 +172,7 @@ class Cluster:
         """Create or update the configuration objects that a crm text defines.
 
         Settings that operators and agents made at run time, such as target-role, are kept unless the text sets them.
+        Records about which replica has the current data are always kept.
         With `prune`, objects that the text omits are deleted. Running resources are stopped before their deletion, so
         the call may block even without `wait`.
 

@@ -271,7 +271,7 @@ def _changes() -> tuple[Command, ...]:
                 "delete resources, constraints or other configuration objects", (Argument("ID", "ids", repeat=True),),
                 "delete [--force] ID…\n\nAlso deletes constraints and tags that would be left dangling. The members "
                 "of a deleted group or\nclone are kept. Deleting a running primitive, clone or bundle requires "
-                "--force.", ("rm",), edits=True, example="delete cache",
+                "--force; the commit then\nstops it first.", ("rm",), edits=True, example="delete cache",
                 crmsh=
                     "better: also refuses a group or template if that would delete a running resource; --force "
                     "overrides", options=(_FORCE,)),

@@ -1,6 +1,6 @@
 """The version, date and CRM feature set of this release. Package builds read them from here."""
 
-VERSION = "1.4.0"
+VERSION = "1.4.1"
 #: For the man pages and the changelogs of packages.
 RELEASED = "2027-01-03"
 # Identifies hashell in a DC's version and messages.

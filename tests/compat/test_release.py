@@ -28,6 +28,7 @@ RELEASES = {
     "1.2.2": "126e32526bb11404ebf4eba08fecfc7595bd5ed3",
     "1.3.0": "73b91cb46518ca3b295cbcdc589bb4e1c0c92464",
     "1.3.1": "9c1db103f49958b57338d0b6bfb3b385dbb7ed63",
+    "1.4.0": "5706fc58439db5732cf60c032ce60e7c227945d8",
 }
 REPO = Path(__file__).resolve().parents[2]
 

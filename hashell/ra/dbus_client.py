@@ -1,4 +1,4 @@
-"""A D-Bus system bus client that reconnects and retries calls. No other module imports the D-Bus library.
+"""A D-Bus system bus client that reconnects and retries calls. No other module uses the D-Bus library.
 
 It uses only the API common to dbus-next and its maintained successor dbus-fast, so that they are interchangeable.
 """
@@ -136,9 +136,7 @@ class SystemBus:
             return self._bus
 
     async def _connect(self) -> None:
-        from dbus_next.aio.message_bus import MessageBus
-        from dbus_next.constants import BusType
-        from dbus_next.errors import AuthError, InvalidAddressError
+        from hashell.ra.dbus_library import AuthError, BusType, InvalidAddressError, MessageBus
 
         await self.close()
         try:
@@ -158,8 +156,7 @@ class SystemBus:
     async def _call_once(
         bus: Any, destination: str, path: str, interface: str, member: str, signature: str = "", *body: Any
     ) -> list[Any]:
-        from dbus_next.constants import MessageType
-        from dbus_next.message import Message
+        from hashell.ra.dbus_library import Message, MessageType
 
         message = Message(
             destination=destination, path=path, interface=interface, member=member, signature=signature, body=list(body)
@@ -172,7 +169,7 @@ class SystemBus:
         return list(reply.body)
 
     def _message(self, message: Any) -> None:
-        from dbus_next.constants import MessageType
+        from hashell.ra.dbus_library import MessageType
 
         if message.message_type is MessageType.SIGNAL and self._on_signal is not None:
             self._on_signal(message.path or "", message.member or "", list(message.body))

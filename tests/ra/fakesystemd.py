@@ -13,10 +13,7 @@ import asyncio
 import sys
 from typing import Any
 
-from dbus_next.aio import MessageBus
-from dbus_next.constants import MessageType
-from dbus_next.message import Message
-from dbus_next.signature import Variant
+from hashell.ra.dbus_library import Message, MessageBus, MessageType, Variant
 
 SERVICE = "org.freedesktop.systemd1"
 MANAGER = f"{SERVICE}.Manager"

@@ -37,7 +37,7 @@ def test_daemons_inherit_their_own_modules_but_no_rarely_used_heavy_ones():
     found = modules_after(LOAD)
     used_later = {"hashell.stack.wire.peers.cpg_connection", "hashell.ra.subprocess_runner", "hashell.ra.systemd_jobs"}
     assert {spec.module for spec in hashelld.DAEMONS} | used_later <= found
-    heavy = {"tempfile", "rich", "pyparsing", "textual", "prompt_toolkit", "dbus_next"}
+    heavy = {"tempfile", "rich", "pyparsing", "textual", "prompt_toolkit", "dbus_next", "dbus_fast"}
     assert not found & heavy
 
 

@@ -44,10 +44,11 @@ class QueuedOperation(Operation):
     phase: Phase = Phase.QUEUED
     queued_at: float = 0.0
     started_at: float = 0.0
+    due_at: float = 0.0  #: when a recurring operation's interval ends
     delay_done: bool = False
     cancelled: bool = False
     reported: tuple[int, int] | None = None  #: rc and status of the last notification
-    trigger: str = ""  #: the event that has brought the current run of a recurring monitor forward
+    trigger: str = ""  #: the event that has brought the current or next run of a recurring monitor forward
 
     @property
     def recurring(self) -> bool:
@@ -92,7 +93,8 @@ class Resource:
     queue: deque[QueuedOperation] = field(default_factory=deque)
     active: QueuedOperation | None = None
     waiting: list[QueuedOperation] = field(default_factory=list)  #: recurring operations between two runs
-    budget_full_at: float = 0.0  #: when the resource has its whole budget of early monitors again
+    recent_events: int = 0  #: how many events in a row have brought a monitor forward
+    quiet_at: float = 0.0  #: when that count starts again, unless another event comes first
 
     def operations(self) -> list[QueuedOperation]:
         """Return this resource's operations: the running one, the queued ones, and recurring ones between runs."""

@@ -8,7 +8,7 @@ Rules (docs/reference/daemons.md 6.1):
 - Asking for a recurring operation that exists gives that one the new call id and runs it at once.
 - A recurring operation waits its whole interval after each run. Its first result is reported; later ones, with the
   option notify-changes-only, only when return code or status differ from the last ones.
-- An event can bring a resource's monitor forward: three times in a row, and then once per interval.
+- An event can bring a resource's monitor forward: three times in a row at once, and then after 1, 2, 4 s and so on.
 - Cancelling: queued or waiting ones are reported cancelled at once, with the return code of their last run; a running
   recurring one is killed and reported cancelled; a running one that is not recurring cannot be cancelled.
 
@@ -28,8 +28,10 @@ from hashell.stack.effects import CancelTimer, Effect, KillRun, LogLine, RunAgen
 from hashell.stack.lrmd.operation import MONITORS, PASSIVE_ACTIONS, Phase, QueuedOperation, Resource, is_running
 from hashell.stack.wire.lrmd.messages import NOTIFY_CHANGES_ONLY
 
-#: How many monitors of one resource can be brought forward in quick succession.
-_EARLY_BUDGET = 3
+#: Seconds from each of a resource's events in a row to its monitor. The last delay applies to all further events.
+_EVENT_DELAYS = (0, 0, 0, 1, 2, 4, 8, 16, 32, 60)
+#: Seconds without an event, or the monitor's interval if that is shorter, after which the delays start again.
+_QUIET_SECONDS = 60.0
 
 
 class Queues:
@@ -122,7 +124,7 @@ class Queues:
         op.ended(OperationResult(0, ExecStatus.CANCELLED) if op.cancelled else result, now, wall)
         effects = self._report(resource, op)
         if op.recurring and not op.cancelled and self._registered(resource):
-            op.phase = Phase.WAITING
+            op.phase, op.due_at = Phase.WAITING, now + op.interval_ms / 1000
             resource.waiting.append(op)
             effects.append(self._arm("again", resource, op, op.interval_ms))
         else:
@@ -170,7 +172,9 @@ class Queues:
         return effects
 
     def bring_monitor_forward(self, resource: Resource, cause: str, now: float) -> list[Effect]:
-        """Run a resource's shallowest recurring monitor now, because the event `cause` suggests a failure.
+        """Run a resource's shallowest recurring monitor early, because the event `cause` suggests a failure.
+
+        Repeated events are delayed to slow down a crash loop, but never beyond the monitor's next periodic run.
 
         Nothing happens unless that monitor is between two runs and has last found the resource running. A monitor with
         an `interval-origin` is never chosen, because its later runs would miss their time of day.
@@ -183,18 +187,22 @@ class Queues:
             if op.action in MONITORS and "CRM_meta_interval_origin" not in op.parameters
         ]
         op = min(monitors, key=lambda op: (integer(op.parameters.get("OCF_CHECK_LEVEL")), op.interval_ms), default=None)
-        if op is None or op.phase != Phase.WAITING or not is_running(op.result):
+        if op is None or op.phase != Phase.WAITING or op.trigger or not is_running(op.result):
             return []
-        interval = op.interval_ms / 1000
-        if resource.budget_full_at - now > (_EARLY_BUDGET - 1) * interval:
-            return [LogLine("warning", f"{cause}; the monitor of {resource.id} keeps its schedule: too many events")]
-        resource.budget_full_at = max(now, resource.budget_full_at) + interval
+        if now >= resource.quiet_at:
+            resource.recent_events = 0
+        delay = min(_EVENT_DELAYS[min(resource.recent_events, len(_EVENT_DELAYS) - 1)], op.due_at - now)
+        resource.recent_events += 1
+        resource.quiet_at = now + max(delay, 0) + min(op.interval_ms / 1000, _QUIET_SECONDS)
         op.trigger = cause
         event = EventId.MONITOR_TRIGGERED.create(
             resource=resource.id, node=op.parameters.get("CRM_meta_on_node"), reason=cause
         )
-        line = LogLine("notice", f"{cause}; running the monitor of {resource.id} now", event)
-        return [line, *self._run_now(resource, op, now)]
+        text = f"{cause}; running the monitor of {resource.id}"
+        if delay <= 0:
+            return [LogLine("notice", f"{text} now", event), *self._run_now(resource, op, now)]
+        line = LogLine("notice", f"{text} in {delay:.3g} s, because of repeated events", event)
+        return [line, self._disarm("again", op), self._arm("again", resource, op, round(delay * 1000))]
 
     def cancel(self, resource: Resource, op: QueuedOperation) -> list[Effect]:
         """Cancel a resource operation, killing its agent if it is running.

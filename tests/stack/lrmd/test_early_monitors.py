@@ -7,7 +7,7 @@ import pytest
 from hashell.model.events import EventId
 from hashell.model.operation import OperationResult
 from hashell.model.result_codes import ExecStatus
-from hashell.stack.effects import Effect, LogLine, SetTimer
+from hashell.stack.effects import CancelTimer, Effect, LogLine, SetTimer
 from tests.stack.lrmd.test_state_machine import OK, Bench, events, runs
 
 CAUSE = "process 7 (nginx) exited"
@@ -97,13 +97,46 @@ def test_no_monitor_follows_an_action_that_changes_the_resource(action: str, fol
     assert runs(bench.finish(run)) == [(monitor, "monitor")] * follows
 
 
-def test_crash_loop_gets_three_early_monitors_and_then_one_per_interval() -> None:
-    bench, early = Bench(), []
-    for second in range(35):
-        add_monitor(bench)
-        for run, _action in runs(suspect(bench)):
-            early.append(second)
-            bench.finish(run, NOT_RUNNING)
-        ((stop, _action),) = runs(bench.exec("stop"))
-        bench.finish(stop, seconds=1)
-    assert early == [0, 1, 2, 10, 20, 30]
+def crash(bench: Bench, interval: int, uptime: float = 0.0) -> float:
+    """Crash the resource after `uptime` seconds, and return the seconds until its monitor reports that."""
+    run = add_monitor(bench, interval)
+    bench.now += uptime
+    effects = suspect(bench)
+    delay = 0.0
+    if not runs(effects):
+        delay = next((each.seconds for each in effects if isinstance(each, SetTimer)), interval / 1000 - uptime)
+        effects = bench.fire(f"again:{run}", delay)
+    assert runs(effects) == [(run, "monitor")]
+    (event,) = events(bench.finish(run, NOT_RUNNING))
+    assert event.get("lrmd_rsc_exit_reason") == CAUSE
+    ((stop, _action),) = runs(bench.exec("stop"))
+    bench.finish(stop)
+    return delay
+
+
+def test_crash_loop_gets_three_monitors_at_once_and_then_doubling_delays() -> None:
+    bench = Bench()
+    assert [crash(bench, 300000, uptime=3) for _ in range(12)] == [0, 0, 0, 1, 2, 4, 8, 16, 32, 60, 60, 60]
+
+
+def test_delay_never_postpones_the_periodic_monitor() -> None:
+    bench = Bench()
+    assert [crash(bench, 10000, uptime=3) for _ in range(8)] == [0, 0, 0, 1, 2, 4, 7, 7]
+
+
+@pytest.mark.parametrize(("interval", "pause"), [(300000, 60), (10000, 10)])
+def test_delay_is_reset_after_a_minute_or_an_interval_without_events(interval: int, pause: int) -> None:
+    bench = Bench()
+    assert [crash(bench, interval) for _ in range(5)][-1] == 2
+    bench.now += pause
+    assert [crash(bench, interval) for _ in range(4)] == [0, 0, 0, 1]
+
+
+def test_further_event_does_not_postpone_a_delayed_monitor_and_a_stop_cancels_it() -> None:
+    bench = Bench()
+    for _ in range(3):
+        crash(bench, 300000)
+    run = add_monitor(bench, 300000)
+    assert SetTimer(f"again:{run}", 1.0) in suspect(bench)
+    assert suspect(bench) == []
+    assert CancelTimer(f"again:{run}") in bench.exec("stop")

@@ -43,16 +43,37 @@ def normal(name: str) -> str:
     return re.sub(r"[-_.]+", "-", name).lower()
 
 
-def wanted(source: Path) -> dict[str, str]:
-    """Return hashell's pip requirements, keyed by normalized name."""
+def select_requirements(lines: Sequence[str], python: str) -> list[str]:
+    """Return the requirements that apply to a Python version such as 3.13, without their markers.
+
+    pip evaluates markers for the interpreter that runs it, even with `--python-version`.
+    """
+    selected = []
+    for line in lines:
+        requirement, _, marker = line.partition(";")
+        if not marker or _applies(marker.strip(), python):
+            selected.append(requirement)
+    return selected
+
+
+def _applies(marker: str, python: str) -> bool:
+    match = re.fullmatch(r"python_version (<|>=) '3\.(\d+)'", marker)
+    if match is None:
+        raise BuildError(f"cannot evaluate the marker {marker}; compare python_version with < or >=")
+    is_older = int(python.partition(".")[2]) < int(match[2])
+    return is_older == (match[1] == "<")
+
+
+def wanted(source: Path, python: str) -> dict[str, str]:
+    """Return hashell's pip requirements for a Python version, keyed by normalized name."""
     said = project(source)
     lines = [*said["dependencies"], *(line for extra in _EXTRAS for line in said["optional-dependencies"][extra])]
-    return {normal(re.split(r"[^\w.-]", line)[0]): line for line in lines}
+    return {normal(re.split(r"[^\w.-]", line)[0]): line for line in select_requirements(lines, python)}
 
 
 def fetch(source: Path, release: Release, folder: Path) -> Libraries:
     """Download the wheels into `folder`, unless cached for the same requirements. Raise BuildError on failure."""
-    needs = wanted(source)
+    needs = wanted(source, release.python)
     pins = [f"{name}=={known}" for name, (known, _) in release.provided.items()]
     lock = source / "constraints.txt"
     locked = lock.read_text().splitlines() if lock.exists() else []  # release 1.0.0 has none

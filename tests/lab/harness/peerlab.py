@@ -104,7 +104,8 @@ def _build_library_layer(image: str) -> Path:
     layer = HOME / f"hashell-{version}"
     target = layer / HOST_LIB.lstrip("/")
     stamp = layer / ".libraries"
-    wanted = "\n".join(_requirements())
+    requirements = _requirements(version.removeprefix("python"))
+    wanted = "\n".join(requirements)
     if not stamp.exists() or stamp.read_text() != wanted:
         shutil.rmtree(layer, ignore_errors=True)
         target.mkdir(parents=True)
@@ -121,7 +122,7 @@ def _build_library_layer(image: str) -> Path:
                 version.removeprefix("python"),
                 "--target",
                 str(target),
-                *_requirements(),
+                *requirements,
             ],
             check=True,
         )
@@ -140,11 +141,13 @@ def _build_library_layer(image: str) -> Path:
     return layer
 
 
-def _requirements() -> list[str]:
+def _requirements(python: str) -> list[str]:
     import tomllib
 
+    from tools.packages.libraries import select_requirements
+
     project = tomllib.loads((REPO / "pyproject.toml").read_text())["project"]
-    return [*project["dependencies"], *project["optional-dependencies"]["exporter"]]
+    return select_requirements([*project["dependencies"], *project["optional-dependencies"]["exporter"]], python)
 
 
 @dataclass(frozen=True)

@@ -150,10 +150,17 @@ def test_missing_build_tools_are_reported_together(
 
 
 def test_distribution_libraries_satisfy_the_requirements() -> None:
-    wanted = {name: Requirement(line) for name, line in libraries.wanted(REPO).items()}
     for release in contents.releases(REPO).values():
+        wanted = {name: Requirement(line) for name, line in libraries.wanted(REPO, release.python).items()}
         for name, (version, _) in release.provided.items():
             assert name not in wanted or version in wanted[name].specifier, f"{release.title}: {name} {version}"
+
+
+@pytest.mark.parametrize(("python", "library"), [("3.11", "dbus-next"), ("3.14", "dbus-next"), ("3.15", "dbus-fast")])
+def test_dbus_library_depends_on_the_targets_python(python: str, library: str) -> None:
+    wanted = libraries.wanted(REPO, python)
+    assert [name for name in wanted if name.startswith("dbus")] == [library]
+    assert Requirement(wanted[library]).marker is None
 
 
 def test_every_hook_is_used_and_is_a_script() -> None:

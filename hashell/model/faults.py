@@ -145,6 +145,13 @@ class FaultId(StrEnum):
         "help Fencing",
         "{} explains how to set it up",
     )
+    BROKEN_MODULE = (
+        "broken-module",
+        Threshold(),
+        "the installation on {node} is incomplete",
+        "cluster restart {node}",
+        "reinstall hashell with its dependencies there, then run {}",
+    )
     DRBD_PEER = (
         "drbd-peer",
         Threshold(),

@@ -38,6 +38,14 @@ class BusError(Exception):
         self.sender = sender
 
 
+class LibraryBroken(BusError):
+    """The D-Bus library cannot be imported, so no call can be made."""
+
+    def __init__(self, cause: Exception) -> None:
+        text = f"cannot import the D-Bus library ({cause}); reinstall hashell with its dependencies"
+        super().__init__(f"{_BUS}.Error.NotSupported", text)
+
+
 class BusLost(Exception):
     """The system bus is unavailable and did not return in time."""
 
@@ -136,7 +144,10 @@ class SystemBus:
             return self._bus
 
     async def _connect(self) -> None:
-        from hashell.ra.dbus_library import AuthError, BusType, InvalidAddressError, MessageBus
+        try:
+            from hashell.ra.dbus_library import AuthError, BusType, InvalidAddressError, MessageBus
+        except Exception as error:  # a library for another Python version can raise anything
+            raise LibraryBroken(error) from None
 
         await self.close()
         try:

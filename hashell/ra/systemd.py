@@ -57,8 +57,10 @@ class SystemdClass:
         unit_folders: tuple[Path, ...] = UNIT_FOLDERS,
         override_folder: Path = OVERRIDE_FOLDER,
         journalctl: str = "journalctl",
+        systemctl: str = "systemctl",
     ) -> None:
         self._journalctl = journalctl
+        self._systemctl = systemctl
         self._unit_folders = unit_folders
         self._bus_address = bus_address
         self._override_folder = override_folder
@@ -125,7 +127,7 @@ class SystemdClass:
         if self._jobs is None:
             from hashell.ra.systemd_jobs import UnitJobs
 
-            self._jobs = UnitJobs(self._bus_address, self._override_folder, self._journalctl)
+            self._jobs = UnitJobs(self._bus_address, self._override_folder, self._journalctl, self._systemctl)
         return self._jobs
 
 

@@ -23,7 +23,8 @@ from hashell.model.operation import OperationResult
 from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.model.values.durations import readable_interval
 from hashell.ra.agent_types import AgentJob
-from hashell.ra.dbus_client import BusError, BusLost, Call, SystemBus
+from hashell.ra.dbus_client import BusError, BusLost, Call, LibraryBroken, SystemBus
+from hashell.ra.systemctl_fallback import run_without_bus
 from hashell.ra.systemd_journal import UnitJournal, read_journal
 from hashell.ra.systemd_shutdown_order import CLUSTER_UNITS, extend_ordering, reload_drop_ins
 from hashell.timeouts import running_timeout
@@ -68,8 +69,15 @@ class _UnitWatch:
 class UnitJobs:
     """Executes resource actions on systemd units over the bus at `bus_address` (None: the system bus)."""
 
-    def __init__(self, bus_address: str | None, override_folder: Path, journalctl: str = "journalctl") -> None:
+    def __init__(
+        self,
+        bus_address: str | None,
+        override_folder: Path,
+        journalctl: str = "journalctl",
+        systemctl: str = "systemctl",
+    ) -> None:
         self._journalctl = journalctl
+        self._systemctl = systemctl
         self._bus = SystemBus(
             matches=(_JOB_REMOVED,), on_signal=self._signal, greet=self._subscribe, address=bus_address
         )
@@ -218,6 +226,8 @@ class UnitJobs:
         except BusLost as error:
             reason = f"No connection to the system bus: {error}"
             return OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.ERROR, reason)
+        except LibraryBroken as error:
+            return await run_without_bus(self._systemctl, unit, job, str(error))
         except BusError as error:
             return _bus_error_result(job.action, unit, error)
         except OSError as error:

@@ -11,13 +11,14 @@ import os
 import platform
 import select
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, NoReturn
 
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
+from hashell.model.faults import Fault, FaultId
 from hashell.model.release import VERSION
 from hashell.model.values.scalars import boolean
 from hashell.settings import NodeSettings
@@ -28,6 +29,7 @@ from hashell.stack.supervisor.check_process import run_forked
 from hashell.stack.supervisor.checkmk_marker import keep_marker
 from hashell.stack.supervisor.directories import make_node_directories
 from hashell.stack.supervisor.installation import check_installation, find_unreadable
+from hashell.stack.supervisor.lazy_imports import BrokenModule, find_broken_modules
 from hashell.stack.supervisor.node_lock import SUPERVISOR, NodeLock
 from hashell.stack.supervisor.preloading import import_daemons
 from hashell.stack.supervisor.settings_file import read_settings
@@ -46,8 +48,9 @@ class DaemonMissing(Diagnostic):
     exit_code: ClassVar[ExitCode] = ExitCode.NOT_INSTALLED
 
     module: str = ""
-    says = "this installation has no {module}"
-    helps = "reinstall hashell"
+    reason: str = ""
+    says = "the Python module {module} cannot be imported: {reason}"
+    helps = "reinstall hashell with its dependencies"
 
 
 class StartFailed(Diagnostic):
@@ -227,11 +230,12 @@ def forget_address(settings: NodeSettings, address: str) -> None:
 
 
 def load_daemons(specs: tuple[DaemonSpec, ...]) -> None:
-    """Import the daemons' modules. Raises HashellError if one is missing."""
-    try:
-        import_daemons(name for spec in specs for name in (spec.module, *spec.first_use))
-    except ImportError as error:
-        raise HashellError(DaemonMissing(module=error.name or str(error))) from None
+    """Import the daemons' modules. Raises HashellError if one is missing or broken."""
+    for name in (name for spec in specs for name in (spec.module, *spec.first_use)):
+        try:
+            import_daemons([name])
+        except Exception as error:  # a library for another Python version can raise anything
+            raise HashellError(DaemonMissing(module=name, reason=str(error))) from None
 
 
 def check_node(settings: NodeSettings, *, with_corosync: bool, only_ring: bool = False) -> None:
@@ -300,10 +304,15 @@ def _check_files(settings: NodeSettings, *, ring: bool, cib: bool) -> list[Diagn
     return found
 
 
-def serve(settings: NodeSettings, specs: tuple[DaemonSpec, ...], report: Callable[[int, str], None]) -> int:
+def serve(
+    settings: NodeSettings,
+    specs: tuple[DaemonSpec, ...],
+    report: Callable[[int, str], None],
+    broken: Sequence[BrokenModule] = (),
+) -> int:
     """Start and supervise the node's daemons from this process until the node stops; return the exit code.
 
-    `report(exit code, message)` receives the outcome of the start.
+    `report(exit code, message)` receives the outcome of the start. The `broken` modules are reported as faults.
     """
     from hashell.stack.process_setup import setup_logging
     from hashell.stack.supervisor.node_process import NodeProcess, set_process_name
@@ -315,7 +324,13 @@ def serve(settings: NodeSettings, specs: tuple[DaemonSpec, ...], report: Callabl
     lock.take()
     remove_stale_dirs(settings)
     log = setup_logging(settings, "hashelld")
-    node = NodeProcess(settings, specs, on_ready=lambda: report(0, ""), lock=lock)
+
+    def announce_start() -> None:
+        for problem in broken:
+            log.error("%s", problem.text(), extra=Fault(FaultId.BROKEN_MODULE, problem.module).extra)
+        report(0, "")
+
+    node = NodeProcess(settings, specs, on_ready=announce_start, lock=lock)
     log.info("this is hashell %s with Python %s", VERSION, platform.python_version())
     log.info("starting node with the daemons %s", ", ".join(spec.name for spec in specs))
     is_system_node = settings.run_dir == NodeSettings().run_dir
@@ -407,9 +422,9 @@ def main(argv: list[str] | None = None) -> int:
     try:
         settings = load_settings(arguments)
         if arguments.check_access:
-            for problem in find_unreadable(settings):
-                print(problem.path)
-                raise HashellError(problem)
+            for unreadable in find_unreadable(settings):
+                print(unreadable.path)
+                raise HashellError(unreadable)
             return ExitCode.OK
         if arguments.release:
             release_addresses(settings)
@@ -425,11 +440,14 @@ def main(argv: list[str] | None = None) -> int:
             specs = add_tickle_daemon(specs, os.environ)
         load_daemons(specs)
         check_node(settings, **parts)
+        broken = [] if only_ring else find_broken_modules()
+        for problem in broken:
+            print(f"hashelld: {problem}", file=sys.stderr)
         if not parts["with_corosync"] and has_device(settings):
             specs = (specs[0], QDEVICE, *specs[1:])
         if arguments.foreground:
-            return serve(settings, specs, _report_to_terminal)
-        return detach(lambda report: serve(settings, specs, report), settings.log_dir / "hashelld.out")
+            return serve(settings, specs, _report_to_terminal, broken)
+        return detach(lambda report: serve(settings, specs, report, broken), settings.log_dir / "hashelld.out")
     except HashellError as error:
         for diagnostic in error.diagnostics:
             print(f"hashelld: {diagnostic}", file=sys.stderr)

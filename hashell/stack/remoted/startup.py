@@ -12,6 +12,7 @@ from hashell.stack.launcher import sanitize_daemon_environment
 from hashell.stack.process_setup import run_daemon
 from hashell.stack.remoted import daemon
 from hashell.stack.supervisor.directories import make_remote_directories
+from hashell.stack.supervisor.lazy_imports import find_broken_modules
 from hashell.stack.supervisor.settings_file import read_settings
 from hashell.stack.wire.ipc.connection_files import remove_stale_dirs
 
@@ -25,6 +26,8 @@ def serve(file: str) -> int:
     except HashellError as error:
         print(f"hashell-remoted: {error}", file=sys.stderr)
         return int(error.exit_code)
+    for problem in find_broken_modules():
+        print(f"hashell-remoted: {problem}", file=sys.stderr)
     os.umask(os.umask(0) | 0o022)
     os.chdir("/")
     remove_stale_dirs(settings)

@@ -16,6 +16,7 @@ from pathlib import Path
 import pytest
 
 from hashell.client.factory import open_cluster
+from hashell.client.faults import read_faults
 from hashell.client.sources import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.stack.embedded import EmbeddedCluster
@@ -198,3 +199,15 @@ def test_a_damaged_cib_is_set_aside_and_the_newest_backup_used(node: OneNode) ->
     wait_until(lambda: node.hashell("status").returncode == 78, "the CIB manager's refusal")
     assert "not valid" in node.hashell("status").stderr
     node.stop()
+
+
+def test_node_with_a_broken_dbus_library_starts_and_shows_the_fault(
+    node: OneNode, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for name in ("dbus_next", "dbus_fast"):
+        (tmp_path / f"{name}.py").write_text("from typing import removed_name")
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path))
+    started = node.hashelld()
+    assert started.returncode == 0 and "removed_name" in started.stderr
+    faults = wait_until(lambda: asyncio.run(read_faults(LiveSource(node.settings))), "the fault")
+    assert [(fault.id, fault.subject) for fault in faults] == [("broken-module", "hashell.ra.dbus_library")]

@@ -52,6 +52,16 @@ assert daemon._schedule(empty_cib(), time.time(), 1)[1] is not None"""
     assert not imported
 
 
+@pytest.mark.parametrize("source", ["raise AttributeError", "import no_such_module", "syntax error"])
+def test_broken_module_of_a_daemon_prevents_the_start(source: str, tmp_path, monkeypatch: pytest.MonkeyPatch):
+    (tmp_path / "broken_library.py").write_text(source)
+    monkeypatch.syspath_prepend(tmp_path)
+    with pytest.raises(HashellError) as caught:
+        hashelld.load_daemons((DaemonSpec("cib", "json", first_use=("broken_library",)),))
+    (problem,) = caught.value.diagnostics
+    assert (problem.code, problem.module) == ("H516", "broken_library")
+
+
 def test_forked_check_returns_its_result():
     warning = AlreadyRunning(pid=5)
     assert run_forked(lambda: [warning]) == [warning]

@@ -69,15 +69,26 @@ class TickleSender:
         self._address, self._interface, self._turn = address, interface, turn
         self._tasks = BackgroundTasks(vital=True)
         self._running: list[asyncio.Task[None]] = []
+        self._waiting: dict[Connection, None] = {}
         self._live: Container[Connection] = ()
         self._scanned = -_SCAN_REUSE_SECONDS
 
     def begin(self, connections: Sequence[Connection]) -> None:
+        """Start the rounds for some connections. If too many series are running, they wait for one to end."""
+        self._waiting |= dict.fromkeys(connections)
         self._running = [task for task in self._running if not task.done()]
-        if len(self._running) < _SERIES_LIMIT:
-            self._running.append(self._tasks.start(self._repeat(connections)))
+        if self._waiting and len(self._running) < _SERIES_LIMIT:
+            task = self._tasks.start(self._repeat(list(self._waiting)))
+            task.add_done_callback(self._begin_waiting)
+            self._running.append(task)
+            self._waiting.clear()
+
+    def _begin_waiting(self, ended: asyncio.Task[None]) -> None:
+        if not ended.cancelled():
+            self.begin(())
 
     def cancel(self) -> None:
+        self._waiting.clear()
         for task in self._running:
             task.cancel()
 

@@ -60,3 +60,17 @@ async def test_rounds_repeat_after_an_error_and_skip_connections_with_a_socket(
     TickleSender(ADDRESSES[4], 1, asyncio.Lock()).begin([dead, live])
     await until(lambda: len(rounds) == 2)
     assert rounds == [([dead], ACK), ([dead], SYN_ACK)]
+
+
+async def test_connections_beyond_the_limit_of_series_are_tickled_later(monkeypatch: pytest.MonkeyPatch) -> None:
+    sent: list[bytes] = []
+    monkeypatch.setattr(
+        sender, "send_tickles", lambda _address, _interface, connections, _flags: sent.extend(connections)
+    )
+    monkeypatch.setattr(sender.sockets, "list_connections", lambda addresses: dict.fromkeys(addresses, ()))
+    monkeypatch.setattr(sender, "ROUNDS", ((0, ACK),))
+    monkeypatch.setattr(sender, "_SERIES_LIMIT", 2)
+    tickler, connections = TickleSender(ADDRESSES[4], 1, asyncio.Lock()), [bytes([number]) * 8 for number in range(5)]
+    for connection in connections:
+        tickler.begin([connection])
+    await until(lambda: sent == connections)

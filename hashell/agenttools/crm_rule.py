@@ -12,7 +12,7 @@ from hashell.agenttools.options import Options
 from hashell.agenttools.output import Output
 from hashell.agenttools.xml_io import read_xml
 from hashell.model.exit_codes import ExitCode
-from hashell.model.values import rules
+from hashell.model.values import misreadings, rules
 from hashell.model.values.dates import DateTime, parse_date
 from hashell.settings import NodeSettings
 from hashell.status.time_formats import host_now
@@ -45,6 +45,8 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
         now = host_now() if given.date is None else parse_date(given.date, host_now())
         if now is None:
             raise ToolError(f"--date '{given.date}' is not a time such as '2030-01-31 14:30'", ExitCode.DATAERR)
+        if given.date is not None and (misread := misreadings.check_date(given.date)):
+            out.warn(f"warning: {misread.describe('--date', given.date)}; {misread.hint}")
         if given.xml_text is None:
             cib = await read_cib(settings, "crm_rule")
         else:

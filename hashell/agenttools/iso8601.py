@@ -10,6 +10,7 @@ from hashell.agenttools.options import Options
 from hashell.agenttools.output import Output, add_text
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.dates import UNITS, DateTime, add_units, from_epoch, parse_date
+from hashell.model.values.misreadings import check_date
 from hashell.settings import NodeSettings
 from hashell.status.time_formats import host_now
 
@@ -56,6 +57,9 @@ def _convert(given: argparse.Namespace, out: Output) -> str:
         out.print(f"{label}: {text}")
         add_text(out.root, tag, text)
 
+    for text in (given.date, *(given.period or "").split("/")):
+        if text and (misread := check_date(text)) and misread.reading:
+            out.warn(f"warning: {misread.describe('the date', text)}; {misread.hint}")
     result = ""
     date = None if given.date is None else _parse_date(given.date)
     if date is not None:

@@ -22,6 +22,7 @@ _VALUES: dict[str, tuple[str, ...]] = {
     "#site-name": (),
     "#ra-version": (),
     "#feature-set": (),
+    "#hashell-version": (),
     "#attrd-protocol": (),
     "#node-unfenced": (),
     "#digests-all": (),

@@ -34,6 +34,7 @@ from hashell.grammar.checks.fencing import (
     check_watchdog_fencing,
 )
 from hashell.grammar.checks.ignored_id_refs import find_ignored_references
+from hashell.grammar.checks.misread_values import find_misread_values
 from hashell.grammar.checks.order_cycles import find_order_cycles
 from hashell.grammar.checks.remote_nodes import check_remote_conflicts
 from hashell.grammar.checks.renamed_options import check_option_names
@@ -98,6 +99,7 @@ def check_objects(config: Configuration, elements: list[Element]) -> list[Diagno
     for element in elements:
         found += check_redacted_values(config, element)
         found += check_value_types(config, element)
+        found += find_misread_values(config, element)
         found += check_old_pacemaker_values(config, element)
     found += check_watchdog_fencing(config, elements)
     found += [

@@ -19,6 +19,10 @@ TIMES, TRANSACTIONS = "3.18.0", "3.19.0"
 NEWEST = RENAMED = "3.20.5"
 # From this feature set on, the attribute managers purge a lost node's transient attributes, not the DC.
 PURGED_BY_ATTRD = "3.20.5"
+# From this feature set on (Pacemaker 3.0.2), a UTC offset in a date needs no space before it.
+_READS_OFFSETS = "3.20.5"
+#: The transient node attribute with the release of hashell. Releases before 1.4.1 do not set it.
+VERSION_ATTRIBUTE = "#hashell-version"
 
 
 def effective_feature_set(told: str | None) -> str:
@@ -61,6 +65,22 @@ def older_members(cib: etree._Element) -> list[str]:
         here = state.get("join") == "member" and state.get("remote_node") != "true"
         if here and not is_feature_set_at_least(said.get("value", "") if said is not None else "", FEATURE_SET):
             found.append(state.get("uname", ""))
+    return found
+
+
+def list_nodes_ignoring_offsets(cib: etree._Element) -> list[str]:
+    """Return the cluster nodes that may ignore the UTC offset in a date such as `2027-03-06T22:00:00-08:00`.
+
+    That includes offline nodes, whose release is unknown.
+    """
+    found = []
+    for state in cib.iterfind("status/node_state"):
+        values = {pair.get("name"): pair.get("value", "") for pair in state.iterfind("transient_attributes/*/nvpair")}
+        is_newer = VERSION_ATTRIBUTE in values or is_feature_set_at_least(
+            values.get("#feature-set", ""), _READS_OFFSETS
+        )
+        if not is_newer and state.get("remote_node") != "true":
+            found.append(state.get("uname") or state.get("id", ""))
     return found
 
 

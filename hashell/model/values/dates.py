@@ -71,10 +71,19 @@ _COMPACT_DATE = re.compile(r"(\d{4})(\d{2})(\d{2})", re.ASCII)
 _CLOCK = re.compile(r"(\d+)(?::(\d+))?(?::(\d+))?", re.ASCII)
 _COMPACT_CLOCK = re.compile(r"(\d{1,2})(\d{1,2})?(\d{1,2})?", re.ASCII)
 _DATE_CHARACTERS = re.compile(r"[0-9\-W]*", re.ASCII)
+_TIME_FORM = r"(?:\d\d?:\d\d?:\d\d?|\d{6})(?:[.,]\d+)?|\d\d?:\d\d?|\d{4}|\d\d?"
+_OFFSET_FORM = r"(?:[01]?\d|2[0-3])(?::[0-5]\d){0,2}|(?:[01]\d|2[0-3])[0-5]\d"
+_DAY_FORM = r"\d+-\d+-\d+|\d{8}|\d+-\d{3}|\d+-W\d+-\d"
+_ZONED_TIME_FORM = rf"(?:{_TIME_FORM})(?: *(?:Z|[+-](?:{_OFFSET_FORM})))?"
+_WHOLE_DATE = rf"(?:(?i:epoch)|(?:{_DAY_FORM})(?:Z|[T ]{_ZONED_TIME_FORM})?|(?:T|(?=..:)){_ZONED_TIME_FORM}) *"
+_ATTACHED_OFFSET = re.compile(r"[0-9:.,]+([+-].*)", re.ASCII)
 
 
 def parse_date(text: str | None, now: DateTime) -> DateTime | None:
-    """Parse a date, or return None. A time without a zone is local; a date without a time is midnight UTC."""
+    """Parse a date, or return None. A time without a zone is local; a date without a time is midnight UTC.
+
+    As in Pacemaker, fractions of a second and trailing text are ignored. `is_whole_date` detects the latter.
+    """
     if not text:
         return None
     if text[:5].lower() == "epoch" and text[5:6] in ("", "/", " "):
@@ -88,6 +97,16 @@ def parse_date(text: str | None, now: DateTime) -> DateTime | None:
     if text[end : end + 1] in ("T", " ") and text[end + 1 :]:
         return _with_time(ordinal, text[end + 1 :], now)
     return DateTime(ordinal, 0, 0, now.host_offset)
+
+
+def is_whole_date(text: str) -> bool:
+    """Return whether a text that `parse_date` accepts has no part that it ignores, other than a second's fraction."""
+    return re.fullmatch(_WHOLE_DATE, text, re.ASCII) is not None
+
+
+def separate_offset(text: str) -> str:
+    """Return a whole date with a space between its time and its UTC offset, if the offset follows immediately."""
+    return re.sub(r"([T :][0-9:.,]+)([+-][0-9:]+ *)$", r"\1 \2", text)
 
 
 def _parse_day(text: str) -> int | None:
@@ -140,8 +159,11 @@ def _with_time(ordinal: int, text: str, now: DateTime) -> DateTime | None:
         return None
     offset: int | None = now.host_offset
     zone, space = text.find("Z"), text.find(" ")
+    attached = _ATTACHED_OFFSET.match(text)
     if zone >= 0:
         offset = 0
+    elif attached and (given := _offset(attached[1])) is not None:
+        offset = given
     elif space >= 0 and text[space:].strip():
         offset = _offset(text[space:].lstrip())
     if offset is None:

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from hashell.model.values import regular_expressions
 from hashell.model.values.dates import DateTime, add_units, parse_date
 from hashell.model.values.durations import parse_interval
-from hashell.model.values.scalars import fits_64_bits, integer, scan_integer
+from hashell.model.values.scalars import LL_MAX, fits_64_bits, integer, scan_integer
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -159,7 +159,7 @@ def _compare(kind: str, actual: str | None, reference: str | None) -> int:
     if kind == "integer" and fits_64_bits(actual) and fits_64_bits(reference):
         return _order(integer(actual), integer(reference))
     if kind == "number":
-        first, second = _number(actual), _number(reference)
+        first, second = parse_number(actual), parse_number(reference)
         if first is not None and second is not None:
             return _order(first, second)
     if kind == "version":
@@ -174,7 +174,8 @@ def _order(first: float | str | list[int], second: float | str | list[int]) -> i
 _NUMBER = re.compile(r"\s*[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?", re.ASCII | re.IGNORECASE)
 
 
-def _number(text: str) -> float | None:
+def parse_number(text: str) -> float | None:
+    """Return the leading decimal number of a text, or None if there is none."""
     match = _NUMBER.match(text)
     return float(match.group()) if match else None
 
@@ -286,10 +287,14 @@ def _matches_range(text: str | None, value: int) -> bool:
     """Return whether the value is in a range `N`, `N-M`, `N-` or `-M`. A missing range matches any value."""
     if text is None:
         return True
+    limits = parse_range(text)
+    return limits is not None and limits[0] <= value <= limits[1]
+
+
+def parse_range(text: str) -> tuple[int, int] | None:
+    """Return the lowest and highest value of a range `N`, `N-M`, `N-` or `-M`, or None if it is invalid."""
     match = _RANGE.fullmatch(text)
     if match is None or not (match.group(1) or match.group(3)):
-        return False
+        return None
     low, dash, high = match.groups()
-    if not dash:
-        return value == int(low)
-    return (not low or value >= int(low)) and (not high or value <= int(high))
+    return integer(low), integer(high, LL_MAX) if dash else integer(low)

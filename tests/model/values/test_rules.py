@@ -28,6 +28,15 @@ NOW = from_epoch(1_700_000_000)  # 2023-11-14 22:13:20Z, a Tuesday
         ("T01:02:03Z", "2023-11-14 01:02:03Z"),
         ("epoch", "1970-01-01 00:00:00Z"),
         ("20240101T101112Z", "2024-01-01 10:11:12Z"),
+        ("2027-03-06T22:00:00-08:00", "2027-03-06 22:00:00 -08:00"),
+        ("2027-03-06 22:00+0530", "2027-03-06 22:00:00 +05:30"),
+        ("2027-03-06T22+05", "2027-03-06 22:00:00 +05:00"),
+        ("20270306T220000-0330", "2027-03-06 22:00:00 -03:30"),
+        ("2027-03-06T22:00:00.123456-08:00", "2027-03-06 22:00:00 -08:00"),
+        ("2027-03-06T22:00:00,5Z", "2027-03-06 22:00:00Z"),
+        ("2027-W09-6T24:00:00+01:00", "2027-03-07 00:00:00 +01:00"),
+        ("02:00-08:00", "2023-11-14 02:00:00 -08:00"),
+        ("2027-03-06T22:00:00-x", "2027-03-06 22:00:00Z"),
         ("whatever", None),
         ("", None),
     ],
@@ -35,6 +44,14 @@ NOW = from_epoch(1_700_000_000)  # 2023-11-14 22:13:20Z, a Tuesday
 def test_date_formats_are_parsed(text: str, expected: str | None) -> None:
     parsed = parse_date(text, NOW)
     assert (parsed.text() if parsed else None) == expected
+
+
+@pytest.mark.parametrize(("now", "in_force"), [("2027-03-06T22:30Z", False), ("2027-03-07T06:30Z", True)])
+@pytest.mark.parametrize("host_offset", [0, 3600])
+def test_window_with_an_offset_does_not_depend_on_the_hosts_zone(now: str, in_force: bool, host_offset: int) -> None:
+    window = 'start="2027-03-06T22:00:00-08:00" end="2027-03-06T23:00:00-08:00"'
+    rule = etree.fromstring(f'<rule id="r"><date_expression id="e" {window}/></rule>')
+    assert evaluate(rule, Context(parse_date(now, from_epoch(0, host_offset)))) is in_force
 
 
 def test_time_without_a_zone_uses_the_hosts_zone() -> None:

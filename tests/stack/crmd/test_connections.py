@@ -150,7 +150,7 @@ async def test_pending_update_is_delivered_before_the_connection_closes(settings
     await server.close()
 
 
-async def test_restarted_attribute_manager_gets_the_feature_set_again(settings: NodeSettings) -> None:
+async def test_restarted_attribute_manager_gets_the_version_and_the_feature_set_again(settings: NodeSettings) -> None:
     seen: list[str | None] = []
 
     def answer(client: Client, request: Request) -> None:
@@ -161,11 +161,11 @@ async def test_restarted_attribute_manager_gets_the_feature_set_again(settings: 
     link = AttributesConnection(settings)
     link.do(fx.AttrdUpdate("n1", (("#feature-set", "3.20.0"),)))
     link.do(fx.AttrdUpdate("n1", (("fail-count-a", "1"),)))
-    await until(lambda: len(seen) == 2)
+    await until(lambda: len(seen) == 3)
     await server.close()
     server = await serve(settings, "attrd", answer)
-    await until(lambda: len(seen) == 3)
-    assert seen[2] == "#feature-set"
+    await until(lambda: len(seen) == 5)
+    assert seen[:2] == seen[3:] == ["#hashell-version", "#feature-set"]
     await link.close()
     await server.close()
 

@@ -5,10 +5,13 @@ from __future__ import annotations
 import asyncio
 import logging
 
+from hashell.model.cib.feature_set import VERSION_ATTRIBUTE
+from hashell.model.release import VERSION
 from hashell.settings import NodeSettings
 from hashell.stack.crmd import effects as fx
 from hashell.stack.crmd.connections.request_queue import CLIENT_NAME, RECONNECT, Worker
 from hashell.stack.wire.attrd.client import AttrdClient
+from hashell.stack.wire.attrd.messages import FEATURE_SET_ATTRIBUTE
 from hashell.stack.wire.ipc.client import IpcError
 
 log = logging.getLogger(__name__)
@@ -37,6 +40,10 @@ class AttributesConnection:
     def do(self, effect: AttrdEffect) -> None:
         if isinstance(effect, fx.AttrdUpdate) and len(effect.values) == 1 and effect.values[0][0].startswith("#"):
             self._lasting[effect.host, effect.values[0][0]] = effect
+            if effect.values[0][0] == FEATURE_SET_ATTRIBUTE:
+                # The feature set does not distinguish hashell's releases. It goes last, as the DC expects.
+                version = fx.AttrdUpdate(effect.host, ((VERSION_ATTRIBUTE, VERSION),))
+                self._worker.put(lambda: self._send(version))
         self._worker.put(lambda: self._send(effect))
 
     def _resend_own_attributes(self) -> None:

@@ -40,6 +40,7 @@ VOLATILE = (
     r'(?<=<current_dc present="true" version=")[^"]*',
     r"(?<=call=)\d+|(?<=exec=)\d+|(?<=Ring ID:).*",
     r"(?<=Pacemaker 3.0.0\n).*",
+    r' *<nvpair [^>]*name="#hashell-version"[^>]*/>\n',
 )
 #: The controller and the attribute manager race to write these two sections, so their order is arbitrary.
 SECTIONS = re.compile(r"( *<lrm .*?</lrm>\n)( *<transient_attributes .*?</transient_attributes>\n)", re.DOTALL)

@@ -86,3 +86,19 @@ def test_offset_without_a_space_gives_a_warning_while_an_older_node_can_become_d
     assert ["peer" in text for text in found] == [True] * is_older
     for portable in ("2027-03-06T22:00:00 -08:00", "2027-03-06T22:00:00Z", "2027-03-06"):
         assert list_warnings(DATE, portable, status) == []
+
+
+@pytest.mark.parametrize(
+    ("command", "good", "bad"),
+    [
+        ("resource meta web set failure-timeout", "90s", "1m30s"),
+        ("resource utilization web set memory", "4096", "4G"),
+        ("apply web.crm --timeout", "90s", "1m30s"),
+        ("simulate -x cib.xml --set-datetime", "2027-03-06T22:00:00-08:00", "2027-03-06T22:00:00PST"),
+    ],
+)
+def test_command_warns_of_a_value_that_it_reads_in_part(hashell, cib_file, command: str, good: str, bad: str) -> None:
+    cib_file.with_name("web.crm").write_text("primitive web ocf:pacemaker:Dummy\n")
+    assert hashell("apply", "web.crm").code == 0
+    results = {value: hashell(*command.split(), value) for value in (good, bad)}
+    assert [(result.code, f"'{value}'" in result.err) for value, result in results.items()] == [(0, False), (0, True)]

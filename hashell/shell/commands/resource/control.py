@@ -201,6 +201,7 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
 
         # A resource that fits on no node stops, which the user may not expect.
         cib = apply_edit(session, work, outage=tag == "utilization")
+        _warn_of_misread_values(session, cib, name)
         if tag != "utilization":
             session.goals.append(Goal(name, State.CONFIGURED))
         pair = nvpairs.find_pair(cib.resource(name), tag, attribute)
@@ -228,6 +229,13 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
         session.out(f"Deleted '{name}' option: name={attribute}")
     else:
         raise usage_error("resource", f"{label} RESOURCE set NAME VALUE | show NAME | delete NAME", given=len(words))
+
+
+def _warn_of_misread_values(session: Session, cib: Cib, name: str) -> None:
+    from hashell.grammar.checks.misread_values import find_misread_values
+    from hashell.grammar.configuration import Configuration
+
+    session.tell(*find_misread_values(Configuration(cib.root), cib.resource(name)))
 
 
 def meta(session: Session, words: list[str]) -> None:

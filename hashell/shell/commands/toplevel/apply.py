@@ -14,6 +14,7 @@ from hashell.client.diagnostics import Note, Warned, failed
 from hashell.model.diagnostics import HashellError, Place
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.durations import milliseconds
+from hashell.model.values.misreadings import check_timeout
 from hashell.operations.apply import check_disruption_names
 from hashell.operations.caller import Caller
 from hashell.operations.errors import with_exit_code
@@ -98,6 +99,8 @@ def _choose_timeout(session: Session, words: Arguments) -> float | None:
             reason="invalid-value",
         )
         raise with_exit_code(error, ExitCode.USAGE)
+    if misread := check_timeout(words.get("--timeout")):
+        session.tell(Warned(message=misread.describe("--timeout", words.get("--timeout")), hint=misread.hint))
     return timeout / 1000
 
 

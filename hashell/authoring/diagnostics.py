@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from hashell.client.diagnostics import Warned
+from hashell.client.diagnostics import Note, Warned
 from hashell.model.diagnostics import Diagnostic
 
 
@@ -37,3 +37,9 @@ class UnfencedData(Warned):
     """Shared or replicated data is not protected by fencing."""
 
     code: ClassVar[str] = "H121"
+
+
+class RecordsKept(Note):
+    """The input of a change had other records about the data than the cluster, whose own were kept."""
+
+    code: ClassVar[str] = "H122"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping
 from copy import deepcopy
 from itertools import groupby
 
@@ -10,8 +10,8 @@ from lxml import etree
 from lxml.etree import _Element as Element
 
 from hashell.authoring.declarative_config.comparison import compute_signature
-from hashell.authoring.diagnostics import RecordOverridden
-from hashell.client.diagnostics import Note, Warned
+from hashell.authoring.diagnostics import RecordOverridden, RecordsKept
+from hashell.client.diagnostics import Warned
 from hashell.grammar.editable_cib import Cib
 from hashell.grammar.id_store import IdStore
 from hashell.grammar.syntax_tree import CONTAINERS, detach, substitute
@@ -44,9 +44,12 @@ class KeptRecords:
     def list_notes(self) -> Iterator[Diagnostic]:
         """Yield the messages that say what was kept and what was ignored."""
         if self.kept:
-            yield Note(message=f"kept what the cluster has recorded about the data: {_join(self.kept)}")
+            yield RecordsKept(message=f"kept what the cluster has recorded about the data: {_join(self.kept)}")
         if self.ignored:
-            yield Note(message=f"ignored records about the data that the cluster does not have: {_join(self.ignored)}")
+            yield RecordsKept(
+                message=f"ignored records about the data that the cluster does not have: {_join(self.ignored)}; "
+                "only a command that names a record sets it, such as `node attribute`"
+            )
 
 
 def keep_records(current: Element, wanted: Element, overrides: Collection[RecordKey] = ()) -> KeptRecords:
@@ -93,15 +96,19 @@ def list_changed_keys(before: Element, after: Element) -> set[RecordKey]:
 def check_overrides(before: Element, after: Element, *, transient: bool = False) -> Iterator[Diagnostic]:
     """Yield a warning for each resource whose data records a change overrides. It names the node with the data."""
     overridden = sorted(find_overridden(before, after, transient=transient), key=lambda record: record.resource)
-    for _, records in groupby(overridden, lambda record: record.resource):
-        yield describe_override(before, list(records))
+    for resource, records in groupby(overridden, lambda record: record.resource):
+        changes = (f"{'overrides' if before in each.element.iterancestors() else 'adds'} {each}" for each in records)
+        yield _warn_of_loss(before, resource, f"{' and '.join(changes)}, among the records about the data")
 
 
-def describe_override(cib: Element, records: Sequence[Record]) -> Diagnostic:
-    """Return the warning that a change overrides some records of one resource."""
+def describe_outdated_promotion(cib: Element, record: Record) -> Diagnostic:
+    """Return the warning that a change gets a node promoted against its record."""
+    return _warn_of_loss(cib, record.resource, f"promotes {record.key.node} although its agent has recorded {record}")
+
+
+def _warn_of_loss(cib: Element, resource: str, effect: str) -> Diagnostic:
     return RecordOverridden(
-        message=f"this change overrides what the cluster has recorded about the data ({_join(records)}): "
-        f"{describe_holders(cib, records[0].resource)}, "
+        message=f"this change {effect}: {describe_holders(cib, resource)}, "
         "and promoting an outdated replica loses every write that it lacks",
         hint="do this only if that data is lost for good, or if you have checked the replicas yourself",
     )
@@ -197,6 +204,11 @@ def _restore_ban(record: Record, current: Element, root: Element, new: dict[Reco
         detach(each.element)
     if successor is None:
         return False  # a constraint cannot outlast its resource; `check_overrides` reports that
+    for each in given[:1]:
+        each.element.clear()
+    ids = IdStore.of(root)  # the input may have a renamed copy
+    for part in ban.iterdescendants("rule", "expression", "date_expression"):
+        part.set("id", ids.new(part.get("id", "")))
     if given:
         substitute(given[0].element, ban)
     else:

@@ -20,13 +20,19 @@ if TYPE_CHECKING:
     from lxml.etree import _Element as Element
 
 DRBD_BAN_PREFIX = "drbd-fence-by-"
-SCORE_PREFIX = "master-"
+_SCORE_PREFIX = "master-"
 #: Names that are records whatever else the CIB contains: those of pgsql, and of MariaDB, MySQL and Redis.
 _NAMED_AFTER_RESOURCE = re.compile(r"(.+)(?:-data-status|_REPL_INFO)")
 #: SAP HANA's agents name their records after the system id, and DB2's after the instance.
 _NAMED_AFTER_PARAMETER = (
     (re.compile(r"(?:hana|lpa)_([a-z][a-z0-9]{2})_.+"), "SID"),
     (re.compile(r"db2hadr_(.+)_[^_]+_fal"), "instance"),
+)
+#: For other agents: a name that has a replicated resource's id is a record if it also has one of these words.
+_STATE_WORDS = re.compile(
+    "baseline|bootstrap|commit|epoch|generation|gtid|last|latest|lsn|master|offset|position|primary|promot|repl|role"
+    "|score|seq|stale|state|status|sync|timeline|xlog",
+    re.IGNORECASE,
 )
 #: The endings of names that look like records, but that an administrator sets for the agent to read.
 _AGENT_INPUTS = ("_mysql_master_IP", "-tunnel-port", "_glob_filter")
@@ -81,12 +87,12 @@ class RecordReader:
     def _find_owner(self, name: str) -> str:
         """Return the resource whose agent writes an attribute or property, or "" if that is configuration.
 
-        In general, that is a name that begins or ends with the id of a replicated primitive. If a rule tests such a
-        name, it is taken for an administrator's.
+        In general, that is a name that begins or ends with the id of a replicated primitive, and speaks of its state.
+        If a rule tests such a name, it is taken for an administrator's.
         """
         if name.endswith(_AGENT_INPUTS) or NEWER_NAMES.get(name, name) in PROPERTIES:
             return ""
-        if name.startswith(SCORE_PREFIX) and (scored := base_name(name[len(SCORE_PREFIX) :])) in self._primitives:
+        if name.startswith(_SCORE_PREFIX) and (scored := base_name(name[len(_SCORE_PREFIX) :])) in self._primitives:
             return scored
         if match := _NAMED_AFTER_RESOURCE.fullmatch(name):
             return match[1]
@@ -100,7 +106,8 @@ class RecordReader:
             for ident in self._replicated
             if name.startswith((f"{ident}-", f"{ident}_")) or name.endswith(f"-{ident}")
         ]
-        return max(owners, key=len, default="")
+        owner = max(owners, key=len, default="")
+        return owner if _STATE_WORDS.search(name.replace(owner, "", 1)) else ""
 
     def _find_by_parameter(self, name: str, value: str) -> str:
         for ident, (query, primitive) in self._replicated.items():
@@ -182,10 +189,23 @@ def find_holders(cib: Element, resource: str) -> list[str]:
         if holders := _list_named_nodes(record, nodes):
             return holders
     # HANA's time as the primary, Galera's last transaction, and for all other agents the promotion score
-    for pattern in (r"lpa_.+_lpt", r".+-last-committed", f"{SCORE_PREFIX}.+"):
+    for pattern in (r"lpa_.+_lpt", r".+-last-committed", f"{_SCORE_PREFIX}.+"):
         if holders := _list_highest([each for each in records if re.fullmatch(pattern, each.key.name)]):
             return holders
     return []
+
+
+def list_outdated(cib: Element) -> list[Record]:
+    """Return the records by which an agent forbids the promotion of their node: negative scores and pgsql's status."""
+
+    def is_outdated(record: Record) -> bool:
+        if record.key.name.startswith(_SCORE_PREFIX):
+            return score(record.value) < 0
+        return record.key.name.endswith("-data-status") and not record.value.startswith(("LATEST", "STREAMING"))
+
+    return [
+        each for each in RecordReader(cib).read(cib, transient=True).values() if each.key.node and is_outdated(each)
+    ]
 
 
 def describe_holders(cib: Element, resource: str) -> str:

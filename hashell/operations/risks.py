@@ -9,14 +9,15 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING, NamedTuple
 
 from hashell.authoring.deletion_checks import deleted_resources
-from hashell.authoring.record_keeping import describe_override
+from hashell.authoring.diagnostics import RecordOverridden
+from hashell.authoring.record_keeping import describe_outdated_promotion
 from hashell.client.cib_commands import is_acl_filtered
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import Note, Warned
 from hashell.client.sources import LiveSource, Source
 from hashell.grammar.editable_cib import Cib
 from hashell.model.cib.node_kinds import NodeKind, RemoteNode, has_remote_node_in_maintenance, remote_nodes
-from hashell.model.data_records import SCORE_PREFIX, RecordReader
+from hashell.model.data_records import list_outdated
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.operation.history import was_active
@@ -120,6 +121,8 @@ def find_commit_risks(before: _Element, after: _Element, source: Source | None) 
     try:
         risks += find_maintenance_risks(before, after)
         risks += _find_deletion_effects(before, after)
+        if not any(isinstance(risk.warning, RecordOverridden) for risk in risks):
+            risks += _find_outdated_promotions(before, after)
     except HashellError as error:  # the change may be the one that repairs the configuration
         risks.append(_describe_failed_prediction(error))
     return risks
@@ -138,18 +141,36 @@ def _find_deletion_effects(before: _Element, after: _Element) -> Iterator[Risk]:
         yield Risk(
             Harm.DEFERRED,
             f"{format_name_list(stops.stuck)} cannot be stopped before the deletion (unmanaged or blocked), "
-            "and may keep running or be stopped without regard to its constraints",
+            "and may keep running, or be stopped in the wrong order",
             f"see `why {stops.stuck[0]}`",
         )
 
 
-def find_forced_promotion(cib: _Element, name: str, node: str) -> Iterator[Risk]:
-    """Yield a risk if a move's preference for a node outweighs the negative promotion score that the agent gave it."""
-    resources = members(cib, name)
-    for record in RecordReader(cib).read(cib, transient=True).values():
-        is_score = record.resource in resources and record.key.name.startswith(SCORE_PREFIX)
-        if is_score and record.key.node == node and -INFINITY < score(record.value) < 0:
-            yield Risk.of_data_loss(describe_override(cib, [record]))
+def _find_outdated_promotions(before: _Element, after: _Element) -> Iterator[Risk]:
+    """Yield a risk for each replica that a change gets promoted, although its agent has recorded that it is outdated.
+
+    A constraint for the promoted role can outweigh a negative promotion score.
+    """
+    from hashell.status.dashboard.board_builder import build_board
+    from hashell.status.simulation.resulting_cib import cib_after_transition
+
+    # The scheduler need not run for the nodes that no score can promote.
+    outdated = list_outdated(after)
+    barred = {(each.resource, each.key.node) for each in outdated if score(each.value) == -INFINITY}
+    records = {
+        (each.resource, each.key.node): each for each in outdated if (each.resource, each.key.node) not in barred
+    }
+    if not records or before.find("status/node_state/lrm") is None or is_acl_filtered(before):
+        return
+
+    def list_promoted(cib: _Element) -> set[tuple[str, str]]:
+        views = build_board(cib_after_transition(cib)).resources
+        promoted = (view for view in views if view.kind == "primitive" and view.role == "Promoted")
+        return {(base_name(view.id), node) for view in promoted for node in view.nodes} & records.keys()
+
+    if promoted := list_promoted(after):
+        for place in sorted(promoted - list_promoted(before)):
+            yield Risk.of_data_loss(describe_outdated_promotion(before, records[place]))
 
 
 def find_fencing_risks(verb: str, node: str, before: _Element, after: _Element) -> Iterator[Risk]:

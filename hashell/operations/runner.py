@@ -153,7 +153,7 @@ def find_action_risks(
     actions: Sequence[Action], before: _Element, after: _Element, source: Source | None
 ) -> list[Risk]:
     """Return the risks of one action on several subjects, given the CIB before it and its predicted result."""
-    from hashell.operations.risks import Harm, find_fencing_risks, find_forced_promotion, find_missed_goals, find_risks
+    from hashell.operations.risks import Harm, find_fencing_risks, find_missed_goals, find_risks
     from hashell.status.dashboard.board_builder import build_board
 
     first, subjects = actions[0], {action.subject for action in actions}
@@ -166,8 +166,6 @@ def find_action_risks(
     risks = find_risks(before, after, source, named=named, outage=outage)
     if first.declaration.is_fencing:
         risks = [*find_fencing_risks(first.verb, first.subject, before, after), *risks]
-    if first.verb == "move":
-        risks += find_forced_promotion(before, first.subject, first.argument)
     if first.verb == "move" and not any(risk.harm is Harm.OUTAGE for risk in risks):
         risks += find_missed_goals(f"move of {first.subject}", after, prepare_move(Cib(before), first).goals)
     # A restart does not wait for instances on lost nodes, so they would make this prediction too pessimistic.

@@ -52,6 +52,11 @@ def print_plan(session: Session, plan: Plan, *, replace: bool = False) -> None:
     """Print the actions that a commit would cause, and how it would change failover behaviour."""
     before, after = session.workspace.present(), session.workspace.outcome(replace=replace)
     _print_effects(session, plan, before, after)
+    if plan.stopped and not session.checks_risks:  # the commit to a running cluster announces this itself
+        from hashell.status.simulation.outages import describe_disconnect_risk
+
+        if harm := describe_disconnect_risk(before, after):
+            session.warn_once(Warned(message=harm))
 
 
 def warn_of_risks(session: Session, *, replace: bool = False) -> None:

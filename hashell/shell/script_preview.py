@@ -9,12 +9,13 @@ from pathlib import Path
 from typing import Any
 
 from hashell.atomicfile import write_atomically
+from hashell.authoring.diagnostics import RecordsKept
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import NeedsLiveCluster, Warned
 from hashell.client.sources import FileSource
 from hashell.deploy.interrupts import unwind_on_signals
 from hashell.lightclass import replace
-from hashell.model.diagnostics import HashellError
+from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import pretty
 from hashell.operations.actions import prepare_move
@@ -67,6 +68,10 @@ class PreviewSession(Session):
     @property
     def checks_risks(self) -> bool:
         return self.is_live
+
+    def tell(self, *diagnostics: Diagnostic) -> None:
+        for diagnostic in diagnostics:  # other notes report actions that a dry run does not take
+            (self._origin.tell if isinstance(diagnostic, RecordsKept) else super().tell)(diagnostic)
 
     def confirm(self, question: str, *, yes: bool = False) -> None:
         if self._origin.terminal and not (yes or self.has_agreed or self.options.decline):

@@ -174,9 +174,14 @@ def test_the_daemons_properties_are_not_overridden(site: api.Cluster, hashell: H
     assert not site.plan("property cluster-name=exported have-watchdog=false").changed
 
 
-@pytest.mark.parametrize("constraint", ["drbd-fence-by-handler-r0-web", "cli-ban-web-on-node2"])
-def test_a_rename_that_lifts_a_ban_needs_review(site: api.Cluster, constraint: str) -> None:
-    site.apply(f"location {constraint} web -inf: node2")
+def test_a_rename_keeps_the_ban_of_drbd(site: api.Cluster, hashell: Hashell) -> None:
+    hashell("configure", "location", "drbd-fence-by-handler-r0-web", "web", "-inf:", "node2")
+    assert site.apply(WEB.replace(" web ", " shop "), prune=True).committed
+    assert "location drbd-fence-by-handler-r0-shop shop" in site.configuration().text
+
+
+def test_a_rename_that_lifts_a_ban_needs_review(site: api.Cluster) -> None:
+    site.apply("location cli-ban-web-on-node2 web -inf: node2")
     renamed = WEB.replace(" web ", " shop ")
     with pytest.raises(api.Refused) as refusal:
         site.apply(renamed, prune=True)

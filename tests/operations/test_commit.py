@@ -20,10 +20,12 @@ from hashell.model.data_records import RecordReader, find_holders
 from hashell.model.drbd_constraint import find_constraint
 from hashell.operations.caller import Caller
 from hashell.operations.commit import Commit
-from hashell.operations.risks import Harm, find_commit_risks, find_forced_promotion
+from hashell.operations.risks import Harm, find_commit_risks
 from hashell.shell.session import Options, Session
+from hashell.status.simulation.resulting_cib import cib_after_transition
 from hashell.tui.draft.draft import Draft
 from tests.hashellcommand import CIB, Hashell
+from tests.shell.runningcib import let_run
 
 Edit = Callable[[Cib], object]
 CLONE = "clone dbs db meta promotable=true"
@@ -270,8 +272,8 @@ def test_record_that_is_written_during_a_commit_is_kept(site: Site) -> None:
 
 def test_settings_of_administrators_are_not_records(site: Site) -> None:
     site.prepare(AGENTS["mariadb"])
-    rule = "location near dbs rule 10: db-site eq a"
-    site.load(f"node node3 attributes db-site=a db_mysql_master_IP=192.0.2.3 master-key=1 dbx=1\n{rule}\n")
+    rule = "location near dbs rule 10: db-role eq a"
+    site.load(f"node node3 attributes db-role=a db_mysql_master_IP=192.0.2.3 master-key=1 db-backup-host=b\n{rule}\n")
     assert len(site.cib().findall(".//node[@uname='node3']//nvpair")) == 4
 
 
@@ -279,6 +281,7 @@ def test_settings_of_administrators_are_not_records(site: Site) -> None:
     ("name", "command"),
     [
         ("drbd", f"configure delete {BAN}"),
+        ("drbd", f"configure rename {BAN} mine"),
         ("drbd", "resource delete dbs"),
         ("pgsql", "node attribute node1 set db-data-status LATEST"),
         ("pgsql", "node attribute node1 delete db-data-status"),
@@ -314,9 +317,39 @@ def test_only_a_typed_command_asks_about_data_loss(
     assert len(asked) == is_asked
 
 
-def test_move_to_a_standby_with_a_negative_score_is_an_override(site: Site) -> None:
-    site.prepare(AGENTS["paf"])
-    assert [len(list(find_forced_promotion(site.cib(), "dbs", node))) for node in ("node1", "node2")] == [1, 0]
+MOVE, PREFER = "resource move dbs node2 --keep", "configure location l dbs role=Promoted inf: node2"
+
+
+@pytest.mark.parametrize(
+    ("command", "records", "is_outdated"),
+    [
+        (PREFER, {"master-db": "-1000"}, True),
+        (MOVE, {"master-db": "100", "db-data-status": "DISCONNECT"}, True),
+        (MOVE, {"master-db": "100", "db-data-status": "STREAMING|SYNC"}, False),
+    ],
+)
+def test_promotion_of_an_outdated_replica_is_an_override(site: Site, command: str, records, is_outdated: bool) -> None:
+    site.load(f"primitive db ocf:pacemaker:Stateful\n{CLONE}\n")
+    site.write(attributes("master-db", "1000"))
+    for name, value in records.items():
+        site.write(lambda cib, name=name, value=value: set_node_attribute(cib, "node2", name, value))
+    let_run(site.path, db="node1 node2 node3")
+    site.path.write_bytes(etree.tostring(cib_after_transition(site.cib())))
+    before = site.cib()
+    site.run(*command.split())
+    assert [risk.harm for risk in find_commit_risks(before, site.cib(), None)] == [Harm.DATA_LOSS] * is_outdated
+
+
+def test_dry_run_says_what_it_would_keep(site: Site) -> None:
+    site.prepare(AGENTS["pgsql"])
+    assert "DISCONNECT" in site.hashell("-F", "--dry-run", "-f", "old.crm").out
+
+
+def test_renamed_copy_of_a_ban_in_a_file_leaves_the_ban_in_place(site: Site) -> None:
+    site.prepare(AGENTS["drbd"])
+    Path("copy.xml").write_text(site.path.read_text().replace(f'"{BAN}"', '"mine"'))
+    site.run("configure", "load", "xml", "replace", "copy.xml")
+    assert find_constraint(site.cib(), "r0", "node2").is_own(site.cib())
 
 
 DISK = "primitive disk ocf:heartbeat:Filesystem params device=/dev/sdb directory=/srv fstype=ext4\n"

@@ -66,6 +66,17 @@ class Change:
         """
         return is_past(self.version, cib)
 
+    def matters(self, cib: Element) -> bool:
+        """Return whether rolling back this change would alter the given CIB.
+
+        The result is False if, for example, a user has already undone the change manually.
+        """
+        try:
+            without = revert_changes([self], cib)
+        except HashellError:  # a conflict, which a rollback must report
+            return True
+        return not are_elements_equal(without.find("configuration"), cib.find("configuration"))
+
     def words(self) -> str:
         """Return a one-line summary of the change, resources first, such as `web target-role=Stopped, new cache`."""
         parts = sorted(_differences(self.before.find("configuration"), self.after.find("configuration")), key=_rank)

@@ -114,7 +114,7 @@ def _scores(case: SchedulerDecisions, rsc: Resource, instance: Resource, node: N
         for entry in location.nodes:
             if location.role_filter == Role.PROMOTED and entry.node is node:
                 id, rule = location_name(case, location.id)
-                by = f" with the rule {rule}" if rule else ""
+                by = f" with the rule {rule}" if rule and not case.find_record(id) else ""
                 text = f"{format_points(entry.score)} from a location constraint for the promoted role{by}"
                 add(
                     "location",

@@ -11,14 +11,13 @@ from typing import Protocol
 
 from lxml.etree import _Element as Element
 
-from hashell.authoring.record_keeping import is_same_configuration
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import Refused
 from hashell.client.factory import connect
 from hashell.client.reconnection import running_peers
 from hashell.client.sources import LiveSource, Source
 from hashell.client.transition_progress import follow_transition
-from hashell.client.undo.change import Change, effective_changes, revert_changes
+from hashell.client.undo.change import Change, effective_changes
 from hashell.client.undo.history_file import Record
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.operations.actions import Action, rollback_edit
@@ -155,14 +154,6 @@ async def _run_in_thread(
         running.remove(context)
 
 
-def _can_undo(change: Change, cib: Element) -> bool:
-    """Return whether rolling back a change would alter more than the data records, which no rollback changes."""
-    try:
-        return not is_same_configuration(cib, revert_changes([change], cib))
-    except HashellError:  # a conflict, which a rollback must report
-        return True
-
-
 class ClusterChangeExecutor:
     """Applies changes to a live cluster or a CIB file."""
 
@@ -188,7 +179,7 @@ class ClusterChangeExecutor:
             await asyncio.sleep(_COMMIT_POLL_SECONDS)
 
     def last(self, cib: Element) -> Change | None:
-        return next((change for change in effective_changes(self._changes(cib)) if _can_undo(change, cib)), None)
+        return next((change for change in effective_changes(self._changes(cib)) if change.matters(cib)), None)
 
     def undone(self, cib: Element) -> list[float]:
         changes = self._changes(cib)

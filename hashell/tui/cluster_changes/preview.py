@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Collection, Sequence
+from copy import deepcopy
 from functools import partial
 from typing import TYPE_CHECKING
 
 from hashell.client.sources import Source
 from hashell.client.undo.change import Change
+from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import dataclass
 from hashell.model.command_traits import CommandTraits
 from hashell.operations.actions import Action, edit_copy, rollback_edit
@@ -136,12 +138,16 @@ async def preview_change(planned: PlannedChange, cib: _Element, source: Source |
 
 def forecast_undo(change: Change, cib: _Element, silent: Silent = (), source: Source | None = None) -> list[str]:
     """Describe the effects of a rollback, assuming that resources which failed before the change fail again."""
-    wanted = edit_copy(cib, rollback_edit(change))
+    reverted = Cib(deepcopy(cib))
+    rollback_edit(change)(reverted)
+    wanted, kept = reverted.root, [note.text() for note in reverted.notes]
     failed = [failure.partition(":")[0] for failure in change.failed]
     for name in failed:
         wanted = edit_copy(wanted, Action("stop", name).edit)
     said = _with_risks(find_risks(cib, wanted, source), effects(cib, wanted, silent=silent)) or describe_no_effects(cib)
-    return [f"if {format_name_list(failed)} cannot run again: {'; '.join(said)}"] if failed else said
+    if failed:
+        said = [f"if {format_name_list(failed)} cannot run again: {'; '.join(said)}"]
+    return [*kept, *said]
 
 
 def forecast_command(

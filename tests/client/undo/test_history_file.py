@@ -93,9 +93,10 @@ def test_history_is_discarded_when_the_cib_is_recreated(record: Record) -> None:
     assert [c.command for c in record.changes()] == ["new"]
 
 
-def test_forgetting_the_record_can_be_repeated(record: Record) -> None:
+def test_change_whose_objects_are_gone_no_longer_matters(record: Record) -> None:
     record.note(cib(), cib("a"), "add a")
-    assert record.changes()
+    change = record.changes()[0]
+    assert change.matters(cib("a", "b")) and not change.matters(cib("b"))
     record.forget()
     record.forget()
     assert record.changes() == []

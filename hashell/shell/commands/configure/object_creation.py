@@ -26,8 +26,9 @@ def define(session: Session, words: list[Word]) -> None:
         return
     statement = session.workspace.parser.parse_words(words)
     try:
-        # A script's statements may be those of an exported configuration.
-        session.workspace.apply([statement], Mode.CREATE, is_explicit=session.interactive or session.one_line)
+        # A script's statements may be those of an export, unless they begin with `configure`.
+        is_explicit = session.interactive or "configure" not in session.standing
+        session.workspace.apply([statement], Mode.CREATE, is_explicit=is_explicit)
     except HashellError as error:
         if any(isinstance(d, UnusableMember) for d in error.diagnostics) and not session.interactive:
             session.workspace.incomplete = statement.id

@@ -101,9 +101,16 @@ def _revert(session: Session, changes: list[Change], *, plan_only: bool, force: 
         )
     _, known = space.findings(everything=True)
     space.config.root = before
+    is_in_effect = space.pending
     space.keep_records()
     committed = False
     try:
+        if is_in_effect and not space.pending:
+            message = "nothing was rolled back: these changes concern only records about the data"
+            session.tell(
+                Warned(message=message, hint="to restore a value, name it in a command such as `node attribute`")
+            )
+            return
         if not space.pending:
             session.note(
                 "nothing to roll back: these changes are no longer in effect, so the configuration stays as it is"

@@ -199,7 +199,7 @@ def rename(session: Session, words: list[str]) -> None:
             f"stop it first: resource stop {words[0]}; or: hashell -F configure rename {' '.join(words)}",
             reason="resource-running",
         )
-    _edit(session, lambda cib: objects.rename(cib, *words), is_explicit=False)
+    _edit(session, lambda cib: objects.rename(cib, *words), is_explicit=element.tag == "rsc_location")
 
 
 def modgroup(session: Session, words: list[str]) -> None:

@@ -9,10 +9,15 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.lightclass import dataclass
+from hashell.model.fencing_lease_policy.required_settings import has_unmanaged_setting
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member, is_safely_down
+from hashell.model.operation.possibly_active import may_be_active
 from hashell.model.query import CibQuery
+from hashell.model.query.agent import read_agent
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.write_timeouts import DRBD_AGENT
+
+_DEFAULTS = "configuration/rsc_defaults"
 
 
 @dataclass(frozen=True)
@@ -77,10 +82,28 @@ def classify_peers(cib: etree._Element, node: str) -> tuple[list[str], list[str]
     members, lost = [], []
     for entry in cib.iterfind("configuration/nodes/node"):
         name, state = entry.get("uname", ""), states.get(entry.get("id"))
-        if name == node or entry.get("type") == "remote" or (state is not None and is_safely_down(state)):
+        if name == node or entry.get("type") == "remote" or (state is not None and _has_stopped_drbd(cib, state)):
             continue
         if state is not None and is_member(state):
             members.append(name)
         else:
             lost.append(name)
     return members, lost
+
+
+def _has_stopped_drbd(cib: etree._Element, state: etree._Element) -> bool:
+    """Return whether a node is recorded as down, and does not have to be fenced for an active DRBD resource.
+
+    Pacemaker records a node as down once it has requested shutdown. An unmanaged resource stays in the history after a
+    completed shutdown, and no fencing would follow.
+    """
+    if not is_safely_down(state):
+        return False
+    histories = state.iterfind("lrm/lrm_resources/lrm_resource")
+    if not any(read_agent(history).spec == DRBD_AGENT and may_be_active(history) for history in histories):
+        return True
+    query = CibQuery(cib)
+    drbds = (primitive for primitive in query.primitives() if query.agent(primitive).spec == DRBD_AGENT)
+    owners = [*cib.iterfind(f"configuration/nodes/node[@id='{state.get('id')}']"), *cib.iterfind(_DEFAULTS)]
+    owners += (next(primitive.iterancestors("clone", "master"), primitive) for primitive in drbds)
+    return query.is_enabled("maintenance-mode") or any(map(has_unmanaged_setting, owners))

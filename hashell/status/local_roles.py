@@ -48,7 +48,7 @@ def read_local_roles(cib: etree._Element, node: str, now: float) -> LocalRoles:
         state = states.get(other.id)
         if state is not None and is_member(state) and (state.get("crmd") == "online" or integer_of(state, "crmd") > 0):
             peers.append(other.name)
-        elif state is None or state.get("expected") != "down":
+        elif state is None or state.get("expected") != "down" or other.unclean:
             unfenced.append(other.name)
     return LocalRoles(roles, promotions, tuple(peers), tuple(unfenced))
 

@@ -52,3 +52,11 @@ def test_an_absent_node_is_unfenced_until_it_is_expected_down(expected, unfenced
     cib.find("status/node_state[@uname='node3']").set("expected", expected)
     local = read_local_roles(cib, "node1", NOW)
     assert (local.peers, local.unfenced) == (("node2",), unfenced)
+
+
+def test_a_node_that_pacemaker_expects_down_is_unfenced_while_it_has_active_resources():
+    cib = cluster()
+    cib.find(".//nvpair[@name='stonith-enabled']").set("value", "true")
+    state = cib.find("status/node_state[@uname='node2']")
+    state.attrib.update({"in_ccm": "0", "crmd": "0", "join": "down", "expected": "down"})
+    assert read_local_roles(cib, "node1", NOW).unfenced == ("node2",)

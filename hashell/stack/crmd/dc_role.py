@@ -13,6 +13,7 @@ from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.fencing.requests import Fencing
 from hashell.stack.crmd.join.dc_side import DcJoin
 from hashell.stack.crmd.membership.peers import OURS, JoinPhase
+from hashell.stack.crmd.node_state import write_own_shutdown
 from hashell.stack.crmd.scheduler_client.invocation import Scheduling
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.effects import CancelTimer
@@ -133,9 +134,7 @@ class DcRole:
             peer = self.ctx.peers.get(self.ctx.name)
             # Not if we exit with resources still active, or only give up the DC role.
             if peer is not None and self.te.expects_down(peer):
-                state = etree.Element("node_state", id=str(peer.node_id), uname=peer.name, expected="down")
-                state.set("crm-debug-origin", "do_dc_release")
-                self.ctx.cib("cib_modify", "status", state, CallOption.CAN_CREATE | CallOption.DISCARD_REPLY)
+                write_own_shutdown(self.ctx, "do_dc_release")
         self.ctx.is_dc = False
         if self.ctx.dc == self.ctx.name:
             self.ctx.dc = None

@@ -65,7 +65,10 @@ class Membership:
             if peer.name == self.ctx.name:
                 continue
             if not peer.online:
-                self._process_gone(peer, alone=peer.node_id not in fallen)
+                peer.has_exited = peer.node_id not in fallen
+                self._process_gone(peer, alone=peer.has_exited)
+                if peer.has_exited and peer.leaving and not self.ctx.is_dc:
+                    self.states.verify_shutdown(peer)
                 continue
             self.fencing.handle_peer_rejoined(peer)
             if self.ctx.is_dc:
@@ -209,7 +212,7 @@ class Membership:
             return
         if not (alone and peer.vanished):
             self.states.purge_attributes(peer)
-        elif peer.expected == "down":
+        elif peer.leaving or peer.expected == "down":
             # Pacemaker's daemons may all have stopped while Corosync keeps the node a member.
             may_have_crashed = peer.make == OURS and not self.te.expects_down(peer)
             self.states.purge_attributes(peer, only=SHUTDOWN if may_have_crashed else "")
@@ -242,7 +245,7 @@ class Membership:
             if self.ctx.is_dc:
                 self._node_lost(peer)
             elif peer.expected != "down":
-                # The next DC must know that this node did not shut down cleanly.
+                # The next DC must fence this node, unless the CIB proves that its shutdown was completed.
                 peer.expected = "member"
             if was_dc:
                 self.ctx.log("notice", f"the DC {peer.name} has left the cluster")

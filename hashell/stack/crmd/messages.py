@@ -23,6 +23,7 @@ from hashell.stack.crmd.failover.runner import FailoverRunner
 from hashell.stack.crmd.membership.peers import MAKE, OURS, update_peer_from_message
 from hashell.stack.crmd.membership.remote_nodes import LOST, MEMBER
 from hashell.stack.crmd.membership.remote_nodes import TASK as REMOTE_STATE
+from hashell.stack.crmd.node_state import write_own_shutdown
 from hashell.stack.crmd.remote.manager import MAINTENANCE, RemoteNodeManager
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.graph import Completion
@@ -241,7 +242,7 @@ class Router:
         peer = self.ctx.peers.get(message.get("src", ""))
         if peer is None:
             return
-        peer.expected, peer.leaving = "down", True
+        peer.leaving = True
         if self.ctx.is_dc:
             self.ctx.log("notice", f"node {peer.name} wants to shut down")
             self.ctx.emit(AttrdUpdate(peer.name, ((SHUTDOWN, str(int(self.ctx.epoch))),)))
@@ -262,6 +263,7 @@ class Router:
         if self.ctx.is_dc:  # our own order: exit when the transition ends
             self.te.graph.abort(0, Completion.SHUTDOWN, "local shutdown")
         elif not self.inheritance.delays_shutdown():
+            write_own_shutdown(self.ctx, "do_shutdown")
             self.ctx.raise_input("STOP")
 
     def hold(self) -> None:

@@ -9,7 +9,9 @@ from lxml import etree
 from hashell.model.cib.document import CallOption
 from hashell.model.text.xml_format import xpath_literal
 from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.membership.departures import is_proven_down
 from hashell.stack.crmd.membership.peers import JoinPhase, Peer
+from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
 
 
@@ -31,7 +33,7 @@ class NodeStates:
         for state in states:
             peer = self.ctx.peers.get(state.get("uname", ""))
             if peer is not None and peer.active and peer.expected == "down" and not self.te.expects_down(peer):
-                state.set("expected", "member")  # it requested shutdown but may still run resources
+                state.set("expected", "member")  # it has outlived a fencing, and may run resources again
         self.ctx.cib("cib_modify", "status", states, CallOption.CAN_CREATE)
         for state in glimpsed:
             self._update_existing(state)
@@ -73,14 +75,35 @@ class NodeStates:
         self.ctx.cib("cib_modify", "status", node_state(peer, "peer_update_callback", "peer"), CallOption.CAN_CREATE)
 
     def write_loss(self, peer: Peer) -> None:
-        """Record in the CIB that a node lost its controller, its membership or both."""
-        known = ("expected",) if peer.expected in ("down", "member") else ()
-        fields = ("cluster", "peer", "join", *known)
+        """Record in the CIB that a node lost its controller, its membership or both.
+
+        A node may exit on the order of the previous DC. Its `join` and `expected` attributes are then the evidence of a
+        completed shutdown, so they stay until the end of the join round that reads them.
+        """
+        is_in_join_round = self.ctx.state in (State.ELEC, State.INT, State.FIN)
+        is_undecided = is_in_join_round and (peer.leaving or peer.has_exited) and peer.expected != "down"
+        fields = ["cluster", "peer"]
+        if not is_undecided:
+            fields += ["join", "expected"] if peer.expected in ("down", "member") else ["join"]
         state = node_state(peer, "peer_update_callback", *fields)
         if peer.is_state_unknown:
             self._update_existing(state)
         else:
             self.ctx.cib("cib_modify", "status", state, CallOption.CAN_CREATE)
+
+    def verify_shutdown(self, peer: Peer) -> None:
+        """Check in the CIB whether a node whose controller has just exited has completed its shutdown.
+
+        Pacemaker and older releases do not record their own exit, and the DC that ordered it may exit before it does.
+        """
+        left = peer.left
+
+        def judge(rc: int, state: etree._Element | None) -> None:
+            is_same_absence = peer.left == left and not peer.online
+            if not rc and state is not None and is_same_absence and is_proven_down(peer, state):
+                peer.expected = "down"
+
+        self.ctx.cib("cib_query", f"/cib/status/node_state[@id='{peer.node_id}']", None, CallOption.XPATH, judge)
 
     def purge_attributes(self, peer: Peer, *, only: str = "") -> None:
         """Delete a departed node's transient attributes from the CIB, or just the one named by `only`.
@@ -98,6 +121,17 @@ class NodeStates:
                 self.ctx.cib("cib_delete", path, None, CallOption.XPATH | CallOption.MULTIPLE)
 
         self.ctx.run_when_confirmed(purge)
+
+
+def write_own_shutdown(ctx: Context, origin: str) -> None:
+    """Record in the CIB that this node has stopped its resources, and exits on the DC's order.
+
+    The next DC may have seen neither the order nor this node. Without `in_ccm`, it would fence the node as unseen. The
+    value 1 means that the controller has left a node that is still a member.
+    """
+    state = etree.Element("node_state", id=str(ctx.node_id), uname=ctx.name, in_ccm="1", expected="down")
+    state.set("crm-debug-origin", origin)
+    ctx.cib("cib_modify", "status", state, CallOption.CAN_CREATE | CallOption.DISCARD_REPLY)
 
 
 def node_state(peer: Peer, origin: str, *fields: str) -> etree._Element:

@@ -24,6 +24,7 @@ from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scalars import is_true
 from hashell.stack.crmd.compat.pending_operations import carry_over
 from hashell.stack.crmd.context import Context, can_join_dc
+from hashell.stack.crmd.membership.departures import derive_expected
 from hashell.stack.crmd.membership.peers import MARK, JoinPhase, Peer, set_phase
 from hashell.stack.crmd.node_state import nodes_element
 from hashell.stack.crmd.state_tables import State
@@ -128,7 +129,7 @@ class DcJoin:
     def _offer(self, peer: Peer) -> None:
         peer.phase = JoinPhase.NONE
         set_phase(peer, JoinPhase.WELCOMED)
-        peer.expected = peer.expected if peer.expected == "down" and self.ctx.shutting_down else "pending"
+        peer.expected = "pending"
         self.ctx.send(self._dc_message("join_offer", peer.name), to=peer.name)
 
     def _dc_message(self, task: str, to: str) -> etree._Element:
@@ -263,7 +264,7 @@ class DcJoin:
         states = _states(rc, status)
         self.ctx.unwritten.replaced(states)
         self._learn_nodes(states)
-        self._preserve_unclean_nodes(states)
+        self._learn_omitted_nodes(states)
         self._known = {state.get("id", ""): state for state in states}
         early, self._early = self._early, []
         for message in early if self.ctx.is_dc else ():
@@ -273,8 +274,7 @@ class DcJoin:
         """Derive the expected state of absent nodes from the synchronized CIB.
 
         A node counts as lost if the CIB shows it as a member but this controller has never seen it. A node that
-        requested shutdown but left resources active must be fenced. A node that stopped cleanly is expected to be down,
-        even if this controller missed its shutdown request.
+        stopped cleanly is expected to be down, even if this controller missed its shutdown request.
 
         If a node has returned with a new id, its old `<node_state>` is deleted. No `<node_state>` is created for a node
         that has none, because startup fencing recognizes unseen nodes by its absence.
@@ -288,8 +288,8 @@ class DcJoin:
                 self.ctx.cib("cib_delete", f"//node_state[@id={xpath_literal(node_id)}]", None, CallOption.XPATH)
             if peer is None and is_member(state):
                 peer = self.ctx.peers.ensure(name, int(node_id))
-            if peer and self._may_learn_about(peer) and {peer.expected, state.get("expected")} == {"down", "member"}:
-                peer.expected = "member" if _has_active_resources(state) else "down"
+            if peer and self._may_learn_about(peer):
+                peer.expected = derive_expected(peer, state)
 
     def _may_learn_about(self, peer: Peer) -> bool:
         """Return whether the answer to the status query can correct what this controller knows about a node.
@@ -299,8 +299,8 @@ class DcJoin:
         """
         return not peer.active and not self._is_recording(peer)
 
-    def _preserve_unclean_nodes(self, states: list[etree._Element]) -> None:
-        """Keep absent nodes with active resources marked for fencing after a peer's CIB replaces the local one.
+    def _learn_omitted_nodes(self, states: list[etree._Element]) -> None:
+        """Keep the expected state of absent nodes after a peer's CIB replaces the local one.
 
         The new CIB may come from a freshly started node, and then has no state for those nodes. Their expected state is
         therefore taken from the previous local CIB.
@@ -309,13 +309,12 @@ class DcJoin:
         former, self._former = self._former, []
         for state in former:
             peer = self.ctx.peers.by_id(state.get("id", "")) if state.get("id") not in told else None
-            if (
-                peer is not None
-                and self._may_learn_about(peer)
-                and state.get("expected") == "member"
-                and _has_active_resources(state)
-            ):
+            if peer is None or not self._may_learn_about(peer):
+                continue
+            if state.get("expected") == "member" and _has_active_resources(state):
                 peer.expected = "member"
+            else:
+                peer.expected = derive_expected(peer, state)
 
     def _answer(self, peer: Peer) -> None:
         accepted = peer.phase is JoinPhase.INTEGRATED

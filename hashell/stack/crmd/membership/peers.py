@@ -45,6 +45,8 @@ class JoinPhase(IntEnum):
 class Peer:
     """A cluster node in the peer cache. `expected` is `member`, `pending`, `down`, `banned` or ''.
 
+    It is `down` only after a completed shutdown or a fencing (`departures.py`).
+
     `when_*` are epoch seconds for the CIB, and other times are monotonic seconds. 0 means unset.
     """
 
@@ -65,7 +67,8 @@ class Peer:
     vanished: float = 0.0  # when its controller left while the node stayed a member, or 0
     fell: bool = False  # a quorate partition continued without it, and its controller has not returned
     expected: str = ""
-    leaving: bool = False  # it has requested shutdown
+    leaving: bool = False  # its latest controller has requested shutdown
+    has_exited: bool = False  # that controller has ended, rather than dropped out with its node
     phase: JoinPhase = JoinPhase.NONE
     takes_orders: bool = False  # it announced support for failover plans and lease-based takeover
     make: str = ""  # OURS, THEIRS, or '' if not yet known
@@ -214,7 +217,7 @@ class PeerTable:
                 peer.when_online = int(epoch) if online else 0
                 if online:
                     peer.make = peer.feature_set = ""
-                    peer.fell = False
+                    peer.fell = peer.leaving = peer.has_exited = False
                     peer.absence = now - peer.left if peer.left else 0.0
                     if not (peer.appeared and peer.node_id in resumed):
                         peer.boot.appear(now)
@@ -222,7 +225,6 @@ class PeerTable:
                 else:
                     peer.left = now
                 peer.takes_orders = False
-                peer.leaving = False
                 peer.vanished = 0.0 if online or not peer.member else now
                 if not online and peer.member:
                     peer.when_member = 1

@@ -116,6 +116,34 @@ def drop_unrequested_shutdowns(ctx: Context, cib: etree._Element) -> None:
         ctx.emit(AttrdUpdate(peer.name, ((SHUTDOWN, None),)))
 
 
+def correct_unproven_departures(ctx: Context, cib: etree._Element) -> None:
+    """Keep the scheduler from taking an absent node for cleanly stopped unless it is recorded as down.
+
+    The scheduler does so if the node has the `shutdown` attribute, which is only a request. It also does so if the
+    `<node_state>` lacks `expected`, because the node has never completed a join. Both the input and the live CIB are
+    corrected.
+    """
+    for state in cib.findall("status/node_state[@in_ccm]"):
+        peer = ctx.peers.by_id(state.get("id", ""))
+        if peer is None or peer.online or state.get("expected") == "down":
+            continue
+        path = f"/cib/status/node_state[@id='{peer.node_id}']"
+        request = f"transient_attributes/*/nvpair[@name='{SHUTDOWN}']"
+        for pair in state.iterfind(request):
+            if pair.get("value") != "0":
+                pair.set("value", "0")
+                ctx.cib("cib_delete", f"{path}/{request}", None, CallOption.XPATH | CallOption.MULTIPLE)
+        if peer.member or state.get("expected") is not None:
+            continue
+        if state.find("lrm") is not None:
+            state.set("expected", "member")
+            update = etree.Element("node_state", id=str(peer.node_id), expected="member")
+            ctx.cib("cib_modify", f"{path}[not(@expected)]", update, CallOption.XPATH)
+        elif (status := state.getparent()) is not None:
+            status.remove(state)  # the node is unseen again, so `startup-fencing` decides
+            ctx.cib("cib_delete", f"{path}[not(@expected)][not(lrm)]", None, CallOption.XPATH)
+
+
 def apply_membership(ctx: Context, cib: etree._Element) -> None:
     """Mark nodes outside the DC's current membership as offline in the scheduler input.
 
@@ -183,6 +211,7 @@ STATUS_PASSES = (
     hide_unanswered_probes,
     clear_orphan_failures,
     drop_unrequested_shutdowns,
+    correct_unproven_departures,
     apply_membership,
 )
 

@@ -6,6 +6,8 @@ one of two forms, both of which Pacemaker ignores:
 - An `<lrm_resource>` with a mark and no results replaces an erased history. The next result ends it.
 - An element beside the history stands for an operation that the node does not report itself, such as a migration
   towards it. The node's older results say nothing about that operation, so the DC deletes the element explicitly.
+  A DC that runs Pacemaker or an older hashell does not. For that case, the record of a migration has the node's highest
+  call id, and a successful stop with a higher one ends it.
 
 See rule R6 in docs/internals/controller.md.
 """
@@ -20,14 +22,23 @@ from lxml import etree
 
 from hashell.model.cib.document import shallow_copy
 from hashell.model.operation.history import was_active
+from hashell.model.operation.unfinished import IN_PROGRESS, has_ended
 from hashell.model.query.agent import read_agent
 from hashell.model.result_codes import ExecStatus
 from hashell.model.text.xml_format import xpath_literal
-from hashell.model.values.scalars import integer_of
+from hashell.model.values.scalars import integer, integer_of
 
 MARK: Final = "possibly-active"
 UNREPORTED: Final = "possibly_active"
 _HISTORIES: Final = "lrm/lrm_resources/lrm_resource"
+# Selects a record whose resource has been stopped since. An empty or missing call id compares as false.
+_IS_STOPPED = (
+    f"@call-id < ../{_HISTORIES}[@id={{resource}}]/lrm_rsc_op[@operation='stop'][@op-status='0'][@rc-code='0']/@call-id"
+)
+_HAS_JOINED = etree.XPath(
+    "@in_ccm!='0' and @in_ccm!='false'"
+    " and (@remote_node='true' or (@join='member' and @crmd!='0' and @crmd!='offline'))"
+)
 _UNREPORTED_PATH = re.compile(rf"/cib/status/node_state\[@id='([^']*)'\]/{UNREPORTED}\[@id='([^']*)'\]")
 
 
@@ -55,7 +66,42 @@ def list_erased(state: etree._Element) -> list[str]:
 
 def list_unreported(state: etree._Element) -> list[str]:
     """Return the resources that an operation missing from a node's history may have activated there."""
-    return [record.get("id", "") for record in state.iterchildren(UNREPORTED)]
+    return [record.get("id", "") for record in state.iterchildren(UNREPORTED) if not has_stop_ended(record)]
+
+
+def has_stop_ended(record: etree._Element) -> bool:
+    """Return whether a successful stop has followed the migration that a `<possibly_active>` stands for."""
+    is_stopped = record.xpath(_IS_STOPPED.format(resource=xpath_literal(record.get("id", ""))))
+    return bool(is_stopped) and not may_still_arrive(record)
+
+
+def may_still_arrive(record: etree._Element) -> bool:
+    """Return whether another node may still be running the `migrate_to` that a `<possibly_active>` stands for."""
+    status = next(record.iterancestors("status"), None)
+    if status is None:
+        return True
+    for state in status.iterchildren("node_state"):
+        histories = (history for history in state.iterfind(_HISTORIES) if history.get("id") == record.get("id"))
+        for history in histories if state is not record.getparent() else ():
+            is_unheard = may_be_active(history) and not _HAS_JOINED(state)
+            if is_unheard or _is_erased(history) or any(map(_is_migrating, history)):
+                return True
+    return False
+
+
+def _is_migrating(entry: etree._Element) -> bool:
+    """Return whether an `<lrm_rsc_op>` shows a `migrate_to` that has not ended."""
+    if entry.get(IN_PROGRESS) == "migrate_to":
+        return not has_ended(entry, "migrate_to")
+    return entry.get("operation") == "migrate_to" and integer_of(entry, "op-status") == ExecStatus.PENDING
+
+
+def read_highest_call_ids(cib: etree._Element) -> dict[str, int]:
+    """Return the highest call id in each node's history, by node id."""
+    return {
+        state.get("id", ""): max(map(integer, {op.get("call-id") for op in state.iter("lrm_rsc_op")}), default=0)
+        for state in cib.iterfind("status/node_state")
+    }
 
 
 def list_possibly_active(state: etree._Element) -> list[str]:
@@ -113,10 +159,14 @@ def keep_omitted(known: etree._Element, reported: etree._Element) -> None:
         resources.extend(mark for mark in marks if mark.get("id") not in ids)
 
 
-def build_unreported(node_id: str, resource: str) -> etree._Element:
-    """Build the update of a `<node_state>` which records that an unreported operation may activate a resource there."""
+def build_unreported(node_id: str, resource: str, call_id: int | None = None) -> etree._Element:
+    """Build the update of a `<node_state>` which records that an unreported operation may activate a resource there.
+
+    A stop with a call id above `call_id` ends the record. With None, only the DC does.
+    """
     update = etree.Element("node_state", id=node_id)
-    etree.SubElement(update, UNREPORTED, id=resource)
+    record = etree.SubElement(update, UNREPORTED, id=resource)
+    record.set("call-id", "" if call_id is None else str(call_id))  # it replaces that of an earlier record
     return update
 
 
@@ -145,6 +195,12 @@ def build_resolved_path(node_id: str, resource: str, result: etree._Element) -> 
     # A probe overwrites the stop which showed that the monitors and the departure of an earlier stay are obsolete.
     earlier = f"[@id=@operation_key][@operation!='migrate_from'][@call-id<{integer_of(result, 'call-id')}]"
     return f"{record} | {state}/{_HISTORIES}[@id={id}]/lrm_rsc_op{earlier}"
+
+
+def build_stopped_path(node_id: str, resource: str) -> str:
+    """Build the XPath that matches the record of a migration only if a successful stop has followed it."""
+    state, id = f"/cib/status/node_state[@id={xpath_literal(node_id)}]", xpath_literal(resource)
+    return f"{state}/{UNREPORTED}[@id={id}][{_IS_STOPPED.format(resource=id)}]"
 
 
 def find_deleted_unreported(diff: etree._Element) -> Iterator[tuple[str, str]]:

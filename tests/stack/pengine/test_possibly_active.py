@@ -86,3 +86,53 @@ def test_a_guest_node_counts_as_fenced_only_after_the_probe_of_its_vm(record):
     (probe,) = [a.id for a in graph.actions.values() if (a.key, a.node) == ("top_monitor_0", "n2")]
     (fencing,) = [a.id for a in graph.actions.values() if a.removes_node]
     assert fencing in find_reachable([probe], graph.followers())
+
+
+def build_history(task, call_id, rc=0, status=0):
+    key = f"1:1:0:{'0' * 36}"
+    entry = (
+        f'<lrm_rsc_op id="r_last_0" operation="{task}" operation_key="r_{task}_0" interval="0" call-id="{call_id}" '
+        f'rc-code="{rc}" op-status="{status}" transition-key="{key}" transition-magic="{status}:{rc};{key}"/>'
+    )
+    return f'<lrm><lrm_resources><lrm_resource id="r" {AGENT}>{entry}</lrm_resource></lrm_resources></lrm>'
+
+
+def list_fenced(cib):
+    return sorted(action.node for action in unpack(decide(cib, 1)).actions.values() if action.removes_node)
+
+
+@pytest.mark.parametrize(
+    ("attribute", "history", "fenced"),
+    [
+        ('call-id="9"', build_history("stop", 10), []),
+        ('call-id="9"', build_history("stop", 9), ["n2"]),
+        ('call-id="9"', build_history("stop", 10, rc=1), ["n2"]),
+        ('call-id="9"', build_history("stop", -1, rc=193, status=-1), ["n2"]),
+        ('call-id="9"', "", ["n2"]),
+        ('call-id=""', build_history("stop", 10), ["n2"]),
+        ("", build_history("stop", 10), ["n2"]),
+    ],
+    ids=["later stop", "earlier stop", "failed stop", "pending stop", "no history", "no call id", "from 1.4.0"],
+)
+def test_only_a_later_successful_stop_ends_the_record_of_a_migration(attribute, history, fenced):
+    cib = build_cib(KINDS["group"][0], OFFLINE, f'{history}<possibly_active id="r" {attribute}/>')
+    assert list_fenced(cib) == fenced
+
+
+@pytest.mark.parametrize(
+    ("join", "history", "is_ended"),
+    [
+        ("member", build_history("start", 3), True),
+        ("down", build_history("start", 3), False),
+        ("member", build_history("migrate_to", -1, rc=193, status=-1), False),
+        ("member", build_history("start", 3).replace("interval=", 'under-way="migrate_to" interval='), False),
+        ("member", RECORDS["erased"].format("r"), False),
+    ],
+    ids=["idle", "not joined", "pending", "running at its join", "restarted controller"],
+)
+def test_a_stop_ends_no_record_while_the_source_can_deliver_the_guest(join, history, is_ended):
+    cib = build_cib(KINDS["group"][0], OFFLINE, build_history("stop", 10) + '<possibly_active id="r" call-id="9"/>')
+    source = cib.find("status/node_state[@id='1']")
+    source.set("join", join)
+    source.append(etree.fromstring(history))
+    assert ("n2" not in list_fenced(cib)) == is_ended

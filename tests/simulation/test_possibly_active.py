@@ -11,6 +11,7 @@ import pytest
 
 from hashell.model.result_codes import OcfCode
 from hashell.model.wait_reasons import WaitReason
+from hashell.stack.crmd.transition.unreported_operations import UnreportedOperations
 from tests.simulation.cluster_scenario import FIRST_GUEST_SEED, PAIR, WITH_REMOTE, WITH_VOTER, ClusterScenario
 from tests.simulation.sites import COLD, GUEST, JOB, REMOTE, add_guest
 from tests.simulation.test_dropouts import THREE
@@ -212,3 +213,34 @@ def test_random_faults_during_migrations_violate_no_invariant(seed):
     for _ in range(2):
         scenario.scenarios.fault_during_migration()
         scenario.recover()
+
+
+@pytest.mark.parametrize("role", ROLES)
+def test_a_migration_under_an_older_dc_does_not_get_the_stopped_target_fenced(role, monkeypatch):
+    stalls, source, target = begin_migration(role, stays=True)
+    with monkeypatch.context() as older:
+        older.setattr(UnreportedOperations, "read", lambda *_: None)
+        older.setattr(UnreportedOperations, "resolve", lambda *_: None)
+        older.setattr(UnreportedOperations, "record", lambda _self, _node, _resource, done, *_: done(0, None))
+        older.setattr("hashell.stack.pengine.unpack.status.unpack_possibly_active", lambda *_: None)
+        stalls.settle()
+        assert stalls.find_holder(GUEST) is target and list_records(stalls)
+        stalls.cluster.judge.touch(*stalls.net.members)
+        boot = target.boot_id
+        target.stop()
+        stalls.measure(lambda: not target.up)
+        stalls.net.run(5.0)
+    stalls.cluster.change(source.id)
+    stalls.net.run(20.0)
+    assert (target.boot_id, list_records(stalls)) == (boot, [])
+    assert len(stalls.cluster.holders(GUEST)) == 1
+
+
+def test_a_stop_before_the_fencing_of_the_source_does_not_end_the_record():
+    stalls, source, _ = begin_migration(seconds=6.0, dropout_tolerance="0")
+    assert [record.get("call-id").isdecimal() for record in list_records(stalls)] == [True]
+    stalls.cluster.power.delay = 5.0
+    stalls.isolate(source)
+    stalls.net.run(3.0)
+    (manager, *_) = (node.processes["cib"] for node in stalls.cluster.nodes.values() if node is not source)
+    assert manager.core.document.xpath("//possibly_active/@call-id") == [""]

@@ -317,7 +317,9 @@ class TransitionEngine:
             self.confirm(action)
         is_departure = action.task == "migrate_to" and not action.counted_as
         if is_departure and (target := self.ctx.identity(action.attributes.get("CRM_meta_migrate_target", ""))):
-            self.unreported.record(target.id, action.resource_id, lambda rc, _: self._migrate(action, message, rc))
+            self.unreported.record_migration(
+                target.id, action.resource_id, self.graph, lambda rc, _: self._migrate(action, message, rc)
+            )
         else:
             self._send(action, message, "lrmd")
 

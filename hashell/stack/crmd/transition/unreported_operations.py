@@ -21,19 +21,39 @@ class UnreportedOperations:
     def __init__(self, context: Context) -> None:
         self._ctx = context
         self._open: set[tuple[str, str]] = set()  # (node id, resource) of the records that this transition can end
+        self._call_ids: dict[str, int] = {}  # the highest of each node in this transition's input, by node id
 
     def read(self, cib: etree._Element) -> None:
         """Find the records in a scheduler input that a result of the next transition can end."""
         self._open = possibly_active.find_unreported(cib, filter(self._is_unheard, cib.iterfind("status/node_state")))
+        self._call_ids = possibly_active.read_highest_call_ids(cib)
+        for state in cib.iterfind("status/node_state"):
+            for record in state.iterfind(possibly_active.UNREPORTED):
+                if record.get("call-id"):
+                    self._review(state.get("id", ""), record)
+
+    def _review(self, node_id: str, record: etree._Element) -> None:
+        """Delete a migration's record if a stop has ended it, or remove its call id if a stop would come too early."""
+        resource = record.get("id", "")
+        if possibly_active.has_stop_ended(record):
+            self._ctx.cib("cib_delete", possibly_active.build_stopped_path(node_id, resource), None, CallOption.XPATH)
+        elif possibly_active.may_still_arrive(record):
+            self._ctx.cib("cib_modify", "status", possibly_active.build_unreported(node_id, resource))
 
     def _is_unheard(self, state: etree._Element) -> bool:
         """Return whether a node may be running a migration that no probe would wait for."""
         return is_joining(state) or has_lost_controller(state) or not (is_member(state) or self._ctx.have_quorum)
 
-    def record(self, node_id: str, resource: str, done: CibCallback | None = None) -> None:
+    def record_migration(self, node_id: str, resource: str, graph: Transition, done: CibCallback) -> None:
+        """Write to the CIB that a migration may activate a resource on a node, until it is next stopped there."""
+        stops = (action for action in graph.actions.values() if action.task == "stop")
+        has_earlier_stop = any((stop.node_id, stop.resource_id) == (node_id, resource) for stop in stops)
+        self.record(node_id, resource, done, None if has_earlier_stop else self._call_ids.get(node_id))
+
+    def record(self, node_id: str, resource: str, done: CibCallback | None = None, call_id: int | None = None) -> None:
         """Write to the CIB that a resource may be active on a node."""
         self._open.add((node_id, resource))
-        update = possibly_active.build_unreported(node_id, resource)
+        update = possibly_active.build_unreported(node_id, resource, call_id)
         self._ctx.cib("cib_modify", "status", update, CallOption.CAN_CREATE, done)
 
     def restore(self, diff: etree._Element) -> None:

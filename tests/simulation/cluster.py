@@ -413,7 +413,7 @@ class Cluster:
     def is_fencing(self) -> bool:
         """Return whether a fencer coordinates an operation, or runs an agent for one."""
         fencers = [node.processes.get("stonithd") for node in self.nodes.values()]
-        return any(fencer.core._drives for fencer in fencers if fencer and fencer.ready) or self.power.acting > 0
+        return any(fencer.core._owned for fencer in fencers if fencer and fencer.ready) or self.power.acting > 0
 
     def check_invariants(self) -> None:
         """Check each daemon's internal invariants, which must hold after any fault."""

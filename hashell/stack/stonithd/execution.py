@@ -43,13 +43,13 @@ class Execution:
     """Executes queries and actions on this node's fence devices."""
 
     def __init__(
-        self, table: DeviceTable, needless: RedundancyTracker, history: History, nodes: NodeIds, power: PowerStates
+        self, table: DeviceTable, redundancy: RedundancyTracker, history: History, nodes: NodeIds, power: PowerStates
     ) -> None:
         self._power = power
         self._nodes = nodes
         self._history = history
         self._table = table
-        self._needless = needless
+        self._redundancy = redundancy
 
     def query(self, command: etree._Element, at: InputContext, send: Send) -> list[Effect]:
         """Reply to the coordinating fencer with the local devices that can perform its fencing operation."""
@@ -153,7 +153,7 @@ class Execution:
             then = _advance_time(at, now)
             whole = action != "on" and not command.get("st_device_id")
             if op is not None and whole and result.ok and result.reason != ALREADY_FENCED.reason:
-                self._needless.fenced(op, now, member=self.is_member(target))
+                self._redundancy.fenced(op, now, member=self.is_member(target))
             if result.ok and action == "on" and (unfencing := [other for other in rest if other.unfences]):
                 return log + self._try_devices(command, op, unfencing, then, send)
             if not result.ok and rest and not (action == "on" and device.unfences):
@@ -192,7 +192,7 @@ class Execution:
 
     def _result(self, op: FenceOp | None) -> FenceResult | None:
         """Return the result to report without running the agent if fencing is no longer needed, otherwise None."""
-        outcome = self._needless.outcome(op) if op is not None else None
+        outcome = self._redundancy.outcome(op) if op is not None else None
         return FenceResult(outcome.rc, outcome.status, outcome.reason) if outcome is not None else None
 
     def is_member(self, node: str) -> bool:

@@ -42,17 +42,17 @@ class Operations:
         self._process = process
         self.history = History()
         self._ring = MembershipView()
-        self._needless = RedundancyTracker(self._ring, self.history)
+        self._redundancy = RedundancyTracker(self._ring, self.history)
         self.runs = RunQueue()
         self.table = DeviceTable(local, self.runs)
         self.nodes = NodeIds()
         self.topology = Topology()
         self._power = PowerStates(self.table, self.topology, self.history, self._ring, self.nodes)
-        self._execution = Execution(self.table, self._needless, self.history, self.nodes, self._power)
-        self._selves = SelfFencing(local, told)
+        self._execution = Execution(self.table, self._redundancy, self.history, self.nodes, self._power)
+        self._self_fencing = SelfFencing(local, told)
         self._members: list[str] = []
         self._clients = Callers()
-        self._drives: dict[str, OwnedOperation] = {}
+        self._owned: dict[str, OwnedOperation] = {}  # by id: the operations that this fencer coordinates
         self._calls: dict[str, list[Call]] = {}  # by operation id: the client calls awaiting its result
         self._duplicates: dict[str, list[str]] = {}
         self._relayed: dict[str, str] = {}  #: by operation id: the peer that is to own it, until it does
@@ -85,7 +85,7 @@ class Operations:
         """
         if twin.client_id != op.client_id:
             return op.by_controller or not self._ring.may_have_restarted(twin)
-        drive = self._drives.get(twin.id)
+        drive = self._owned.get(twin.id)
         return drive is not None and coordinator.covers_current_loss(drive, self._ring)
 
     def _relay(self, op: FenceOp, command: etree._Element, data: etree._Element, to: str) -> list[Effect]:
@@ -126,15 +126,15 @@ class Operations:
         delay = integer_of(data, "st_delay", integer_of(command, "st_delay"))
         call = {"st_callid": command.get("st_callid") or "0", "st_callopt": command.get("st_callopt") or "0"}
         levels = self.topology.levels_for(op.target)
-        needless = partial(self._needless.outcome, op)
+        needless = partial(self._redundancy.outcome, op)
         drive = OwnedOperation(
             op, call, timeout, delay, list(self._members), levels, needless, relay, self.table.stay_off()
         )
         member = self._execution.is_member(op.target)
-        drive.fences_itself, drive.last = self._selves.check_watchdog(op.target, member=member)
-        drive.reset_seconds = self._selves.compute_remaining_wait(op.target, op.heard_at)
+        drive.fences_itself, drive.last = self._self_fencing.check_watchdog(op.target, member=member)
+        drive.reset_seconds = self._self_fencing.compute_remaining_wait(op.target, op.heard_at)
         drive.mark = self._ring.get_fencer(op.target).mark
-        self._drives[op.id] = drive
+        self._owned[op.id] = drive
         if not self._members:
             return [
                 LogLine("warning", f"cannot fence {op.target}: the fencer is not connected to the cluster"),
@@ -143,7 +143,7 @@ class Operations:
         return self._announce_timeout(drive, coordinator.begin(drive))
 
     def _find_owned_operations(self, target: str) -> list[OwnedOperation]:
-        return [drive for drive in self._drives.values() if drive.op.target.lower() == target.lower()]
+        return [drive for drive in self._owned.values() if drive.op.target.lower() == target.lower()]
 
     def _announce_timeout(self, drive: OwnedOperation, effects: list[Effect]) -> list[Effect]:
         """Notify waiting clients, and peers if needed, when a fencing operation's timeout has changed.
@@ -196,7 +196,7 @@ class Operations:
         op.completed = wall
         self._relayed.pop(op.id, None)
         self._timeouts.pop(op.id, None)
-        drive = self._drives.pop(op.id, None)
+        drive = self._owned.pop(op.id, None)
         effects: list[Effect] = []
         if drive is not None:
             effects += [CancelTimer(f"op:{kind}:{op.id}") for kind in TIMERS]
@@ -226,10 +226,18 @@ class Operations:
         is_own = op.target.lower() == self.local.lower() and op.state == State.DONE and op.delegate != A_HUMAN
         if is_own and op.action == "on":
             self._survived = None
-        elif is_own and (op.mark == self._process.mark != "" or op.boot == self._process.boot != ""):
+        elif is_own and (self._targets_this_process(op) or self._targets_this_boot(op)):
             # Entries of the history have no boot, because hashelld may have been restarted since.
             self._survived = op if any(device.unfences for device in self.table.devices.values()) else None
         return self._survived is op
+
+    def _targets_this_process(self, op: FenceOp) -> bool:
+        """Return whether a fencing of this node was requested while this fencer process was running."""
+        return bool(op.mark) and op.mark == self._process.mark
+
+    def _targets_this_boot(self, op: FenceOp) -> bool:
+        """Return whether a fencing of this node was requested during its current boot."""
+        return bool(op.boot) and op.boot == self._process.boot
 
     def _report_own_fencing(self, client: str = "") -> list[Effect]:
         """Notify one client, or all, of the fabric fencing that this node has survived, if there is one."""
@@ -246,7 +254,7 @@ class Operations:
         told, remote = messages.describe_fence(op, result=False), not self._execution.is_member(op.target)
         if op.target.lower() == self.local.lower():
             reset = op.action == "reboot" or op.delegate.lower() == op.target.lower()  # as by its watchdog
-            is_this_boot = op.boot == self._process.boot != "" and op.delegate != A_HUMAN
+            is_this_boot = self._targets_this_boot(op) and op.delegate != A_HUMAN
             if op is self._survived:
                 told.set(
                     "st_clientid", ""

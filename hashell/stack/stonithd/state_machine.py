@@ -133,12 +133,13 @@ class Fencer(Operations):
         self.topology.attributes = dict(found.attributes)
         self.table.configured_off = found.stay_off
         self._configured = found.devices
-        selves = self._selves
-        selves.waiting_ms, selves.have_watchdog, selves.only = found.waiting_ms, found.have_watchdog, found.self_fencing
+        self._self_fencing.waiting_ms = found.waiting_ms
+        self._self_fencing.have_watchdog = found.have_watchdog
+        self._self_fencing.only = found.self_fencing
         return self._replace_devices(now)
 
     def _replace_devices(self, now: float) -> list[Effect]:
-        own = self._selves.device()
+        own = self._self_fencing.device()
         return self.table.replace_cib([*self._configured, *([own] if own else [])], now)
 
     def watchdog(self, resets_in: int, at: InputContext, *, guarded: bool) -> list[Effect]:
@@ -150,12 +151,12 @@ class Fencer(Operations):
         With watchdog fencing, Pacemaker peers assume that a lost node resets itself in time. If this node has such
         peers and cannot guarantee the reset, it leaves the cluster.
         """
-        selves, effects = self._selves, list[Effect]()
-        if resets_in != selves.resets_in:
-            selves.resets_in = resets_in
+        self_fencing, effects = self._self_fencing, list[Effect]()
+        if resets_in != self_fencing.resets_in:
+            self_fencing.resets_in = resets_in
             effects = [*self._replace_devices(at.now), self._greeting()]
         # hashell's own watchdog is not armed without quorum, and no resources run here then.
-        if selves.must_leave(self._members, at.now, guarded=guarded or not self._quorate):
+        if self_fencing.must_leave(self._members, at.now, guarded=guarded or not self._quorate):
             effects.append(MustLeave())
         return effects
 
@@ -216,7 +217,7 @@ class Fencer(Operations):
             return [self._answer(call, messages.reply(call.element, outcome))]
         target = next((name for name in self._members if name.lower() == target.lower()), target)
         asked = FenceOp.from_request(call.element, at.fresh, target, action, self.local, at.wall)
-        op = self._needless.note(asked, at.now)
+        op = self._redundancy.note(asked, at.now)
         if call.options & CallOption.MANUAL_ACK and self._is_alive(target):
             refusal = target_alive_outcome(target)
             return [LogLine("error", refusal.reason), self._answer(call, messages.reply(call.element, refusal))]
@@ -254,15 +255,15 @@ class Fencer(Operations):
 
         With `now`, the wait for a lost node's watchdog counts from this change instead of from the fencing request.
         """
-        early = [ident for ident, drive in self._drives.items() if not self._is_excluded(drive.op.target)]
+        early = [ident for ident, drive in self._owned.items() if not self._is_excluded(drive.op.target)]
         self._quorate = quorate
         self._ring.update_members(nodes)
-        self._needless.quorum(quorate)
-        self._selves.record_exclusions(self._is_excluded, now)
+        self._redundancy.quorum(quorate)
+        self._self_fencing.record_exclusions(self._is_excluded, now)
         effects: list[Effect] = []
-        for ident, drive in self._drives.items():
+        for ident, drive in self._owned.items():
             # The target may have fed its watchdog until now, so time since an earlier exclusion no longer counts.
-            whole = self._selves.seconds(drive.op.target)
+            whole = self._self_fencing.seconds(drive.op.target)
             restarts = drive.reset_seconds < whole or (ident in early and self._is_excluded(drive.op.target))
             drive.reset_seconds = max(drive.reset_seconds, whole)
             if restarts and drive.resetting and drive.op.outcome is None:
@@ -275,7 +276,7 @@ class Fencer(Operations):
 
     def set_timing(self, ring: RingTiming, at: InputContext) -> None:
         """Update the membership timeouts, which determine how long to wait for a lost node's watchdog reset."""
-        self._selves.set_timing(ring, at.now)
+        self._self_fencing.set_timing(ring, at.now)
 
     def members(
         self,
@@ -294,7 +295,7 @@ class Fencer(Operations):
             self._ring.fencer_left(name)
         for name in joined:
             self._ring.fencer_joined(name, resumed=name in resumed)
-            self._needless.heard(name)
+            self._redundancy.heard(name)
         effects: list[Effect] = []
         if any(name != self.local for name in joined):
             self._announced.clear()
@@ -306,10 +307,10 @@ class Fencer(Operations):
                     drive, watchdog_fencing.handle_target_return(drive, resumed=name in resumed)
                 )
         for name in left:
-            for drive in list(self._drives.values()):
+            for drive in list(self._owned.values()):
                 effects += self._announce_timeout(drive, coordinator.peer_lost(drive, name))
             for op in [o for o in self.history.ops.values() if o.pending and self._find_coordinator(o) == name]:
-                if op.id not in self._drives:
+                if op.id not in self._owned:
                     op.state, op.outcome = State.FAILED, owner_lost_outcome(name)
                     effects += self._finish(op, at.wall)
         return effects
@@ -320,7 +321,7 @@ class Fencer(Operations):
         if element.tag == "st-reply":
             if op == "st_notify" or element.get("t") == "st_notify":
                 return self._peer_notify(sender, element, at)
-            drive = self._drives.get(element.get("st_remote_op") or "")
+            drive = self._owned.get(element.get("st_remote_op") or "")
             if drive is None:
                 return []
             if op == "st_query":
@@ -339,13 +340,13 @@ class Fencer(Operations):
         return handler(sender, element, at)
 
     def _greeting(self) -> SendPeer:
-        return SendPeer(self._process.add_identity(self._selves.greeting()))
+        return SendPeer(self._process.add_identity(self._self_fencing.greeting()))
 
     def _peer_greeting(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
         fencer = Process.from_greeting(element)
         if self._ring.identify(sender, fencer):
-            self._needless.heard(sender)
-        effects = self._selves.record_greeting(sender, element)
+            self._redundancy.heard(sender)
+        effects = self._self_fencing.record_greeting(sender, element)
         for drive in self._find_owned_operations(sender):
             effects += watchdog_fencing.handle_target_greeting(drive, fencer)
         return effects
@@ -359,7 +360,7 @@ class Fencer(Operations):
             ]
         if ident not in self.history.ops:
             asked = FenceOp.from_request(element, ident, target, action, sender, at.wall)
-            self.history.add(self._needless.note(asked, at.now))
+            self.history.add(self._redundancy.note(asked, at.now))
         relayed = element.get("st_remote_op_relay") or ""
         self._relayed.pop(relayed, None)
         if relayed in self.history.ops and relayed != ident:
@@ -396,7 +397,7 @@ class Fencer(Operations):
                 )
             ]
         op = FenceOp.from_request(element, at.fresh, target, action, self.local, at.wall)
-        self.history.add(self._needless.note(op, at.now))
+        self.history.add(self._redundancy.note(op, at.now))
         return self._start_coordinating(op, element, data, relay)
 
     def _peer_timeout(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
@@ -434,7 +435,7 @@ class Fencer(Operations):
             own = self._report_own_fencing() if self._note_own_fencing(op) else []
             return own + self._clients.notify("st_notify_history", SUCCESS, None)
         if op.outcome.ok and op.outcome != ALREADY_FENCED and not by_hand:
-            self._needless.fenced(op, at.now, member=self._execution.is_member(op.target))
+            self._redundancy.fenced(op, at.now, member=self._execution.is_member(op.target))
         return self._finish(op, at.wall)
 
     # --- history
@@ -470,7 +471,7 @@ class Fencer(Operations):
         self._announced.update(dict.fromkeys(op.id for op in tell))
         effects: list[Effect] = [SendPeer(history_sync.broadcast_message(tell))] if tell else []
         for op in merged.closed:
-            if op.id in self._drives:  # peers wait for the owner's result
+            if op.id in self._owned:  # peers wait for the owner's result
                 effects.append(SendPeer(messages.fence_broadcast(op)))
             effects += self._finish(op, op.completed or at.wall)
         for op in (op for op in merged.learned if op.action != "on"):  # this fencer has seen its latest unfencing
@@ -504,7 +505,7 @@ class Fencer(Operations):
         if kind == "meta":
             return self.table.metadata_timer(rest)
         what, _, ident = rest.partition(":")
-        drive = self._drives.get(ident)
+        drive = self._owned.get(ident)
         if drive is None:
             return []
         if what == "query":
@@ -516,7 +517,7 @@ class Fencer(Operations):
                 drive, watchdog_fencing.finish_wait(drive, member=member, quorate=self._quorate)
             )
         if what == "again":
-            has_watchdog, _ = self._selves.check_watchdog(drive.op.target, member=True)
+            has_watchdog, _ = self._self_fencing.check_watchdog(drive.op.target, member=True)
             return self._announce_timeout(drive, coordinator.resume_self_fencing(drive, has_watchdog=has_watchdog))
         if what == "peer":
             return self._announce_timeout(drive, coordinator.handle_action_result(drive, drive.peer, timed_out))
@@ -526,7 +527,7 @@ class Fencer(Operations):
         """Raise AssertionError if the fencer's state is inconsistent."""
         self.table.check_invariants()
         self.runs.check_invariants()
-        for ident, drive in self._drives.items():
+        for ident, drive in self._owned.items():
             assert ident == drive.op.id and ident in self.history.ops
             assert not drive.peer or drive.started
         for ident in self._calls:

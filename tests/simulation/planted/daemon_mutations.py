@@ -310,7 +310,7 @@ FAULTS = (
         "lost-owner-awaited",
         f"{_FENCER}.state_machine",
         "Fencer.members",
-        "if op.id not in self._drives:",
+        "if op.id not in self._owned:",
         "if False:",
         "loss_of_the_fencing_node",
     ),

@@ -277,7 +277,7 @@ def test_member_that_never_left_is_fenced() -> None:
 
 def test_untracked_operation_is_not_treated_as_redundant() -> None:
     op = FenceOp("x", "n3", "off", "n1", client_name="crmd.1")
-    assert cluster().cores["n1"]._needless.outcome(op) is None
+    assert cluster().cores["n1"]._redundancy.outcome(op) is None
 
 
 @pytest.mark.parametrize("ended", [False, True])

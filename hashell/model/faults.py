@@ -152,6 +152,14 @@ class FaultId(StrEnum):
         "cluster restart {node}",
         "reinstall hashell with its dependencies there, then run {}",
     )
+    # Every fencer that knows of the reboot reports this.
+    POWER_ON = (
+        "power-on",
+        Threshold(),
+        "{subject} was fenced and may still be off",
+        "node clearstate {subject}",
+        "check its power supply and switch it on, or wait for the next attempt; to leave it off, run {}",
+    )
     DRBD_PEER = (
         "drbd-peer",
         Threshold(),

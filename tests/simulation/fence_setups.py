@@ -4,7 +4,8 @@ With two levels, the first is a management controller that shares its host's pow
 runs while either outlet is on. Fabric fencing leaves a host running, but its services lose their storage and fail.
 
 The delay `favourite` lets one node win every fence race. A device with the flaw `one_session` refuses all other calls
-while it answers a power query, even if that agent is killed.
+while it answers a power query, even if that agent is killed. With `cycle`, a reboot is one call. With `reset_only`, the
+device refuses `off` and `on` for a host that it alone can fence, and with `failing_on` it refuses every other `on`.
 """
 
 from __future__ import annotations
@@ -38,8 +39,9 @@ _REPORT_SECONDS = 0.6  #: by then, the fencers have a device's result
 _SLOW_BOOT = (20.0, 60.0)
 
 
-def _format_device(name: str, hosts: str, delay: str) -> str:
+def _format_device(name: str, hosts: str, delay: str, flaw: str) -> str:
     params = {"pcmk_host_list": hosts, "part": name, **dict([_DELAYS[delay]] if delay else [])}
+    params["method"] = "cycle" if flaw == "cycle" or name == "fabric" else "onoff"
     pairs = "".join(f'<nvpair id="{name}-{key}" name="{key}" value="{value}"/>' for key, value in params.items())
     unfencing = '<meta_attributes id="fabric-meta"><nvpair id="provides" name="provides" value="unfencing"/>'
     meta = f"{unfencing}</meta_attributes>" if name == "fabric" else ""
@@ -50,8 +52,11 @@ def _format_device(name: str, hosts: str, delay: str) -> str:
 def format_devices(settings: Settings) -> str:
     """Return the fence devices as the XML of primitives. A remote node has a power switch of its own."""
     hosts = " ".join(f"n{n + 1}" for n in range(MOST_HOSTS))
-    devices = [_format_device(name, hosts, settings.fence_delay) for name in _DEVICES.get(settings.fencing, ("power",))]
-    return "".join(devices) + (_format_device("remote-power", REMOTE, "") if settings.remote else "")
+    devices = [
+        _format_device(name, hosts, settings.fence_delay, settings.device)
+        for name in _DEVICES.get(settings.fencing, ("power",))
+    ]
+    return "".join(devices) + (_format_device("remote-power", REMOTE, "", settings.device) if settings.remote else "")
 
 
 def format_topology(settings: Settings) -> str:
@@ -89,6 +94,7 @@ class Devices(Power):
         self._open: set[tuple[str, str]] = set()  #: the outlets that are off, by host and device
         self._fenced: set[str] = set()  #: the hosts whose known boot a fencing has ended
         self._exclusions: dict[Node, _Exclusion] = {}
+        self._refused_on: set[tuple[str, str]] = set()  #: the devices and hosts whose latest `on` was refused
         self._calm_at = 0.0  #: The DC may not know a later boot, and then rightly fences again.
 
     def run(self, by: Node, job: AgentJob, done: Callable[[FenceResult], None]) -> None:
@@ -100,6 +106,8 @@ class Devices(Power):
             by.after(2.0, lambda: done(FenceResult(1, ExecStatus.ERROR, "the device does not answer")))
         elif target and self._sessions.get(device, 0.0) > now:
             by.after(0.1, lambda: done(FenceResult(1, ExecStatus.ERROR, "the device has no free session")))
+        elif self._refuses(job.action, part, target):
+            by.after(0.3, lambda: done(FenceResult(1, ExecStatus.ERROR, f"the device refuses {job.action}")))
         elif job.action == "status" and self._flaw == "hung_status":
             by.after(job.timeout, lambda: done(FenceResult(1, ExecStatus.TIMEOUT, "no answer of the device")))
         elif job.action == "status" and self._flaw == "one_session":
@@ -107,6 +115,13 @@ class Devices(Power):
             self._world.at(_SESSION_SECONDS, lambda: done(self._report_state(job)))
         else:
             super().run(by, job, done)
+
+    def _refuses(self, action: str, part: str, target: str) -> bool:
+        if self._flaw == "failing_on" and action == "on" and part != "fabric":
+            self._refused_on ^= {(part, target)}
+            return (part, target) in self._refused_on
+        is_level = part in ("left", "right", "fabric")
+        return self._flaw == "reset_only" and action in ("off", "on") and not is_level
 
     def _check_delay(self, by: Node, target: str) -> None:
         """Check that an action has waited for the fixed part of its delay, if its target has been running all along."""

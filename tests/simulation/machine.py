@@ -17,6 +17,8 @@ from tests.simulation.replica import Replica
 from tests.simulation.sites import GUEST, REPLICATED
 
 if TYPE_CHECKING:
+    from lxml.etree import _Element
+
     from tests.simulation.node import Node
 
 _ADDRESS = "IPaddr2"
@@ -30,6 +32,7 @@ class Machine:
         self._node, self._world = node, node.world
         self.disk = Disk()
         self.watchdogs: Mapping[str, int | None] = {}  #: as announced by the fencers and stored on disk
+        self.power_ons: _Element | None = None  #: the fencer's unfinished reboots
         #: Called when a change of the survivor record is "requested", and when it is "stored".
         self.on_record_operation: Callable[[str], None] = lambda _step: None
         self.clock_shift = 0.0  #: by how much the time of day was set forward, seconds

@@ -1,6 +1,7 @@
 """The fence device of a simulated cluster: a power controller on a network of its own.
 
-It may fail, be slow or hang, but a node that it reports as fenced is off.
+It may fail, be slow or hang, but a node that it reports as fenced is off. Like the real agents, it waits in vain for
+a wreck to come on, unless it only cycles the power.
 """
 
 from __future__ import annotations
@@ -31,6 +32,7 @@ class Power:
         self.delay = 0.0  #: seconds before a power switch is turned, or refuses
         self.boot_time = (2.0, 15.0)  #: the shortest and the longest, in seconds
         self._hung: list[tuple[float, str]] = []  #: until when an agent hangs, and whom it was to fence
+        self._aborted: list[AgentJob] = []
         self.wrecks: list[Node | RemoteNode] = []  #: machines that do not come up by themselves
         self.untold: list[Callable[[], None]] | None = None  #: if the device does not say yet what it has done: that
 
@@ -53,6 +55,11 @@ class Power:
         else:
             self.acting += 1
             world.at(self._draw_seconds(), lambda: self._switch(by, victim, job, done))
+
+    def abort(self, job: AgentJob | None) -> None:
+        """Kill an agent. If it was to switch a node on, the device does not get that order."""
+        if job is not None and job.action == "on":
+            self._aborted.append(job)
 
     def _draw_seconds(self) -> float:
         """Return the time until the device acts."""
@@ -82,11 +89,15 @@ class Power:
 
     def _switch(self, by: Node, victim: Node | RemoteNode, job: AgentJob, done: Callable[[FenceResult], None]) -> None:
         world = self._world
-        world.note(f"{job.params['action']} of {victim.name} by {by.name}")
         self.acting -= 1
+        if any(job is aborted for aborted in self._aborted):
+            return
+        world.note(f"{job.params['action']} of {victim.name} by {by.name}")
         self._act(victim, job)
         world.report_event("fenced", victim.name, by.name)
-        if self.untold is None:
+        if job.params["action"] != "off" and job.params.get("method") == "onoff" and victim in self.wrecks:
+            by.after(job.timeout, lambda: done(FenceResult(1, ExecStatus.TIMEOUT, "the node does not come on")))
+        elif self.untold is None:
             world.at(world.random.uniform(0.1, 0.5), lambda: done(_DONE))
         else:
             self.untold.append(lambda: done(_DONE))

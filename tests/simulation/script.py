@@ -30,7 +30,7 @@ COMBINED = "combined"  #: the site whose resources, fencing and options are sett
 MOST_HOSTS = 6  #: in a combined run, in which nodes can join
 FENCING_SETUPS = ("one_device", "two_levels", "two_supplies", "fabric", "watchdog")
 FENCE_DELAYS = ("base", "random", "favourite")
-DEVICE_FLAWS = ("slow", "stateless", "hung_status", "one_session")
+DEVICE_FLAWS = ("slow", "stateless", "hung_status", "one_session", "cycle", "reset_only", "failing_on")
 #: What the simulation reports as it happens, so that a fault can be timed to it.
 EVENTS = (
     *("start", "stop", "promote", "demote", "notify", "migrate_to", "handover", "migrated"),

@@ -12,7 +12,8 @@ Rules (docs/reference/daemons.md 5.3):
   device that hangs leaves it its time. Only when all have failed other peers are asked for what failed.
 - A reboot by a level with several devices is `off` for all, then `on` for all, whose failures do not count. `on` is
   left out for a device that lacks it or whose reboot is configured as `off`, and for one that unfences: that gives a
-  node its disks back, which is for the controller to ask when the node has joined.
+  node its disks back, which is for the controller to ask when the node has joined. The result does not wait
+  for an `on` that a peer can run afterwards (`power_on.py`).
 - `on` is complete when every device that unfences the node has done so: some can on the node itself only.
 - A node that no peer can fence may fence itself (`watchdog_fencing.py`).
 - The requested delay holds for the first device of the first level only. Every device adds its own delay, unless the
@@ -95,6 +96,7 @@ def handle_action_result(drive: OwnedOperation, host: str, outcome: Outcome) -> 
         return effects + end(drive, outcome)
     if outcome.ok:
         drive.done.append((drive.phase, drive.device))
+        drive.executors[drive.device] = host
         if drive.op.action == "on" and not drive.device:
             drive.done += [("on", o.id) for o in drive.answers[host].offers.values() if o.unfences]
         return effects + _advance(drive)
@@ -182,6 +184,8 @@ def _is_target(drive: OwnedOperation, host: str) -> bool:
 
 
 def _has_enough_offers(drive: OwnedOperation) -> bool:
+    if drive.awaits_all:
+        return False
     others = [a for a in drive.answers.values() if not _is_target(drive, a.host)]
     if not drive.levels:
         return any(offer.verified for answer in others for offer in answer.offers.values())
@@ -236,6 +240,7 @@ def _advance(drive: OwnedOperation) -> list[Effect]:
         if device is None:
             if drive.phase == "off" and drive.op.action == "reboot":
                 drive.phase, drive.position = "on", 0
+                _defer_power_on(drive)
                 continue
             if drive.op.action == "on" and not drive.all_in:
                 return []  # others may have to unfence it as well
@@ -252,6 +257,17 @@ def _advance(drive: OwnedOperation) -> list[Effect]:
                 return watchdog_fencing.begin(drive)
             return end(drive, _failure(drive))
     return []
+
+
+def _defer_power_on(drive: OwnedOperation) -> None:
+    """Take the `on` actions out of a level's reboot, as far as peers can run them after its result."""
+    for device in drive.steps:
+        able = [a for a in drive.answers.values() if device in a.offers and a.offers[device].powers_on]
+        if able:
+            # The peer that has switched the device off is known to reach it.
+            runner = next((a for a in able if a.host == drive.executors.get(device)), able[0])
+            drive.power_ons.append((device, runner.host))
+            drive.done.append(("on", device))
 
 
 def _failure(drive: OwnedOperation) -> Outcome:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import json
 import os
 import random
@@ -21,6 +22,7 @@ from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.faults import Fault, FaultId
 from hashell.model.result_codes import ExecStatus
+from hashell.model.text.xml_format import parse
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent_types import AgentId, AgentJob, FenceResult
 from hashell.ra.environment import daemon_environment
@@ -38,6 +40,7 @@ from hashell.stack.stonithd import self_fencing
 from hashell.stack.stonithd.configuration import concerns_fencing, read_configuration
 from hashell.stack.stonithd.device import FENCING_ACTIONS
 from hashell.stack.stonithd.input_context import InputContext
+from hashell.stack.stonithd.power_on import SavePowerOns
 from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.stonithd.secret_sync import keep_secrets_synced
 from hashell.stack.stonithd.self_fencing import MustLeave, SaveWatchdogTimeouts
@@ -53,6 +56,7 @@ from hashell.stack.wire.stonithd import messages
 
 _WATCHDOG_PERIOD = 2.0
 _WATCHDOGS_FILE = "watchdogs"  # state file with the watchdog timeouts that nodes have announced
+_POWER_ONS_FILE = "power-ons.xml"  # runtime file with the outstanding `on` actions of reboots
 
 
 class NoWatchdog(Diagnostic):
@@ -95,6 +99,7 @@ class FencerDaemon(Daemon[Fencer]):
             FetchMetadata: lambda effect: self.tasks.start(self._fetch(effect.agent)),
             MustLeave: lambda _effect: self._leave(),
             SaveWatchdogTimeouts: lambda effect: self.tasks.start(self._save_watchdog_timeouts(effect.told)),
+            SavePowerOns: lambda effect: self._save_power_ons(effect.records),
         }
 
     async def start_core(self) -> Started[Fencer]:
@@ -102,7 +107,9 @@ class FencerDaemon(Daemon[Fencer]):
         await self.link.connect()
         mark = f"{uuid.uuid4()}@{read_host_boot(self.settings)}"
         process = Process(mark, self.settings.respawned, self.settings.boot)
-        return Fencer(self.link.name, self._load_watchdog_timeouts(), process), []
+        core = Fencer(self.link.name, self._load_watchdog_timeouts(), process)
+        saved = self._load_power_ons()
+        return core, core.restore_power_ons(saved) if saved is not None else []
 
     async def start_serving(self) -> None:
         await self.listen()
@@ -136,6 +143,22 @@ class FencerDaemon(Daemon[Fencer]):
                 await asyncio.to_thread(write_atomically, path, text, mode=0o644)
             except OSError as error:  # safe: a watchdog that is not recorded is not trusted
                 self.log.warning("cannot save the nodes' watchdog timeouts to %s: %s", path, error)
+
+    def _load_power_ons(self) -> etree._Element | None:
+        try:
+            return parse((self.settings.run_dir / _POWER_ONS_FILE).read_bytes())
+        except (OSError, etree.XMLSyntaxError):
+            return None
+
+    def _save_power_ons(self, records: etree._Element) -> None:
+        """Save the outstanding `on` actions at once, without waiting for a disk."""
+        path = self.settings.run_dir / _POWER_ONS_FILE
+        try:
+            write_atomically(path, etree.tostring(records), durable=False)
+        except OSError as error:
+            self.log.warning("cannot save the unfinished reboots to %s: %s", path, error)
+            with contextlib.suppress(OSError):  # an outdated file could undo a later `off`
+                path.unlink()
 
     def _leave(self) -> None:
         """Exit with a fatal error, so that the supervisor stops the node gracefully and does not restart it."""

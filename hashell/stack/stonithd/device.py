@@ -28,6 +28,8 @@ _WITHOUT_SWITCH = FABRIC_AGENTS | {
     "fence_lease",
     "fence_sbd",
 }
+#: Agents whose `reboot` differs from `off` followed by `on`. That of `fence_embedded` leaves the node off by default.
+_OWN_REBOOT = frozenset({"fence_embedded", "fence_ovh"})
 
 
 class Support(IntFlag):
@@ -85,6 +87,7 @@ class Device:
     listed_at: float | None = None  #: when `list` last succeeded, monotonic seconds
     list_failed: bool = False  #: `list` never worked: the status action is asked instead
     answer_seconds: float = 0.0  #: how long the latest successful `status` or `monitor` took
+    slow_to_fail: set[str] = field(default_factory=set)  #: targets whose failing `off` left `reboot` too little time
 
     def __post_init__(self) -> None:
         self.aliases = parse_host_map(self.params.get("pcmk_host_map", ""))
@@ -157,6 +160,27 @@ class Device:
         has_status = self.meta is None or Support.STATUS in self.support
         is_standard = not self._is_plugin and agent_action(self.params, "status") == "status"
         return has_status and is_standard and (self.host_check() != HostCheck.STATIC or self.names(target))
+
+    def can_power_on(self, target: str) -> bool:
+        """Return whether the device can restore the power of another node."""
+        spec = self.meta.action("on") if self.meta else None
+        covers_target = self.host_check() != HostCheck.STATIC or self.names(target)
+        return spec is not None and not spec.on_target and self.switches_power and covers_target
+
+    def splits_reboot(self, target: str) -> bool:
+        """Return whether `off` and a later `on` can replace the agent's `reboot`.
+
+        They cannot if the configuration selects the actions or a power cycle. Every cluster-glue plugin claims both
+        actions, although many can only reset.
+        """
+        if self.meta is None or self._is_plugin or self.agent in _OWN_REBOOT:
+            return False
+        declared = self.meta.parameter("method")
+        method = self.params.get("method") or (declared.default if declared else None) or ""
+        is_chosen = bool(self.params.get("pcmk_reboot_action")) or method.lower() == "cycle"
+        is_remapped = any(agent_action(self.params, action) != action for action in FENCING_ACTIONS)
+        has_actions = self.meta.supports("off") and self.meta.supports("reboot") and self.can_power_on(target)
+        return has_actions and not is_chosen and not is_remapped
 
     @property
     def has_agent_delay(self) -> bool:

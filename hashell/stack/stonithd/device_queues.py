@@ -9,6 +9,10 @@ killed agent can leave a session open on the device, so the call does not start 
 
 A failure other than a timeout is retried after one second, up to `pcmk_ACTION_retries` attempts, while less than 70 %
 of the timeout has passed. The retry gets the remaining time.
+
+A split reboot runs `off`, and falls back to `reboot` for its last attempt, because some accounts may only reset. Both
+share the reboot's timeout and attempts, so a broken device does not delay the next fencing level. The `on` that follows
+is an optional call. It can hang for as long as a server is broken, so it also yields to monitors and queries.
 """
 
 from __future__ import annotations
@@ -31,6 +35,10 @@ _CLEARANCE = 1.0
 # The time that an optional call must have before then, in seconds and as a multiple of the device's last answer time.
 _SHORTEST_CALL, _ANSWER_MARGIN = 1.0, 1.5
 _RETRY_SHARE = 0.7
+# The share of a split reboot's timeout that a failing `off` may use, without `reboot` going first the next time.
+_OFF_SHARE = 0.1
+# The time for which an `on` may block other calls, in seconds and as a multiple of the device's last answer time.
+_POWER_ON_GRACE, _POWER_ON_MARGIN = 5.0, 3.0
 _FINAL = (ExecStatus.TIMEOUT, ExecStatus.NOT_INSTALLED, ExecStatus.CANCELLED)
 TARGET_IS_OFF = 2  #: the status action's answer, as good as 0
 ABANDONED = FenceResult(1, ExecStatus.CANCELLED, "the device is needed for fencing")
@@ -59,6 +67,20 @@ class Run:
     yields: bool = False  # deferred in case a more urgent action arrives
     is_optional: bool = False  # never retried or logged as a failure
     precedes: Run | None = None  # the delayed action, on any device, before which an optional call must end
+    on_split: Callable[[float], list[Effect]] | None = None  # set while a reboot runs as `off`; called on its success
+    is_fallback: bool = False  # a split reboot's `off` has failed
+    is_skipped: bool = False  # it has become redundant
+    is_blocking: bool = False  # an `on` whose grace period has begun
+
+    @property
+    def agent_action(self) -> str:
+        """The action that the agent is to run now."""
+        return "off" if self.on_split else self.action
+
+    @property
+    def is_power_on(self) -> bool:
+        """Whether this is the `on` that follows a reported reboot."""
+        return self.is_optional and self.action == "on"
 
     @property
     def is_monitor(self) -> bool:
@@ -90,12 +112,14 @@ class RunQueue:
         is_optional: bool = False,
         precedes: Run | None = None,
         while_delayed: Callable[[Run, float], list[Effect]] | None = None,
+        on_split: Callable[[float], list[Effect]] | None = None,
     ) -> list[Effect]:
         """Queue an action for a fence device, and call `done(result, now)` once when the action has finished.
 
         The action waits for the longer of `delay` and `yields`, both in seconds. `delay` is a fencing delay. `yields`
         holds back a monitor so that imminent fencing can use the device first. `done` returns any further I/O requests.
-        `while_delayed(run, now)` is called at the start of a fencing delay.
+        `while_delayed(run, now)` is called at the start of a fencing delay. With `on_split`, a reboot may run as `off`.
+        If that succeeds, `on_split(now)` is called before `done`.
         """
         is_urgent = not is_optional and action != "monitor" and not delay
         effects = self._abandon_optional(device.id, now) if is_urgent else []
@@ -104,6 +128,9 @@ class RunQueue:
         run = Run(self._next, device, action, target, nodeid, timeout, done, needless)
         run.delayed, run.yields, run.is_optional = delay > 0, yields > 0, is_optional
         run.due, run.precedes = now + delay, precedes
+        run.on_split = None if target in device.slow_to_fail else on_split
+        if on_split is not None:
+            device.slow_to_fail.discard(target)
         self._waiting.setdefault(device.id, []).append(run)
         effects += [SetTimer(f"delay:{run.id}", max(delay, yields))] if delay or yields else []
         if run.delayed:
@@ -123,13 +150,25 @@ class RunQueue:
         return [SetTimer(f"delay:{run.id}", grace), *self._advance(run.device.id, now)]
 
     def _abandon_optional(self, device_id: str, now: float) -> list[Effect]:
-        """Cancel a device's optional calls. The device is free at once, because a killed agent may be slow to exit."""
-        running = [run for run in self._active.values() if run.is_optional and run.device.id == device_id]
-        queued = [run for run in self._waiting.get(device_id, ()) if run.is_optional]
+        return self._abandon([run for run in self._list_runs() if run.is_optional and run.device.id == device_id], now)
+
+    def abandon_power_on(self, target: str, now: float) -> list[Effect]:
+        """Cancel the calls that switch a node on after a reboot."""
+        runs = [run for run in self._list_runs() if run.is_power_on and run.target.lower() == target.lower()]
+        effects = self._abandon(runs, now)
+        return effects + [effect for run in runs for effect in self._advance(run.device.id, now)]
+
+    def _list_runs(self) -> list[Run]:
+        return [*self._active.values(), *(run for queue in self._waiting.values() for run in queue)]
+
+    def _abandon(self, runs: list[Run], now: float) -> list[Effect]:
+        """Cancel calls. Their device is free at once, because a killed agent may be slow to exit."""
+        running = [run for run in runs if run.id in self._active]
+        queued = [run for run in runs if run.id not in self._active]
         for run in running:
             del self._active[run.id]
         for run in queued:
-            self._waiting[device_id].remove(run)
+            self._waiting[run.device.id].remove(run)
         effects: list[Effect] = [KillRun(run.id) for run in running]
         return effects + [effect for run in (*running, *queued) for effect in run.done(ABANDONED, now)]
 
@@ -147,9 +186,11 @@ class RunQueue:
     def _count_active(self, device_id: str) -> int:
         return sum(run.device.id == device_id for run in self._active.values())
 
-    def interrupt_monitor(self, ident: int) -> list[Effect]:
-        """Kill a fence device's monitor call if it still delays other actions after a grace period."""
+    def interrupt(self, ident: int, now: float) -> list[Effect]:
+        """Kill a fence device's monitor, or the `on` of a reboot, if it still delays others after a grace period."""
         run = self._active.get(ident)
+        if run is not None and run.is_power_on:
+            return self._abandon([run], now) + self._advance(run.device.id, now)
         if run is None or not self._is_contended(run.device):
             return []
         return [
@@ -165,6 +206,18 @@ class RunQueue:
             effects += self._try(run, now)
         if not self._waiting.get(device_id):
             self._waiting.pop(device_id, None)
+        return effects + self._limit_power_on(device_id)
+
+    def _limit_power_on(self, device_id: str) -> list[Effect]:
+        """Start the grace period of each `on` for which other calls have begun to wait."""
+        if all(run.delayed or run.yields for run in self._waiting.get(device_id, ())):
+            return []
+        effects: list[Effect] = []
+        for run in self._active.values():
+            if run.is_power_on and run.device.id == device_id and not run.is_blocking:
+                run.is_blocking = True
+                grace = max(_POWER_ON_GRACE, _POWER_ON_MARGIN * run.device.answer_seconds)
+                effects.append(SetTimer(f"look:{run.id}", grace))
         return effects
 
     def _next_of(self, device_id: str) -> Run | None:
@@ -172,7 +225,7 @@ class RunQueue:
         waiting = self._waiting.get(device_id, [])
         run = min(
             (r for r in waiting if not r.yields and not r.delayed),
-            key=lambda r: (r.is_monitor, r.is_optional),
+            key=lambda r: (r.is_monitor, r.is_optional, r.is_power_on),
             default=None,
         )
         if run is None:
@@ -182,6 +235,7 @@ class RunQueue:
 
     def _try(self, run: Run, now: float) -> list[Effect]:
         if (result := run.needless()) is not None:
+            run.is_skipped = True
             return self.finished(run.id, result, now)
         if run.is_optional:
             available = self._find_next_due(run) - _CLEARANCE - now
@@ -192,9 +246,11 @@ class RunQueue:
             run.begun = now
         run.tries += 1
         left = max(1.0, run.timeout - (now - run.begun)) if run.timeout else 0.0
-        options = dict(run.device.options(run.action, run.target, run.nodeid))
+        if run.on_split:
+            left = min(left, run.device.timeout("off") or left)
+        options = dict(run.device.options(run.agent_action, run.target, run.nodeid))
         agent = AgentId("stonith", "", run.device.agent)
-        return [RunAgent(run.id, AgentJob(agent, run.device.id, run.action, left, params=options))]
+        return [RunAgent(run.id, AgentJob(agent, run.device.id, run.agent_action, left, params=options))]
 
     def retry(self, ident: int, now: float) -> list[Effect]:
         """Repeat a failed fence agent call after its pause."""
@@ -224,15 +280,36 @@ class RunQueue:
         if has_answered and run.tries == 1 and run.action in ("monitor", "status"):
             run.device.answer_seconds = elapsed
         failed = not has_answered and not run.is_optional
-        again = failed and result.status not in _FINAL
+        if failed and run.on_split and (fallback := self._fall_back(run, result, elapsed)):
+            return fallback
+        again = failed and result.status not in _FINAL and not run.is_fallback
         if again and run.tries < run.device.retries(run.action) and elapsed < _RETRY_SHARE * run.timeout:
             return [_log_failure(run, result, ", trying again"), SetTimer(f"run:{ident}", RETRY_SECONDS)]
         del self._active[ident]
         effects: list[Effect] = [_log_failure(run, result)] if failed and result.status != ExecStatus.CANCELLED else []
         if result.ok and run.action in ("monitor", "list", "status"):
             run.device.verified = True
+        if result.ok and run.action == "reboot":
+            run.device.slow_to_fail.discard(run.target)
+        if result.ok and run.on_split and not run.is_skipped:
+            effects += run.on_split(now)
         effects += run.done(result, now)
         return effects + self._advance(run.device.id, now)
+
+    def _fall_back(self, run: Run, result: FenceResult, elapsed: float) -> list[Effect]:
+        """Schedule `reboot` after the failed `off` of a split reboot, unless `off` is repeated or no time is left."""
+        if run.is_skipped or result.status in (ExecStatus.NOT_INSTALLED, ExecStatus.CANCELLED):
+            return []
+        is_slow = elapsed > _OFF_SHARE * run.timeout
+        if not is_slow and result.status not in _FINAL and run.tries + 1 < run.device.retries("reboot"):
+            return []
+        if is_slow:
+            run.device.slow_to_fail.add(run.target)
+        if elapsed >= _RETRY_SHARE * run.timeout:
+            return []
+        log = _log_failure(run, result, ", trying reboot")
+        run.on_split, run.is_fallback = None, True
+        return [log, SetTimer(f"run:{run.id}", RETRY_SECONDS)]
 
     def _requeue(self, run: Run, now: float) -> list[Effect]:
         """Queue a fence device's monitor again after it was cancelled, or failed while the device was in demand.
@@ -262,11 +339,11 @@ class RunQueue:
 def _log_failure(run: Run, result: FenceResult, outlook: str = "") -> LogLine:
     event = EventId.FENCE_AGENT_FAILED.create(
         resource=run.device.id,
-        action=run.action,
+        action=run.agent_action,
         node=run.target,
         rc=result.rc,
         reason=result.reason,
         output=result.stderr,
     )
     subject = f"{run.target} with {run.device.id}" if run.target else run.device.id
-    return LogLine("warning", f"{run.action} of {subject} failed{outlook}: {result.reason}", event)
+    return LogLine("warning", f"{run.agent_action} of {subject} failed{outlook}: {result.reason}", event)

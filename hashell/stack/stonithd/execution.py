@@ -1,7 +1,7 @@
 """Runs actions on this node's fence devices, for clients and for fencers that coordinate fencing. No I/O.
 
 If no device is named, the capable ones are tried by descending priority until one succeeds. For `on`, every unfencing
-device must succeed too.
+device must succeed too. A power device runs a reboot as `off`, and leaves the `on` to `power_on.py`.
 
 A queued action is skipped if its target has been fenced meanwhile. It still runs if an earlier device of the same
 topology level has already run. See docs/reference/daemons.md 5.1 to 5.3.
@@ -25,6 +25,7 @@ from hashell.stack.stonithd.device_registry import DeviceTable, Found
 from hashell.stack.stonithd.history import History
 from hashell.stack.stonithd.input_context import InputContext
 from hashell.stack.stonithd.node_ids import NodeIds
+from hashell.stack.stonithd.power_on import PowerOns
 from hashell.stack.stonithd.power_state import PowerStates
 from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED, RedundancyTracker
 from hashell.stack.wire.stonithd import messages
@@ -43,8 +44,15 @@ class Execution:
     """Executes queries and actions on this node's fence devices."""
 
     def __init__(
-        self, table: DeviceTable, redundancy: RedundancyTracker, history: History, nodes: NodeIds, power: PowerStates
+        self,
+        table: DeviceTable,
+        redundancy: RedundancyTracker,
+        history: History,
+        nodes: NodeIds,
+        power: PowerStates,
+        power_ons: PowerOns,
     ) -> None:
+        self._power_ons = power_ons
         self._power = power
         self._nodes = nodes
         self._history = history
@@ -167,6 +175,13 @@ class Execution:
                 return log + self._try_devices(command, op, rest, then, send)
             return log + send(messages.execution_reply(command, device.id, _outcome(result), result.stdout))
 
+        def switch_on_later(now: float) -> list[Effect]:
+            reboot = op or FenceOp(command.get("st_remote_op") or at.fresh, target, action, "")
+            wall = _advance_time(at, now).wall
+            return self._power_ons.begin(reboot, device.id, self._table.local, timeout, wall)
+
+        # A node that has switched itself off could not run the `on`.
+        is_split = action == "reboot" and target.lower() != self._table.local.lower() and device.splits_reboot(target)
         timeout = device.timeout(action) or _timeout(command)
         requested = integer_of(command, "st_delay")
         # One power supply may be off already, so a pending operation is completed even if its target has returned.
@@ -188,6 +203,7 @@ class Execution:
             )
             if action != "on"
             else None,
+            on_split=switch_on_later if is_split else None,
         )
 
     def _result(self, op: FenceOp | None) -> FenceResult | None:
@@ -248,6 +264,8 @@ def device_list(
                     child = etree.SubElement(item, "st_device_action", id=other)
                     _action_details(child, device, other, target)
                     _mark(child, not target or permitted(device, other))
+                if target and device.can_power_on(target):
+                    item.set(messages.POWER_ON, "true")
         if not target:
             attributes = etree.SubElement(item, "attributes")
             for name, value in device.params.items():

@@ -8,6 +8,7 @@ from lxml import etree
 
 from hashell.model.values.scalars import integer_of
 from hashell.stack.stonithd.device import Support
+from hashell.stack.wire.stonithd.messages import POWER_ON
 
 
 @dataclass(frozen=True)
@@ -16,7 +17,8 @@ class Offer:
 
     `timeouts` and `delays` hold the device's timeout and maximum delay for each action. If a timeout is None, the
     timeout of the fencing request is used. `barred` lists the actions that the peer is not allowed or not able to run.
-    If `unfences` is true, the device must run `on` before the target can start resources.
+    If `unfences` is true, the device must run `on` before the target can start resources. `powers_on` means that the
+    peer can run the `on` of a reboot after the result has been reported.
     """
 
     id: str
@@ -26,6 +28,7 @@ class Offer:
     barred: frozenset[str] = frozenset()
     unfences: bool = False
     agent: str = ""
+    powers_on: bool = False
 
 
 def read_offers(answer: etree._Element, action: str) -> dict[str, Offer]:
@@ -53,4 +56,5 @@ def _read(ident: str, item: etree._Element, action: str) -> Offer:
         barred=frozenset(barred),
         unfences="on" in parts and parts["on"].get("st_required") == "1",
         agent=item.get("agent") or "",
+        powers_on=item.get(POWER_ON) == "true" and "on" not in barred,
     )

@@ -21,9 +21,11 @@ from hashell.stack.stonithd.device_queues import RunQueue
 from hashell.stack.stonithd.device_registry import DeviceTable
 from hashell.stack.stonithd.execution import DEFAULT_TIMEOUT, Execution
 from hashell.stack.stonithd.history import History
+from hashell.stack.stonithd.input_context import InputContext
 from hashell.stack.stonithd.membership_view import MembershipView
 from hashell.stack.stonithd.node_ids import NodeIds
 from hashell.stack.stonithd.owned_operation import TIMEOUT_SHARE, TIMERS, OwnedOperation, end
+from hashell.stack.stonithd.power_on import PowerOns
 from hashell.stack.stonithd.power_state import PowerStates
 from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED, TARGET_REJOINED, RedundancyTracker
@@ -48,7 +50,10 @@ class Operations:
         self.nodes = NodeIds()
         self.topology = Topology()
         self._power = PowerStates(self.table, self.topology, self.history, self._ring, self.nodes)
-        self._execution = Execution(self.table, self._redundancy, self.history, self.nodes, self._power)
+        self._power_ons = PowerOns(self.table, self.history, self.nodes, self._build_greeting)
+        self._execution = Execution(
+            self.table, self._redundancy, self.history, self.nodes, self._power, self._power_ons
+        )
         self._self_fencing = SelfFencing(local, told)
         self._members: list[str] = []
         self._clients = Callers()
@@ -63,6 +68,9 @@ class Operations:
     def nodeids(self) -> dict[str, str]:
         """Node ids by node name in lower case, as far as they are known."""
         return self.nodes.by_name
+
+    def _build_greeting(self) -> etree._Element:
+        return self._process.add_identity(self._self_fencing.greeting())
 
     def _answer(self, call: Call, element: etree._Element) -> ReplyClient:
         return ReplyClient(call.client, call.request_id, element, bool(call.options & CallOption.SYNC))
@@ -134,6 +142,7 @@ class Operations:
         drive.fences_itself, drive.last = self._self_fencing.check_watchdog(op.target, member=member)
         drive.reset_seconds = self._self_fencing.compute_remaining_wait(op.target, op.heard_at)
         drive.mark = self._ring.get_fencer(op.target).mark
+        drive.awaits_all = op.action != "on" and self._power_ons.is_outstanding(op.target) and needless() is None
         self._owned[op.id] = drive
         if not self._members:
             return [
@@ -158,6 +167,18 @@ class Operations:
         if seconds > round(TIMEOUT_SHARE * drive.base_timeout):  # longer than clients on other nodes expect
             effects.append(SendPeer(messages.timeout_update(drive.op, drive.call["st_callid"], seconds)))
         return effects
+
+    def _add_power_ons(self, effects: list[Effect], at: InputContext) -> list[Effect]:
+        """Return an event's effects together with those for the `on` actions that reboots have left for later.
+
+        New records precede the reboot's result, so that they survive this fencer.
+        """
+        records: list[Effect] = []
+        for drive in self._owned.values():
+            for device, runner in drive.power_ons:
+                records += self._power_ons.begin(drive.op, device, runner, drive.base_timeout, at.wall)
+            drive.power_ons.clear()
+        return records + effects + self._power_ons.advance(at.now)
 
     def _extend_timeout(self, ident: str, seconds: int) -> list[Effect]:
         """Send a fencing operation's remaining timeout, in seconds, to the local clients that wait for it."""
@@ -191,7 +212,7 @@ class Operations:
                 effects.append(self._answer(call, answer))
         return effects
 
-    def _finish(self, op: FenceOp, wall: float) -> list[Effect]:
+    def _finish(self, op: FenceOp, wall: float, now: float) -> list[Effect]:
         """Complete a fencing operation: log it, reply to and notify clients, and resolve duplicate requests."""
         op.completed = wall
         self._relayed.pop(op.id, None)
@@ -212,6 +233,7 @@ class Operations:
         by = f" by {op.delegate}" if op.delegate else ""
         text = f"{op.action} of {op.target}{by} for {op.client_name}@{op.origin} {word}"
         effects.append(LogLine("notice" if outcome.ok else "error", text, _describe_end(op, outcome)))
+        effects += self._power_ons.handle_result(op, now, is_witnessed=True)
         effects += self._answer_op(op)
         self._note_own_fencing(op)
         effects += self._clients.notify("st_notify_fence", outcome, self._build_notification(op))

@@ -57,6 +57,7 @@ class OwnedOperation:
     peer: str = ""
     device: str = ""
     done: list[tuple[str, str]] = field(default_factory=list)  #: (phase, device) that worked
+    executors: dict[str, str] = field(default_factory=dict)  #: by device: the peer on which it worked
     again: bool = False  #: all levels have failed once
     last: Outcome | None = None
     limited: bool = False  # the total timeout is running
@@ -68,6 +69,8 @@ class OwnedOperation:
     mark: str = ""  # process mark of the target's fencer at the time of the request
     returns: int = 0  # times that fencer returned as a new process since the reset request
     life: tuple[int, float] = (0, 0)  # the target's incarnation at the last delegation; set by the caller
+    awaits_all: bool = False  # a peer may be switching the target on, and has stopped once it has answered
+    power_ons: list[tuple[str, str]] = field(default_factory=list)  # (device, peer) for the caller to hand over
 
     @property
     def steps(self) -> list[str]:

@@ -28,7 +28,7 @@ from hashell.model.ring_timing import RingTiming
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent_types import AgentId, FenceResult
 from hashell.stack.effects import AckClient, Effect, LogLine, ReplyClient, SendPeer
-from hashell.stack.stonithd import coordinator, history_sync, power_state, watchdog_fencing
+from hashell.stack.stonithd import coordinator, history_sync, power_on, power_state, watchdog_fencing
 from hashell.stack.stonithd.client_requests import Call, Caller
 from hashell.stack.stonithd.configuration import FencingConfiguration
 from hashell.stack.stonithd.device import FENCING_ACTIONS
@@ -65,6 +65,7 @@ class Fencer(Operations):
     ) -> None:
         super().__init__(local, told, process or Process())
         self._configured: list[DeviceSpec] = []
+        self._configured_nodes: list[str] = []
         self._telling = history_sync.HistoryBroadcaster(local, self.history)
         self._quorate = True  #: as far as we know
         self._announced: dict[str, None] = {}
@@ -87,6 +88,14 @@ class Fencer(Operations):
             "poke": self._peer_greeting,
             "st_timeout_update": self._peer_timeout,
         }
+
+    def restore_power_ons(self, saved: etree._Element) -> list[Effect]:
+        """Resume the reboots that an earlier fencer has left unfinished, unless the node has restarted since.
+
+        After a restart, no peer may remember that a target has been switched off on purpose in the meantime.
+        """
+        is_same_boot = self._process.respawned and Process.from_greeting(saved).boot == self._process.boot
+        return self._power_ons.restore(saved) if is_same_boot else []
 
     # --- clients
 
@@ -136,7 +145,9 @@ class Fencer(Operations):
         self._self_fencing.waiting_ms = found.waiting_ms
         self._self_fencing.have_watchdog = found.have_watchdog
         self._self_fencing.only = found.self_fencing
-        return self._replace_devices(now)
+        removed = [name for name in self._configured_nodes if name not in found.nodeids]
+        self._configured_nodes = list(found.nodeids)
+        return self._replace_devices(now) + self._power_ons.handle_removal(removed)
 
     def _replace_devices(self, now: float) -> list[Effect]:
         own = self._self_fencing.device()
@@ -260,7 +271,7 @@ class Fencer(Operations):
         self._ring.update_members(nodes)
         self._redundancy.quorum(quorate)
         self._self_fencing.record_exclusions(self._is_excluded, now)
-        effects: list[Effect] = []
+        effects = self._power_ons.handle_quorum(quorate, now or 0.0)
         for ident, drive in self._owned.items():
             # The target may have fed its watchdog until now, so time since an earlier exclusion no longer counts.
             whole = self._self_fencing.seconds(drive.op.target)
@@ -296,7 +307,7 @@ class Fencer(Operations):
         for name in joined:
             self._ring.fencer_joined(name, resumed=name in resumed)
             self._redundancy.heard(name)
-        effects: list[Effect] = []
+        effects = self._power_ons.handle_membership(members, joined, left)
         if any(name != self.local for name in joined):
             self._announced.clear()
             effects.append(self._greeting())
@@ -312,11 +323,14 @@ class Fencer(Operations):
             for op in [o for o in self.history.ops.values() if o.pending and self._find_coordinator(o) == name]:
                 if op.id not in self._owned:
                     op.state, op.outcome = State.FAILED, owner_lost_outcome(name)
-                    effects += self._finish(op, at.wall)
-        return effects
+                    effects += self._finish(op, at.wall, at.now)
+        return self._add_power_ons(effects, at)
 
     def peer_message(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
         """Handle a message from a fencer, possibly this one."""
+        return self._add_power_ons(self._dispatch_peer_message(sender, element, at), at)
+
+    def _dispatch_peer_message(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
         op = element.get("st_op") or ""
         if element.tag == "st-reply":
             if op == "st_notify" or element.get("t") == "st_notify":
@@ -340,13 +354,14 @@ class Fencer(Operations):
         return handler(sender, element, at)
 
     def _greeting(self) -> SendPeer:
-        return SendPeer(self._process.add_identity(self._self_fencing.greeting()))
+        return SendPeer(self._power_ons.add_records(self._build_greeting()))
 
     def _peer_greeting(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
         fencer = Process.from_greeting(element)
         if self._ring.identify(sender, fencer):
             self._redundancy.heard(sender)
         effects = self._self_fencing.record_greeting(sender, element)
+        effects += self._power_ons.handle_greeting(sender, element)
         for drive in self._find_owned_operations(sender):
             effects += watchdog_fencing.handle_target_greeting(drive, fencer)
         return effects
@@ -368,7 +383,11 @@ class Fencer(Operations):
             self._calls.setdefault(ident, []).extend(self._calls.pop(relayed, []))
             self._duplicates.setdefault(ident, []).extend(self._duplicates.pop(relayed, []))
 
-        return self._execution.query(element, at, lambda answer: [SendPeer(answer, sender)])
+        # The DC also requests the fencing of a node that a user has just rebooted. That request changes nothing.
+        op = self.history.ops[ident]
+        is_redundant = action == "reboot" and self._redundancy.outcome(op) is not None
+        effects = [] if is_redundant else self._power_ons.handle_request(op, at.now)
+        return effects + self._execution.query(element, at, lambda answer: [SendPeer(answer, sender)])
 
     def _peer_fence(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
         """Execute a fencing action that the coordinating fencer has delegated to this node."""
@@ -433,10 +452,11 @@ class Fencer(Operations):
         # Since the operation was abandoned, the target's restarts were not tracked, unless it is this node.
         if op.completed and (op.target.lower() != self.local.lower() or op.arrival is None):
             own = self._report_own_fencing() if self._note_own_fencing(op) else []
+            own += self._power_ons.handle_result(op, at.now, is_witnessed=False)
             return own + self._clients.notify("st_notify_history", SUCCESS, None)
         if op.outcome.ok and op.outcome != ALREADY_FENCED and not by_hand:
             self._redundancy.fenced(op, at.now, member=self._execution.is_member(op.target))
-        return self._finish(op, at.wall)
+        return self._finish(op, at.wall, at.now)
 
     # --- history
 
@@ -473,9 +493,12 @@ class Fencer(Operations):
         for op in merged.closed:
             if op.id in self._owned:  # peers wait for the owner's result
                 effects.append(SendPeer(messages.fence_broadcast(op)))
-            effects += self._finish(op, op.completed or at.wall)
+            effects += self._finish(op, op.completed or at.wall, at.now)
         for op in (op for op in merged.learned if op.action != "on"):  # this fencer has seen its latest unfencing
             effects += self._report_own_fencing() if self._note_own_fencing(op) else []
+        for op in merged.learned:
+            effects += self._power_ons.handle_result(op, at.now, is_witnessed=False)
+        self._power_ons.note_heard(sender)
         if merged.changed:
             effects += self._clients.notify("st_notify_history", SUCCESS, None)
         return effects + self._clients.notify("st_notify_history_synced", SUCCESS, None)
@@ -501,10 +524,17 @@ class Fencer(Operations):
         if kind == power_state.TIMER:
             return self._power.timer(int(rest), at.now)
         if kind == "look":
-            return self.runs.interrupt_monitor(int(rest))
+            return self.runs.interrupt(int(rest), at.now)
+        if kind == power_on.RETRY_TIMER:
+            return self._power_ons.handle_retry_timer(rest, at.now)
+        if kind == power_on.OVERDUE_TIMER:
+            return self._power_ons.handle_overdue_timer(rest)
         if kind == "meta":
             return self.table.metadata_timer(rest)
-        what, _, ident = rest.partition(":")
+        return self._add_power_ons(self._handle_operation_timer(rest), at)
+
+    def _handle_operation_timer(self, name: str) -> list[Effect]:
+        what, _, ident = name.partition(":")
         drive = self._owned.get(ident)
         if drive is None:
             return []

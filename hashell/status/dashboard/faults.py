@@ -16,11 +16,16 @@ def describe_faults(board: Board, *, notices: bool) -> Iterator[Problem]:
     """
     known = {each.value: each for each in FaultId}
     flapping = {fault.subject: fault for fault in board.faults if fault.id == FaultId.FLAPPING}
+    # A fencer does not see a remote node return, so the node's state decides.
+    offline = {node.name for node in board.nodes if node.state == "offline"}
+    off = {fault.subject: fault for fault in board.faults if fault.id == FaultId.POWER_ON and fault.subject in offline}
     for fault in board.faults:
         kind = known.get(fault.id, FaultId.RECURRING)  # a newer release may have more types
-        node = fault.subject if kind is FaultId.FLAPPING else fault.node
+        node = fault.subject if kind in (FaultId.FLAPPING, FaultId.POWER_ON) else fault.node
         # All peers report a flapping node, and it reports its own losses of quorum. One message is enough.
         if kind in (FaultId.FLAPPING, FaultId.QUORUM_LOSSES) and flapping.get(node, fault) is not fault:
+            continue
+        if kind is FaultId.POWER_ON and off.get(node) is not fault:
             continue
         if kind.is_notice == notices:
             summary, command = (text.format(node=node, subject=fault.subject) for text in (kind.summary, kind.command))

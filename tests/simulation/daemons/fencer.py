@@ -9,12 +9,13 @@ from lxml import etree
 from hashell.model.agent_metadata import parse_metadata
 from hashell.model.exit_codes import ExitCode
 from hashell.model.ring_timing import RingTiming
-from hashell.ra.agent_types import FenceResult
+from hashell.ra.agent_types import AgentJob, FenceResult
 from hashell.stack.effects import FetchMetadata, KillRun, RunAgent, SendPeer
 from hashell.stack.stonithd import reboot_detection
 from hashell.stack.stonithd.configuration import concerns_fencing
 from hashell.stack.stonithd.device import FENCING_ACTIONS
 from hashell.stack.stonithd.input_context import InputContext
+from hashell.stack.stonithd.power_on import SavePowerOns
 from hashell.stack.stonithd.self_fencing import AGENT, SaveWatchdogTimeouts
 from hashell.stack.stonithd.state_machine import Fencer
 from hashell.stack.wire.cib import messages as cib_messages
@@ -23,8 +24,10 @@ from tests.simulation.daemons.peers import PeerLink
 from tests.simulation.daemons.process import Connection, Process, connect
 
 _ACTIONS = ("on", "off", "reboot", "status", "list", "monitor", "metadata")
+# By default a reboot is one call, so that a node can be back before its result. Combinations set `method=onoff`.
 _METADATA = parse_metadata(
-    '<resource-agent name="fence_power"><parameters><parameter name="plug"/></parameters><actions>'
+    '<resource-agent name="fence_power"><parameters><parameter name="plug"/>'
+    '<parameter name="method"><content type="string" default="cycle"/></parameter></parameters><actions>'
     + "".join(f'<action name="{action}"/>' for action in _ACTIONS)
     + "</actions></resource-agent>",
     "fence_power",
@@ -48,19 +51,23 @@ class FencerProcess(Process):
         respawned = node.supervisor.children[self.name].ended
         self._process = reboot_detection.Process(str(self.number), respawned, node.boot_id)
         self.orders: dict[str, Order] = {}  #: the unanswered ones, by operation
+        self._jobs: dict[int, AgentJob] = {}  #: the running agents
 
     def start(self) -> None:
         self.core = Fencer(self.node.name, self.node.machine.watchdogs, self._process)
         self._configuring = False
         self.link = PeerLink(self, self._handle_message, self._peers, self._ring_changed)
-        # Monitors are over before they would be killed, and the core does not wait for a power query that it kills.
+        # Monitors are over before they would be killed, and the core does not wait for other calls that it kills.
         self.actions |= {
             SendPeer: self._send,
             RunAgent: self._run,
-            KillRun: lambda _: None,
+            KillRun: lambda asked: self.world.power.abort(self._jobs.pop(asked.run, None)),
             FetchMetadata: self._fetch,
             SaveWatchdogTimeouts: self._keep,
+            SavePowerOns: lambda asked: setattr(self.node.machine, "power_ons", asked.records),
         }
+        if self.node.machine.power_ons is not None:
+            self.perform(self.core.restore_power_ons(self.node.machine.power_ons))
         self.link.follow_quorum()
         self.link.join()
         self.ready = True
@@ -136,8 +143,10 @@ class FencerProcess(Process):
             return
 
         def ended(result: FenceResult) -> None:
+            self._jobs.pop(asked.run, None)
             self.take(lambda: self.perform(self.core.agent_ended(asked.run, result, self.now())))
 
+        self._jobs[asked.run] = asked.job
         self.world.power.run(self.node, asked.job, ended)
 
     def _fetch(self, asked: FetchMetadata) -> None:

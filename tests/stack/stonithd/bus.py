@@ -27,6 +27,7 @@ from hashell.stack.effects import (
 )
 from hashell.stack.stonithd.device_registry import DeviceSpec
 from hashell.stack.stonithd.input_context import InputContext
+from hashell.stack.stonithd.power_on import SavePowerOns
 from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.stonithd.self_fencing import SaveWatchdogTimeouts
 from hashell.stack.stonithd.state_machine import Fencer
@@ -73,6 +74,8 @@ class Bus:
         self.events: dict[str, list[etree._Element]] = {}
         self.log: list[str] = []
         self.kept: dict[str, Mapping[str, int | None]] = {}  #: by node what its next fencer will know
+        self.saved: dict[str, etree._Element] = {}  #: by node, the outstanding `on` actions
+        self.faults: dict[tuple[str, str, str], str] = {}  #: the active ones, by reporting node, subject and part
         self.sent: list[etree._Element] = []  #: what the fencers told each other
         for name in names:
             self.cores[name].nodes.update_from_membership(dict(enumerate(names, 1)))
@@ -136,10 +139,16 @@ class Bus:
                 self.events.setdefault(client, []).append(element)
             case AckClient(client, _, status):
                 self.answers.setdefault(client, []).append(etree.Element("ack", status=str(status)))
-            case LogLine(level, text):
+            case LogLine(level, text, _, fault):
+                if fault is not None and fault.is_over:
+                    self.faults.pop((node, fault.subject, fault.part), None)
+                elif fault is not None:
+                    self.faults[node, fault.subject, fault.part] = text
                 self.log.append(f"{node} {level} {text}")
             case SaveWatchdogTimeouts(told):
                 self.kept[node] = told
+            case SavePowerOns(records):
+                self.saved[node] = records
             case _:
                 raise AssertionError(effect)
 
@@ -221,6 +230,10 @@ class Bus:
         (answer,) = self.answers[client]
         self.answers[client] = []
         return answer
+
+    def cuts(self) -> list[str]:
+        """Return the node that ran each `off` or `reboot`."""
+        return [node for node, action in self.fencing_runs() if action != "on"]
 
     def fencing_runs(self) -> list[tuple[str, str]]:
         return [(node, o["action"]) for node, o in self.runs if o["action"] in ("off", "on", "reboot")]

@@ -16,7 +16,10 @@ OK, FAILED, TIMED_OUT = ("0", "0"), ("4", "1"), ("2", "1")
 
 
 class Recorder(Bus):
-    """Three fencers, of which n1 has the devices. Calls but `status` are recorded as `DEVICE ACTION SECONDS`."""
+    """Three fencers, of which n1 has the devices. Calls but `status` are recorded as `DEVICE ACTION SECONDS`.
+
+    The devices reboot in one call. `test_power_on.py` has the others.
+    """
 
     def __init__(self, *levels: str, **devices: str) -> None:
         super().__init__("n1", "n2", "n3")
@@ -25,7 +28,7 @@ class Recorder(Bus):
         self.metadata["fence_required"] = parse_metadata(META.format('<action name="on" required="1"/>'), "x")
         for name, text in devices.items():
             params = {f"pcmk_{action}_retries": "1" for action in ("off", "on", "reboot")}
-            self.device("n1", name, tag=name, **params | dict(word.split("=") for word in text.split()))
+            self.device("n1", name, tag=name, method="cycle", **params | dict(word.split("=") for word in text.split()))
         self.calls: list[str] = []
         self.behaviour, self.begun, self.tool = self._record, self.now, self.client("n1")
 

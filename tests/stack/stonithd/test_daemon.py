@@ -102,7 +102,7 @@ async def test_devices_from_the_cib_fence_and_disappear_when_deleted(settings: N
         assert (await client.execute("G", "monitor", 20)).no_device
         outcome = await client.fence("node1", "reboot", 20)
         assert outcome.ok and outcome.delegate == "node2" and outcome.operation
-        assert (tmp_path / "done").read_text() == "reboot node1\n"
+        assert (tmp_path / "done").read_text() == "off node1\n"
         assert "nodename=node1" in (tmp_path / "said").read_text().splitlines()
         failed = await client.fence("stubborn", "off", 20)
         assert not failed.ok and failed.reason == "no way"

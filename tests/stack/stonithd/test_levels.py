@@ -48,7 +48,7 @@ def test_failed_level_falls_through_to_the_next() -> None:
     client = bus.client("n1")
     bus.fence(client, "n3", "reboot")
     bus.run()
-    assert [o["tag"] + o["action"] for _, o in bus.runs] == ["Aoff", "Boff", "Boff", "Creboot"]
+    assert [o["tag"] + o["action"] for _, o in bus.runs] == ["Aoff", "Boff", "Boff", "Coff", "Con"]
     assert status(bus.result(client)) == ("0", "0")
 
 
@@ -63,7 +63,7 @@ def test_hanging_level_does_not_use_up_the_next_levels_timeout() -> None:
     client = bus.client("n1")
     bus.fence(client, "n3", "reboot", timeout=60)
     bus.run()
-    assert [o["tag"] for _, o in bus.runs] == ["A", "B"] and status(bus.result(client)) == ("0", "0")
+    assert [o["tag"] for _, o in bus.runs] == ["A", "B", "B"] and status(bus.result(client)) == ("0", "0")
 
 
 def test_other_peers_are_asked_when_all_levels_have_failed() -> None:
@@ -81,10 +81,10 @@ def test_other_peers_are_asked_when_all_levels_have_failed() -> None:
     assert [node + o["tag"] + o["action"] for node, o in bus.runs] == [
         "n1Aoff",
         "n1Boff",
+        "n1Coff",
         "n1Creboot",
         "n2Boff",
         "n1Aon",
-        "n1Bon",
         "n2Bon",
     ]
     assert status(bus.result(client)) == ("0", "0")

@@ -211,13 +211,13 @@ def test_a_node_that_another_operation_has_switched_off_for_a_moment_is_rebooted
     for core in site.cores.values():
         core.set_membership(["n1", "n2"])
     answer = site.behaviour
-    site.behaviour = lambda node, given: (5.0, GOOD) if given["action"] == "reboot" else answer(node, given)
+    site.behaviour = lambda node, given: (5.0, GOOD) if given["action"] == "off" else answer(node, given)
     site.cores["n1"].table.devices["A"].params["pcmk_action_limit"] = "-1"
     controller = site.client("n1", "pacemaker-controld")
     site.fence(controller, "n3")
     site.later(0.5, lambda: site.fence(site.tool, "n3", "reboot", delay=-1))
     site.run()
-    assert status(site.result(controller)) == OK and site.fencing_runs() == [("n1", "reboot")]
+    assert status(site.result(controller)) == OK and site.fencing_runs() == [("n1", "off"), ("n1", "on")]
 
 
 @pytest.mark.parametrize("says", ["on", "error"])

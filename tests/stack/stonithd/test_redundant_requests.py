@@ -59,7 +59,7 @@ def test_controller_request_just_after_a_completed_fencing_does_not_repeat_it(at
     bus.fence(controller, "n3", "reboot")
     bus.run()
     assert status(bus.result(controller)) == ("0", "0")
-    assert bus.fencing_runs() == [("n2", "reboot")]
+    assert bus.fencing_runs() == [("n2", "off"), ("n2", "on")]
     for core in (bus.cores[left] for left in LEFT):
         assert [op.client_name for op in core.history.ops.values()] == ["hashell.42"], "one fencing, one entry"
 
@@ -73,7 +73,7 @@ def test_merged_controller_request_leaves_no_history_entry() -> None:
     bus.fence(controller, "n3", "reboot")
     bus.run()
     assert status(bus.result(user)) == status(bus.result(controller)) == ("0", "0")
-    assert len(bus.fencing_runs()) == 1
+    assert len(bus.cuts()) == 1
     assert {len(bus.cores[name].history.ops) for name in LEFT} == {1}
 
 
@@ -88,7 +88,7 @@ def test_node_that_reboots_before_the_ring_misses_it_is_fenced_for_its_next_loss
     lose(bus)
     bus.fence(bus.client("n1", "pacemaker-controld"), "n3", "reboot")
     bus.run()
-    assert len(bus.fencing_runs()) == 2
+    assert len(bus.cuts()) == 2
 
 
 def test_completed_off_satisfies_the_controllers_reboot_request() -> None:
@@ -111,7 +111,7 @@ def test_simultaneous_requests_on_two_nodes_cause_one_fencing() -> None:
         bus.fence(client, "n3", "reboot")
     bus.run()
     assert [status(bus.result(client)) for client in clients] == [("0", "0")] * 2
-    assert len(bus.fencing_runs()) == 1
+    assert len(bus.cuts()) == 1
 
 
 @pytest.mark.parametrize("action", ["off", "on"])
@@ -146,7 +146,7 @@ def test_new_dc_does_not_repeat_a_fencing_requested_by_the_previous_dc() -> None
     successor = bus.client("n1", "crmd")
     bus.fence(successor, "n3", "reboot")
     bus.run()
-    assert bus.fencing_runs() == [("n2", "reboot")] and status(bus.result(successor)) == ("0", "0")
+    assert bus.fencing_runs() == [("n2", "off"), ("n2", "on")] and status(bus.result(successor)) == ("0", "0")
 
 
 @pytest.mark.parametrize("why", ["lost again", "no quorum meanwhile", "a user means it", "long ago", "nobody counted"])
@@ -174,7 +174,7 @@ def test_fencing_is_repeated_when_it_may_be_needed(why: str) -> None:
         second = bus.client("n1", "crmd")
     bus.fence(second, "n3", "reboot")
     bus.run()
-    assert len(bus.fencing_runs()) == 2 and status(bus.result(second)) == ("0", "0")
+    assert len(bus.cuts()) == 2 and status(bus.result(second)) == ("0", "0")
 
 
 @pytest.mark.parametrize("late", ["quorum", "news of the ring"])
@@ -195,7 +195,7 @@ def test_fencer_that_missed_membership_changes_does_not_rely_on_an_earlier_fenci
         bus.cores[name].set_membership(LEFT)
     bus.fence(controller, "n3", "reboot")
     bus.run()
-    assert len(bus.fencing_runs()) == 2
+    assert len(bus.cuts()) == 2
 
 
 @pytest.mark.parametrize(("pause", "runs"), [(0.1, 1), (5, 2)])
@@ -208,7 +208,7 @@ def test_remote_node_is_fenced_again_unless_the_last_fencing_just_ended(pause: f
     bus.now += pause
     bus.fence(controller, "far", "reboot")
     bus.run()
-    assert len(bus.fencing_runs()) == runs and status(bus.result(controller)) == ("0", "0")
+    assert len(bus.cuts()) == runs and status(bus.result(controller)) == ("0", "0")
 
 
 def test_node_that_rejoins_before_the_next_device_acts_is_not_fenced() -> None:
@@ -221,11 +221,11 @@ def test_node_that_rejoins_before_the_next_device_acts_is_not_fenced() -> None:
     bus.fence(controller, "n3", "reboot")
     bus.run(2)
     come_back(bus)
-    before = len(bus.fencing_runs())
+    before = len(bus.cuts())
     bus.run()
     answer = bus.result(controller)
     assert "it is back" in (answer.get("exit-reason") or "") and status(answer) != ("0", "0")
-    assert len(bus.fencing_runs()) == before
+    assert len(bus.cuts()) == before
 
 
 def test_split_that_heals_during_the_delay_causes_no_fencing() -> None:
@@ -255,7 +255,7 @@ def test_node_that_rejoins_during_the_delay_is_fenced_only_on_a_users_request(na
     bus.run(10)
     come_back(bus)
     bus.run()
-    assert len(bus.fencing_runs()) == runs
+    assert len(bus.cuts()) == runs
 
 
 def test_start_alone_does_not_fence_a_peer_that_joined_just_before_the_request() -> None:
@@ -272,7 +272,7 @@ def test_member_that_never_left_is_fenced() -> None:
     controller = bus.client("n1", "crmd")
     bus.fence(controller, "n3", "reboot")
     bus.run()
-    assert bus.fencing_runs() == [("n2", "reboot")]
+    assert bus.fencing_runs() == [("n2", "off"), ("n2", "on")]
 
 
 def test_untracked_operation_is_not_treated_as_redundant() -> None:

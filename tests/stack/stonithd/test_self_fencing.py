@@ -100,7 +100,7 @@ def test_member_is_ordered_to_reset_itself() -> None:
     client, began = bus.client("n1"), bus.now
     bus.fence(client, "n3", "reboot")
     bus.run(1)
-    assert [node for node, _ in bus.fencing_runs()] == ["n3"]
+    assert bus.cuts() == ["n3"]
     bus.kill("n3")
     bus.run()
     assert round(bus.now - began, 1) == 14.0 and status(bus.result(client)) == ("0", "0")
@@ -111,7 +111,7 @@ def test_fence_device_is_preferred_to_the_watchdog() -> None:
     bus.device("n2", "F")
     bus.kill("n3")
     bus.behaviour = lambda node, options: (1, GOOD)
-    assert waited(bus)[0] < 2 and [node for node, _ in bus.fencing_runs()] == ["n2"]
+    assert waited(bus)[0] < 2 and bus.cuts() == ["n2"]
 
 
 def test_target_that_rejoins_without_a_reset_is_ordered_to_reset_and_the_wait_restarts() -> None:
@@ -126,7 +126,7 @@ def test_target_that_rejoins_without_a_reset_is_ordered_to_reset_and_the_wait_re
     for name in ("n1", "n2"):
         bus.apply(name, bus.cores[name].members(bus.alive, ["n3"], [], bus.at(), ["n3"]))
     bus.run(1)
-    assert [node for node, _ in bus.fencing_runs()] == ["n3"]
+    assert bus.cuts() == ["n3"]
     bus.kill("n3")
     bus.run()
     assert round(bus.now - began) == 18, "the time begins anew"
@@ -170,7 +170,7 @@ def test_target_that_boots_quickly_is_not_reset_repeatedly(
         bus.apply("n3", fencer.configure(OPTIONS, bus.now) + fencer.watchdog(5000, bus.at(), guarded=True))
         for name in NAMES:
             bus.apply(name, bus.cores[name].members(NAMES, NAMES if name == "n3" else ["n3"], [], bus.at()))
-    assert (len(bus.fencing_runs()), status(bus.result(client))) == (resets, outcome)
+    assert (len(bus.cuts()), status(bus.result(client))) == (resets, outcome)
 
 
 def test_reset_is_reported_as_soon_as_the_rebooted_node_joins() -> None:

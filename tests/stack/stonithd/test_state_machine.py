@@ -19,7 +19,7 @@ def test_peer_with_the_device_fences_and_all_nodes_record_it() -> None:
     client, watcher = bus.client("n1"), bus.client("n3")
     bus.fence(client, "n3", "reboot")
     bus.run()
-    assert bus.runs == [("n2", {"action": "reboot", "nodename": "n3", "plug": "n3"})]
+    assert bus.runs == [("n2", {"action": action, "nodename": "n3", "plug": "n3"}) for action in ("off", "on")]
     answer = bus.result(client)
     assert status(answer) == ("0", "0") and answer.get("st_delegate") == "n2"
     inner = answer.find("st_calldata/st-reply/st_calldata/st_notify_fence")
@@ -111,7 +111,7 @@ def test_a_failing_peer_is_replaced() -> None:
     client = bus.client("n1")
     bus.fence(client, "n3")
     bus.run()
-    assert [node for node, _ in bus.fencing_runs()] == ["n1", "n1", "n2"], "one retry by the device, then the next"
+    assert bus.cuts() == ["n1", "n1", "n2"], "one retry by the device, then the next"
     assert bus.result(client).get("st_delegate") == "n2"
 
 
@@ -123,7 +123,7 @@ def test_a_hanging_peer_times_out_and_is_replaced() -> None:
     client = bus.client("n1")
     bus.fence(client, "n3", timeout=30)
     bus.run()
-    assert [node for node, _ in bus.fencing_runs()] == ["n1", "n2"]
+    assert bus.cuts() == ["n1", "n2"]
     assert status(bus.result(client)) == ("0", "0")
 
 
@@ -137,7 +137,7 @@ def test_another_peer_takes_over_when_the_fencing_peer_dies() -> None:
     bus.run(2)
     bus.kill("n2")
     bus.run()
-    assert [node for node, _ in bus.fencing_runs()] == ["n2", "n3"]
+    assert bus.cuts() == ["n2", "n3"]
     assert bus.result(client).get("st_delegate") == "n3"
 
 
@@ -184,7 +184,7 @@ def test_same_request_of_another_client_shares_the_result() -> None:
     bus.run(1)
     bus.fence(two, "n3")
     bus.run()
-    assert len(bus.fencing_runs()) == 1
+    assert len(bus.cuts()) == 1
     assert status(bus.result(one)) == status(bus.result(two)) == ("0", "0")
     assert [op.state for op in bus.cores["n1"].history.ops.values()] == [2, 2]
 
@@ -195,7 +195,7 @@ def test_fencing_oneself_is_relayed() -> None:
     client = bus.client("n1")
     bus.fence(client, "n1", "reboot")
     bus.run()
-    assert bus.fencing_runs() == [("n2", "reboot")]
+    assert bus.fencing_runs() == [("n2", "off"), ("n2", "on")]
     assert status(bus.result(client)) == ("0", "0")
     assert len(bus.cores["n1"].history.ops) == 1
     [relay] = (message for message in bus.sent if message.get("st_op") == "st_relay")
@@ -210,7 +210,7 @@ def test_request_relayed_by_pacemaker_is_executed() -> None:
     message = etree.fromstring(f"<stonith_command {frame}><st_calldata>{what}</st_calldata></stonith_command>")
     bus.apply("n2", bus.cores["n2"].peer_message("n1", message, bus.at()))
     bus.run()
-    assert bus.fencing_runs() == [("n2", "reboot")]
+    assert bus.fencing_runs() == [("n2", "off"), ("n2", "on")]
 
 
 def test_relayed_request_fails_if_the_peer_leaves_before_accepting_it() -> None:
@@ -223,7 +223,7 @@ def test_relayed_request_fails_if_the_peer_leaves_before_accepting_it() -> None:
     assert not bus.fencing_runs() and "n2 left while it was in charge" in bus.result(client).get("exit-reason")
     bus.fence(client, "n1", "reboot")
     bus.run()
-    assert bus.fencing_runs() == [("n3", "reboot")] and status(bus.result(client)) == ("0", "0")
+    assert bus.fencing_runs() == [("n3", "off"), ("n3", "on")] and status(bus.result(client)) == ("0", "0")
 
 
 def test_target_uses_its_own_device_only_if_self_fencing_is_allowed() -> None:
@@ -279,7 +279,7 @@ def test_recent_success_within_the_tolerance_satisfies_the_request() -> None:
     for tolerance, runs in ((0, 1), (300, 1), (0, 2)):
         bus.fence(client, "n2", tolerance=tolerance)
         bus.run()
-        assert status(bus.result(client)) == ("0", "0") and len(bus.fencing_runs()) == runs
+        assert status(bus.result(client)) == ("0", "0") and len(bus.cuts()) == runs
 
 
 def test_tolerance_ignores_a_success_from_before_the_clock_was_set_back() -> None:
@@ -290,7 +290,7 @@ def test_tolerance_ignores_a_success_from_before_the_clock_was_set_back() -> Non
         bus.epoch += step
         bus.fence(client, "n2", tolerance=300)
         bus.run(60)
-        assert status(bus.result(client)) == ("0", "0") and len(bus.fencing_runs()) == runs
+        assert status(bus.result(client)) == ("0", "0") and len(bus.cuts()) == runs
 
 
 def test_query_reply_after_completion_does_not_fence_again() -> None:
@@ -498,7 +498,7 @@ def test_loss_caused_by_a_fencing_does_not_trigger_another() -> None:
     fencer.set_membership(["n1", "n2"])
     bus.fence(client, "n3", "reboot")
     bus.run()
-    assert len(bus.fencing_runs()) == 1
+    assert len(bus.cuts()) == 1
     assert [status(answer) for answer in bus.answers[client]] == [("0", "0")] * 2
 
 
@@ -520,7 +520,7 @@ def test_loss_that_may_be_a_new_one_is_fenced_again(came_back: bool) -> None:
         bus.fence(client, "n3", "reboot")
         bus.run(1)
     bus.run()
-    assert len(bus.fencing_runs()) == 2
+    assert len(bus.cuts()) == 2
 
 
 @pytest.mark.parametrize("back", ["", "for a moment", "for good"])
@@ -594,6 +594,6 @@ def test_a_node_that_was_frozen_when_it_was_to_be_fenced_is_fenced_once(frozen: 
     away()
     bus.fence(client, "n3", "reboot")
     bus.run()
-    assert len(bus.fencing_runs()) == (1 if frozen else 2)
+    assert len(bus.cuts()) == (1 if frozen else 2)
     told = [event for event in bus.events[other] if next(event.iter("st_notify_fence"), None) is not None]
     assert any(element.get(BACK_SINCE) for element in told[0].iter()) is not frozen

@@ -30,7 +30,7 @@ def test_node_that_stays_a_member_after_its_fencing_is_fenced_again() -> None:
     bus.now += 20
     bus.fence(controller, "n3", "reboot")
     bus.run()
-    assert len(bus.fencing_runs()) == 2
+    assert len(bus.cuts()) == 2
 
 
 def test_reboot_is_completed_if_the_node_rejoins_after_the_first_off() -> None:
@@ -60,7 +60,7 @@ def test_users_merged_reboot_runs_although_an_off_satisfies_the_controller() -> 
     bus.fence(user, "n3", "reboot")
     bus.run()
     assert status(bus.result(controller)) == status(bus.result(user)) == ("0", "0")
-    assert bus.fencing_runs() == [("n2", "off"), ("n2", "reboot")]
+    assert bus.fencing_runs() == [("n2", "off"), ("n2", "off"), ("n2", "on")]
 
 
 def test_users_merged_reboot_runs_although_the_node_rejoins() -> None:
@@ -76,7 +76,7 @@ def test_users_merged_reboot_runs_although_the_node_rejoins() -> None:
         bus.cores[name].set_membership(ALL)
     bus.run()
     assert status(bus.result(controller)) != ("0", "0")
-    assert status(bus.result(user)) == ("0", "0") and len(bus.fencing_runs()) == 1
+    assert status(bus.result(user)) == ("0", "0") and len(bus.cuts()) == 1
 
 
 def test_clock_set_back_does_not_make_an_old_fencing_recent() -> None:
@@ -90,4 +90,4 @@ def test_clock_set_back_does_not_make_an_old_fencing_recent() -> None:
     bus.epoch -= 3600
     bus.fence(controller, "far", "reboot")
     bus.run()
-    assert len(bus.fencing_runs()) == 2
+    assert len(bus.cuts()) == 2

@@ -35,6 +35,10 @@ FIRST = "hashell-first"
 RESETS_IN = "hashell-resets-in"
 #: In an order to fence: another device has already acted for this operation, so the order must not be skipped.
 CONTINUES = "hashell-continues"
+#: In a greeting: the element for an outstanding `on` of a reboot. On a device in a query reply: the sender can run one.
+POWER_ON = "hashell-power-on"
+#: In a greeting: the element for such an `on` that has succeeded or is no longer wanted.
+POWER_ON_ENDED = "hashell-power-on-ended"
 # In the reply to `st_power_state`: "on" or "off". It is missing if the state is unknown.
 _POWER = "hashell-power"
 

@@ -6,6 +6,7 @@ proves nothing about a later boot. See rule R3 in docs/internals/controller.md.
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -43,6 +44,17 @@ class Boot:
         self.id = id
         self._known = (id, self.since)
         return is_unnoticed
+
+    def identify_fenced(self, id: str, requested_at: float) -> None:
+        """Assign processes that ended unannounced to the boot `id`, for which the fencer reports no successor.
+
+        `requested_at` is when that boot's fencing was requested. A later announcement or unfencing takes precedence.
+        """
+        known_id, known_since = self._known
+        if self.id or known_since >= requested_at:
+            return
+        self.since = known_since if id == known_id else min(self.since, math.nextafter(requested_at, -math.inf))
+        self.id, self._known = id, (id, self.since)
 
     def unfence(self, now: float) -> None:
         """Record an unfencing, which undoes earlier fabric fencing as a new boot undoes power fencing."""

@@ -331,10 +331,10 @@ class Controller(StateMachine):
         self.lease_recovery.advance()
         return self._finish()
 
-    def fencing_result(self, token: int, ok: bool, has_device: bool, now: float) -> list[Effect]:
+    def fencing_result(self, token: int, ok: bool, has_device: bool, now: float, boot: str = "") -> list[Effect]:
         """Handle the fencer's reply to this controller's fencing request with the id `token`."""
         self._turn(now)
-        self.fencing.result(token, ok, has_device)
+        self.fencing.result(token, ok, has_device, boot)
         return self._finish()
 
     def power_state(self, token: int, is_on: bool | None, now: float) -> list[Effect]:

@@ -90,7 +90,7 @@ class ControllerDaemon(Daemon[Controller]):
         fencer = self.own(
             FencerConnection(
                 settings,
-                self._make_callback(lambda core: core.fencing_result),
+                self._handle_fencing_result,
                 self._make_callback(lambda core: core.power_state),
                 self._handle_fencing_notice,
                 alerter.tell,
@@ -258,6 +258,9 @@ class ControllerDaemon(Daemon[Controller]):
     def _make_callback(self, method: Callable[[Controller], Callable[..., list[Effect]]]) -> Callable[..., None]:
         """Return a callback that passes its arguments, and the time, to an input method of the core."""
         return lambda *arguments: self.deliver(lambda core: method(core)(*arguments, self.now()))
+
+    def _handle_fencing_result(self, token: int, ok: bool, has_device: bool, boot: str) -> None:
+        self._make_callback(lambda core: partial(core.fencing_result, boot=boot))(token, ok, has_device)
 
     def _handle_fencing_notice(self, target: str, action: str, origin: str, ok: bool, late: FencingTiming) -> None:
         self._make_callback(lambda core: partial(core.fencing_notice, late=late))(target, action, origin, ok)

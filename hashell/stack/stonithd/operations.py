@@ -209,6 +209,8 @@ class Operations:
                 answer = messages.reply(call.element, outcome, told)
                 if op.delegate:
                     answer.set("st_delegate", op.delegate)
+                if outcome.ok and (boot := self._build_notification(op).get(BOOT)):
+                    answer.set(BOOT, boot)
                 effects.append(self._answer(call, answer))
         return effects
 

@@ -177,12 +177,12 @@ class FencerLink:
 
         self._controller.node.after(seconds + _SLACK, lambda: self._controller.take(over))
 
-    def _end(self, call: str, *, ok: bool, has_device: bool) -> None:
-        self._tell(self._asked.pop(call)[0], ok=ok, has_device=has_device)
+    def _end(self, call: str, *, ok: bool, has_device: bool, boot: str = "") -> None:
+        self._tell(self._asked.pop(call)[0], ok=ok, has_device=has_device, boot=boot)
 
-    def _tell(self, asked: fx.RequestFencing, *, ok: bool, has_device: bool) -> None:
+    def _tell(self, asked: fx.RequestFencing, *, ok: bool, has_device: bool, boot: str = "") -> None:
         controller = self._controller
-        controller.perform(controller.core.fencing_result(asked.token, ok, has_device, controller.now()))
+        controller.perform(controller.core.fencing_result(asked.token, ok, has_device, controller.now(), boot))
 
     def _heard(self, element: etree._Element) -> None:
         call = element.get("st_callid") or ""
@@ -195,7 +195,9 @@ class FencerLink:
             self._limit(call, integer_of(element, "st_timeout"))
         elif call in self._asked and element.tag == "st-reply":
             outcome = fencer_messages.read_outcome(element)
-            self._end(call, ok=outcome.ok, has_device=int(outcome.status) != 10)
+            self._end(
+                call, ok=outcome.ok, has_device=int(outcome.status) != 10, boot=element.get(fencer_messages.BOOT, "")
+            )
 
     def _notified(self, element: etree._Element) -> None:
         told = next(element.iter("st_notify_fence"), None)

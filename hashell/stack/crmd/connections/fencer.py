@@ -25,15 +25,15 @@ log = logging.getLogger(__name__)
 class FencerConnection:
     """The controller's client for the fencing daemon. The client reconnects in the background.
 
-    Each fencing request is identified by an integer `token`, and its result goes to `on_result(token, ok, has_device)`.
-    A request may have to wait for the connection, so it is sent only if `is_wanted(token)` is still true. The fencer's
-    notifications go to `on_notice`.
+    Each fencing request is identified by an integer `token`, and its result goes to
+    `on_result(token, ok, has_device, boot)`. A request may have to wait for the connection, so it is sent only if
+    `is_wanted(token)` is still true. The fencer's notifications go to `on_notice`.
     """
 
     def __init__(
         self,
         settings: NodeSettings,
-        on_result: Callable[[int, bool, bool], None],
+        on_result: Callable[[int, bool, bool, str], None],
         on_power_state: Callable[[int, bool | None], None],
         on_notice: Callable[[str, str, str, bool, FencingTiming], None],
         tell: Callable[[AlertEvent], None],
@@ -74,14 +74,14 @@ class FencerConnection:
         self._tasks.start(self._fence(asked))
 
     async def _fence(self, asked: fx.RequestFencing) -> None:
-        ok, has_device = False, True
+        ok, has_device, boot = False, True, ""
         try:
             async with asyncio.timeout(10):
                 await self._ready.wait()
             client = self._client
             if client is not None and self._is_wanted(asked.token):
                 outcome = await client.fence(asked.target, asked.action, asked.timeout, delay=asked.delay)
-                ok, has_device = outcome.ok, not outcome.no_device
+                ok, has_device, boot = outcome.ok, not outcome.no_device, outcome.boot
                 if not ok:
                     log.warning("cannot fence %s: %s", asked.target, outcome.why)
         except FAILURES as error:
@@ -90,7 +90,7 @@ class FencerConnection:
                 asked.target,
                 str(error) or "no answer from the fencer",
             )
-        self._on_result(asked.token, ok, has_device)
+        self._on_result(asked.token, ok, has_device, boot)
 
     def query_power_state(self, asked: fx.QueryPowerState) -> None:
         """Ask whether a node is on, and pass the answer to `on_power_state(token, is_on)`."""

@@ -173,8 +173,13 @@ class Fencing:
         if peer := self.ctx.peers.get(node):
             peer.boot.unfence(self.ctx.now)
 
-    def result(self, token: int, ok: bool, has_device: bool) -> None:
-        """Handle the result of a fencing request made by this controller."""
+    def result(self, token: int, ok: bool, has_device: bool, boot: str = "") -> None:
+        """Handle the result of a fencing request made by this controller.
+
+        `boot` is the id of the boot that was ended, if the fencer knows it and has seen no later one.
+        """
+        if ok and boot and (known := self._unanswered.get(token)):
+            self._identify_boot(known, boot)
         request = self._requests.pop(token, None)
         if request is None and ok:
             self.ctx.run_when_confirmed(partial(self._handle_former_result, token))
@@ -189,6 +194,16 @@ class Fencing:
             self._record_unfencing(request.action)
         elif self.te.owns(request.action):
             self._handle_failure(request.action, has_device)
+
+    def _identify_boot(self, request: FencingRequest, boot: str) -> None:
+        """Use the fencer's boot id for a controller that has come and gone without announcing its own.
+
+        A controller in a crash loop would otherwise pass for a new boot, and the node would be fenced again. One that
+        is still online may really belong to a boot that the fencer had not seen yet.
+        """
+        peer = self.ctx.peers.get(request.node)
+        if peer is not None and not peer.online:
+            peer.boot.identify_fenced(boot, request.period.since)
 
     def _handle_success(self, action: Action, since: float) -> None:
         """Record a fencing that this DC requested at `since`, and let the actions that waited for it proceed."""

@@ -17,6 +17,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.stonithd.messages import (
+    BOOT,
     TYPE,
     CallOption,
     command,
@@ -44,6 +45,7 @@ class FenceOutcome:
     delegate: str = ""  #: node that carried it out, or `a human`
     operation: str = ""  #: id of the fencing operation
     output: str = ""
+    boot: str = ""  #: the id of the boot that was ended, if the fencer knows it and has seen no later one
 
     @property
     def ok(self) -> bool:
@@ -80,6 +82,7 @@ def _outcome(element: etree._Element) -> FenceOutcome:
         delegate=element.get("st_delegate") or "",
         operation=(notify.get("st_remote_op") or "") if notify is not None else "",
         output=element.get("st_output") or "",
+        boot=element.get(BOOT, ""),
     )
 
 

@@ -123,6 +123,10 @@ class Devices(Power):
         is_level = part in ("left", "right", "fabric")
         return self._flaw == "reset_only" and action in ("off", "on") and not is_level
 
+    def _waits_for_power(self, job: AgentJob) -> bool:
+        is_reset = self._flaw == "reset_only" and job.action == "reboot"
+        return super()._waits_for_power(job) and not is_reset
+
     def _check_delay(self, by: Node, target: str) -> None:
         """Check that an action has waited for the fixed part of its delay, if its target has been running all along."""
         victim = next((node for node in self._world.nodes.values() if node.name == target and node.up), None)

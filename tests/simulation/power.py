@@ -61,6 +61,9 @@ class Power:
         if job is not None and job.action == "on":
             self._aborted.append(job)
 
+    def _waits_for_power(self, job: AgentJob) -> bool:
+        return job.params["action"] != "off" and job.params.get("method") == "onoff"
+
     def _draw_seconds(self) -> float:
         """Return the time until the device acts."""
         return self.delay + self._world.random.uniform(0.1, 1.5)
@@ -95,7 +98,7 @@ class Power:
         world.note(f"{job.params['action']} of {victim.name} by {by.name}")
         self._act(victim, job)
         world.report_event("fenced", victim.name, by.name)
-        if job.params["action"] != "off" and job.params.get("method") == "onoff" and victim in self.wrecks:
+        if victim in self.wrecks and self._waits_for_power(job):
             by.after(job.timeout, lambda: done(FenceResult(1, ExecStatus.TIMEOUT, "the node does not come on")))
         elif self.untold is None:
             world.at(world.random.uniform(0.1, 0.5), lambda: done(_DONE))

@@ -120,8 +120,9 @@ class StallTrial:
 
 
 def count_power_cycles(cluster: Cluster) -> int:
-    """Return the number of reboots that the lab's power switch has carried out."""
-    return (cluster.lab.home / "power.log").read_text().count(": reboot ")
+    """Return the number of times that the lab's power switch has cut a guest's power."""
+    log = (cluster.lab.home / "power.log").read_text()
+    return log.count(": off ") + log.count(": reboot ")
 
 
 @pytest.mark.timeout(1800)  # The first case also builds the image.

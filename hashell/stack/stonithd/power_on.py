@@ -357,7 +357,7 @@ class PowerOns:
             return []
         effects: list[Effect] = [CancelTimer(f"{kind}:{ident}") for kind in (RETRY_TIMER, OVERDUE_TIMER)]
         if record.failures or record.is_overdue:
-            text = f"no longer trying to switch {record.target} on with fence device {record.device}"
+            text = f"the attempts to switch {record.target} on with fence device {record.device} have ended"
             effects.append(LogLine("notice", text, fault=record.fault.end()))
         return effects
 

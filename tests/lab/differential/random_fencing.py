@@ -60,6 +60,7 @@ def agent_metadata(agent: str) -> str:
         E.actions(*(E.action(name=name) for name in [*actions.split(), "monitor", "metadata"])),
         name=agent,
     )
+    root[0].append(E.parameter(E.content(type="string", default="cycle"), name="method"))  # one call, as in Pacemaker
     if on is not None:
         root[1].append(E.action(name="on", **on))
     return etree.tostring(root, encoding="unicode")

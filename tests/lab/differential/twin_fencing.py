@@ -103,10 +103,10 @@ class FencedTwin(Twin):
 
 
 def _sort_monitors(orders: list[str]) -> Iterator[str]:
-    """Yield the orders with adjacent monitors sorted, because devices start concurrently."""
-    for is_monitor, run in groupby(orders, lambda order: order.split()[1] == "monitor"):
+    """Yield the orders with adjacent `monitor` and `on` orders sorted, because devices run those concurrently."""
+    for is_concurrent, run in groupby(orders, lambda order: order.split()[1] in ("monitor", "on")):
         adjacent = list(run)
-        yield from sorted(adjacent) if is_monitor else adjacent
+        yield from sorted(adjacent) if is_concurrent else adjacent
 
 
 def _told(event: etree._Element) -> str:

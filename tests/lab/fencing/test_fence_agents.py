@@ -79,7 +79,7 @@ def test_every_node_knows_which_devices_it_may_use(calm: FencedLab) -> None:
 )
 def test_a_lost_node_is_fenced_before_its_resource_moves(calm: FencedLab, how: str) -> None:
     """The controller sees exactly one switching off (of a node that is on) and one on, for the lost node alone; the
-    resource is started after the controller has confirmed the last, and on another node."""
+    resource is started after the controller has confirmed the off, and on another node."""
     dc = calm.dc()
     victim = dc if how == "frozen DC" else calm.others(dc)[0]
     calm.run_web_on(victim)
@@ -89,9 +89,10 @@ def test_a_lost_node_is_fenced_before_its_resource_moves(calm: FencedLab, how: s
     else:
         peerlab.peerlab("freeze", str(victim.number))
     _, started = calm.started_elsewhere(victim)
+    calm.wait_switched_on(victim)
     wanted = ["On"] if how == "power loss" else ["ForceOff", "On"]
     assert calm.orders() == [f"{victim.number} {order}" for order in wanted]
-    assert started > calm.last_order(victim).ended
+    assert started > calm.controller.find_off_confirmation(victim.number)
     calm.wait_online()
     assert calm.orders() == [f"{victim.number} {order}" for order in wanted], "fenced again after its return"
     assert "Traceback" not in "".join(host.read("/var/log/hashelld.out") for host in calm.hosts)
@@ -113,8 +114,9 @@ def test_nothing_starts_while_the_device_fails(calm: FencedLab, failure: EventId
     assert not any(calm.started_at(host) for host in calm.others(victim))
     faults.failures = 0
     survivor, started = calm.started_elsewhere(victim)
+    calm.wait_switched_on(victim)
     assert calm.orders() == [f"{victim.number} ForceOff", f"{victim.number} On"]
-    assert started > calm.last_order(victim).ended
+    assert started > calm.controller.find_off_confirmation(victim.number)
     history = calm.history(survivor, victim.name)
     assert "successful" in history
     if failure is EventId.FENCING_FAILED:
@@ -163,10 +165,11 @@ def test_the_second_level_fences_when_the_first_fails(calm: FencedLab) -> None:
         calm.controller.moods[SPARE].failures = 1_000_000
         peerlab.peerlab("freeze", str(victim.number))
         _, started = calm.started_elsewhere(victim)
+        calm.wait_switched_on(victim)
         failed = [s for s in calm.controller.seen if s.system == SPARE and s.began < calm.last_order(victim).began]
         assert failed and {s.status for s in failed} == {500}
         assert calm.orders() == [f"{victim.number} ForceOff", f"{victim.number} On"]
-        assert started > calm.last_order(victim).ended
+        assert started > calm.controller.find_off_confirmation(victim.number)
     finally:
         host.run("hashell", "configure", "delete", "fencing_topology", check=True)
         host.run("hashell", "resource", "stop", "spare", check=True)
@@ -208,11 +211,11 @@ def test_wrong_password_fails_the_monitor_with_the_agents_message(calm: FencedLa
     "words", [("hashell", "--force", "node", "fence"), ("stonith_admin", "--reboot")], ids=["hashell", "stonith_admin"]
 )
 def test_a_node_is_fenced_on_request(calm: FencedLab, words: tuple[str, ...]) -> None:
-    """The command ends when the controller has switched the node off and on; history names who did it."""
+    """The command ends when the controller has switched the node off; history names who did it."""
     victim, host = calm.hosts[2], calm.hosts[0]
     calm.controller.seen.clear()
     host.run(*words, victim.name, check=True, timeout=180)
-    assert calm.orders() == ["3 ForceOff", "3 On"]
+    assert calm.orders()[0] == "3 ForceOff"
     assert re.search(r"reboot of node3 successful: delegate=node[12], client=", calm.history(host, victim.name))
     calm.wait_online()
     assert calm.orders() == ["3 ForceOff", "3 On"]

@@ -239,8 +239,8 @@ class FaultLab(FencedLab):
         return [e.at for e in events if (e.resource, e.action, e.phase) == (resource, action, "begin")]
 
     def confirmed(self, host: Host) -> float:
-        """Return the uptime at which the power switch confirmed its last request for the host."""
-        return self.last_order(host).ended - time.time() + uptime()
+        """Return the uptime at which the power switch confirmed that the host was off."""
+        return self.controller.find_off_confirmation(host.number) - time.time() + uptime()
 
     def said(self, host: Host, pattern: str, since: float) -> list[float]:
         """Return the uptime of each line in the host's log that matches the pattern, after `since`."""

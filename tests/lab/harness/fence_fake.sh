@@ -1,7 +1,7 @@
 #!/bin/sh
 # A fence agent that switches nothing. It notes what it is asked in /tmp/fence.log, and fails where /tmp/fail.DEV.ACTION
 # is. Its name says what its metadata is like: fence_scsi unfences on the target itself, fence_fabric from anywhere.
-# It does not answer while /tmp/hold.DEV.ACTION is there.
+# It does not answer while /tmp/hold.DEV.ACTION is there. A reboot is one call, as with Pacemaker.
 name=$(basename "$0")
 while read -r line; do
     case $line in action=*) action=${line#action=} ;; dev=*) dev=${line#dev=} ;; nodename=*) node=${line#nodename=} ;; esac
@@ -16,6 +16,7 @@ if [ "$action" = metadata ]; then
 <?xml version="1.0"?><resource-agent name="$name" shortdesc="x"><longdesc>x</longdesc><parameters>
 <parameter name="action"><content type="string" default="reboot"/></parameter>
 <parameter name="port"><content type="string"/></parameter><parameter name="dev"><content type="string"/></parameter>
+<parameter name="method"><content type="string" default="cycle"/></parameter>
 </parameters><actions>$on<action name="off"/>$reboot<action name="status"/><action name="monitor"/>
 <action name="metadata"/></actions></resource-agent>
 M

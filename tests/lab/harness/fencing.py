@@ -33,9 +33,9 @@ def is_on(number: int) -> bool:
 class FencedLab:
     """Hosts 1 to `count` with hashell and Debian's fence agent, and their management controller."""
 
-    def __init__(self, count: int, further: tuple[int, ...]) -> None:
+    def __init__(self, count: int, further: tuple[int, ...], image: str = "") -> None:
         self.hosts = [Host(n) for n in range(1, count + 1)]
-        self._image = extras.fence_agents()
+        self._image = image or extras.fence_agents()
         add_controller_addresses(f"{NET}.254")
         power = Power(is_on=is_on, off=self._off, on=self._boot)
         numbers = (*(host.number for host in self.hosts), *further)
@@ -43,9 +43,9 @@ class FencedLab:
 
     @classmethod
     @contextlib.contextmanager
-    def up(cls, count: int, further: tuple[int, ...] = ()) -> Iterator[FencedLab]:
+    def up(cls, count: int, further: tuple[int, ...] = (), image: str = "") -> Iterator[FencedLab]:
         """Start the lab and yield it once all nodes are online."""
-        lab = cls(count, further)
+        lab = cls(count, further, image)
         lab.controller.start()
         try:
             for host in lab.hosts:
@@ -140,6 +140,10 @@ class FencedLab:
 
     def orders(self, host: Host | None = None) -> list[str]:
         return [f"{seen.system} {seen.order}" for seen in self.controller.orders(host.number if host else None)]
+
+    def wait_switched_on(self, host: Host) -> None:
+        """Wait for the `on` of a host's reboot, which follows the result."""
+        wait_for(f"{host.name} switched on", lambda: f"{host.number} On" in self.orders(host), 120)
 
     def last_order(self, host: Host) -> Seen:
         return self.controller.orders(host.number)[-1]

@@ -37,7 +37,7 @@ metadata) cat <<M
 <action name="metadata"/></actions></resource-agent>
 M
 ;;
-on|off|reboot)
+off|reboot) # The lab boots a fenced host by itself.
     [ -e LOG_DIRECTORY/no-way ] && exit 1
     order=LOG_DIRECTORY/order.$$.$node
     : >"$order"

@@ -39,6 +39,7 @@ class Seen:
     method: str
     order: str
     status: int
+    reports_off: bool = False
 
 
 @dataclass(frozen=True)
@@ -58,6 +59,7 @@ class InjectedFaults:
     hangs: bool = False
     refuses: bool = False
     is_read_only: bool = False  #: the account may read the power state, but not change it
+    is_dead: bool = False  #: the controller accepts `On`, but the server does not start
 
 
 @dataclass
@@ -100,6 +102,7 @@ class Controller:
         """Clear all injected faults, and fail the requests that are hanging."""
         for mood in self.moods.values():
             mood.failures, mood.hangs, mood.refuses, mood.is_read_only = 0, False, False, False
+            mood.is_dead = False
         self._waiting.clear()
         self._free.set()
         self._free = threading.Event()
@@ -114,6 +117,11 @@ class Controller:
         found = [s for s in done if s.began >= since and system in (None, s.system)]
         return sorted(found, key=lambda s: s.began)
 
+    def find_off_confirmation(self, system: int) -> float:
+        """Return when the controller first reported a system as off, after its latest `ForceOff` if there was one."""
+        since = max((seen.ended for seen in self.orders(system) if seen.order == "ForceOff"), default=0.0)
+        return min(s.ended for s in list(self.seen) if s.system == system and s.reports_off and s.ended >= since)
+
     # --- for the handler
 
     def secure(self, connection: Any) -> Any:
@@ -125,7 +133,7 @@ class Controller:
         match = _SYSTEM.match(path)
         system = int(match[1]) if match else 0
         status, body = self._work(method, path, login, order, system, bool(match and match[2]), sender)
-        self.seen.append(Seen(began, time.time(), system, method, order, status))
+        self.seen.append(Seen(began, time.time(), system, method, order, status, body.get("PowerState") == "Off"))
         return status, body
 
     def _work(
@@ -156,7 +164,7 @@ class Controller:
         with self._switching:
             if sender in self.numbers and not self.power.is_on(sender):
                 return 503, _problem("The sender is switched off")
-            if order == "On" and not self.power.is_on(system):
+            if order == "On" and not self.power.is_on(system) and not mood.is_dead:
                 self.power.on(system)
             elif order == "ForceOff" and self.power.is_on(system):
                 self.power.off(system)

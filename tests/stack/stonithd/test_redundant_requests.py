@@ -127,7 +127,7 @@ def test_on_phase_of_a_redundant_reboot_is_never_skipped(action: str) -> None:
     for text in (query, order.format("st_fence", action, 'st_device_id="F"')):
         bus.apply("n2", bus.cores["n2"].peer_message("n1", parse(text), bus.at()))
     bus.run()
-    assert bus.fencing_runs()[1:] == ([("n2", "on")] if action == "on" else [])
+    assert bus.fencing_runs()[2:] == ([("n2", "on")] if action == "on" else [])
 
 
 def test_new_dc_does_not_repeat_a_fencing_requested_by_the_previous_dc() -> None:

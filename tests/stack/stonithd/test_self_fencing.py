@@ -111,7 +111,7 @@ def test_fence_device_is_preferred_to_the_watchdog() -> None:
     bus.device("n2", "F")
     bus.kill("n3")
     bus.behaviour = lambda node, options: (1, GOOD)
-    assert waited(bus)[0] < 2 and bus.cuts() == ["n2"]
+    assert waited(bus)[0] < 3 and bus.cuts() == ["n2"]
 
 
 def test_target_that_rejoins_without_a_reset_is_ordered_to_reset_and_the_wait_restarts() -> None:

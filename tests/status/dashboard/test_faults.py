@@ -13,7 +13,7 @@ from hashell.status.dashboard.problem_detection import problems_of
 from tests.status.clusters import cluster
 
 
-@pytest.mark.parametrize("id", [*FaultId, "of-a-newer-release"])
+@pytest.mark.parametrize("id", [*(each for each in FaultId if each is not FaultId.POWER_ON), "of-a-newer-release"])
 def test_a_fault_is_shown_once_and_never_as_severe(id: str) -> None:
     fault = ActiveFault(id, "node2", 1000, "the {cause}")
     faults = parse_faults("node2", format_faults([fault]) or "")
@@ -31,6 +31,15 @@ def test_a_flapping_node_is_one_problem_that_names_none_of_its_peers() -> None:
     (shown,) = (each for each in problems_of(board) if each.since == 1000)
     assert shown.node == "node2"
     assert "node1" not in shown.text and "node3" not in shown.text
+
+
+@pytest.mark.parametrize("is_back", [False, True])
+def test_a_node_that_stays_off_is_one_problem_until_it_is_back(is_back: bool) -> None:
+    faults = tuple(ActiveFault(FaultId.POWER_ON, "node3", 1000, "cause", peer) for peer in ("node1", "node2"))
+    board = build_board(cluster(), DaemonState(faults=faults))
+    nodes = tuple(node if is_back or node.name != "node3" else replace(node, state="offline") for node in board.nodes)
+    shown = [(each.node, each.remedy) for each in problems_of(replace(board, nodes=nodes)) if each.since == 1000]
+    assert shown == ([] if is_back else [("node3", "node clearstate node3")])
 
 
 @pytest.mark.parametrize("value", ["", "{}", "7", "[[]]", '[["a", "b", "c", "d"]]', '[["a", "b", -1, "d"]]'])

@@ -22,12 +22,19 @@ TIMEOUT = 30
 DEVICE = "primitive power{n} stonith:{agent} pcmk_host_list=node{n}\nlocation elsewhere{n} power{n} -inf: node{n}\n"
 
 
+class IpmiLab(FencedLab):
+    """Hosts with the IPMI agent in place of the Redfish one."""
+
+    def __init__(self, count: int, further: tuple[int, ...]) -> None:
+        super().__init__(count, further)
+        self._image = f"{extras.ipmi_layer()}:{peerlab._image()}"
+
+
 @pytest.fixture(scope="module", params=["fence_ipmilan", "fence_redfish"])
 def cluster(lab: None, request: pytest.FixtureRequest) -> Iterator[FencedLab]:
     """Yield two nodes with one device each. The Redfish controller's `is_dead` also applies to IPMI."""
     is_ipmi = request.param == "fence_ipmilan"
-    layer = extras.ipmi_layer() if is_ipmi else extras.fence_layer()
-    with FencedLab.up(2, image=f"{layer}:{peerlab._image()}") as fenced:
+    with (IpmiLab if is_ipmi else FencedLab).up(2) as fenced:
         power = fenced.controller.power
 
         def switch_on(number: int) -> None:

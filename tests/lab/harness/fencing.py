@@ -33,9 +33,9 @@ def is_on(number: int) -> bool:
 class FencedLab:
     """Hosts 1 to `count` with hashell and Debian's fence agent, and their management controller."""
 
-    def __init__(self, count: int, further: tuple[int, ...], image: str = "") -> None:
+    def __init__(self, count: int, further: tuple[int, ...]) -> None:
         self.hosts = [Host(n) for n in range(1, count + 1)]
-        self._image = image or extras.fence_agents()
+        self._image = extras.fence_agents()
         add_controller_addresses(f"{NET}.254")
         power = Power(is_on=is_on, off=self._off, on=self._boot)
         numbers = (*(host.number for host in self.hosts), *further)
@@ -43,9 +43,9 @@ class FencedLab:
 
     @classmethod
     @contextlib.contextmanager
-    def up(cls, count: int, further: tuple[int, ...] = (), image: str = "") -> Iterator[FencedLab]:
+    def up(cls, count: int, further: tuple[int, ...] = ()) -> Iterator[FencedLab]:
         """Start the lab and yield it once all nodes are online."""
-        lab = cls(count, further, image)
+        lab = cls(count, further)
         lab.controller.start()
         try:
             for host in lab.hosts:

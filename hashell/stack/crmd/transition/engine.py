@@ -5,7 +5,7 @@ See docs/reference/daemons.md 3.9 for aborts and limits.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 
 from lxml import etree
 
@@ -20,6 +20,7 @@ from hashell.stack.crmd.context import Context, Period
 from hashell.stack.crmd.executor.history import Resource, agent_of
 from hashell.stack.crmd.membership.peers import TARGET_MARK, JoinPhase, Peer
 from hashell.stack.crmd.state_tables import State
+from hashell.stack.crmd.transition.aging import Aging
 from hashell.stack.crmd.transition.backoff import Backoff
 from hashell.stack.crmd.transition.fail_counts import PendingFailCounts
 from hashell.stack.crmd.transition.fencing_hold import FencingHold
@@ -66,6 +67,7 @@ class TransitionEngine:
         self.failing: set[str] = set()  #: resources whose last change failed
         self.fencing_failures: dict[str, int] = {}  #: failed attempts in a row, by node
         self.fencing_retries: list[Action] = []  #: failed in this transition, and repeated at the next recheck
+        self._aging = Aging()
         self._local, self._fence = local, fence
         self._dismissed: dict[str, None] = {}
         self._remote_batch = RemoteBatch(context)
@@ -98,7 +100,7 @@ class TransitionEngine:
         self.fencing_retries.clear()
         self.ctx.remotes.expect_fencing(action.node for action in graph.actions.values() if action.removes_node)
         self.holds.add_orderings(graph)
-        graph.prioritize(self.failing, self.ctx.questions.covered if self.ctx.expired_lease_node_ids else ())
+        graph.prioritize(self.failing, self._get_urgent_resources(), self._aging.get_age)
         for action in self.slow_remotes.find_repeated_starts(graph):
             graph.confirm(action)
             graph.fail(action)
@@ -116,6 +118,10 @@ class TransitionEngine:
             EventId.TRANSITION_STARTED.create(transition=graph.id, actions=len(graph.actions), input=graph.source),
         )
         self.advance()
+
+    def _get_urgent_resources(self) -> Collection[str]:
+        """Return the resources that may start before a lost node is fenced, because its lease has expired."""
+        return self.ctx.questions.covered if self.ctx.expired_lease_node_ids else ()
 
     def _release(self, actions: list[Action]) -> None:
         """Fire a fencing that was held back, and its preparations.
@@ -167,6 +173,7 @@ class TransitionEngine:
         self.holds.current.clear()
         self.fencing_hold.stop()
         self.failing.clear()
+        self._aging.clear()
         self.active = False
 
     def abort(self, priority: int, completion: Completion, reason: str) -> None:
@@ -248,6 +255,8 @@ class TransitionEngine:
             return False
         if action.task == "start" and action.resource_id in self._unstarted:
             return False
+        if self._aging.must_yield(action, self.graph) and action.resource_id not in self._get_urgent_resources():
+            return False
         return self.throttle.allows(action, self.graph.charges, self.graph.migration_limit)
 
     def _complete_transition(self) -> None:
@@ -256,6 +265,7 @@ class TransitionEngine:
         graph.complete = True
         # Other unfinished actions reach the next scheduler input through the CIB or their node's join.
         self.in_flight.remove(SentAction, lambda sent: not sent.action.connects)
+        self._aging.record(graph)
         incomplete = len(graph.incomplete())
         foreseen = graph.put_off or graph.held or self.slow_remotes.find_repeated_starts(graph)
         if incomplete and graph.abort_priority <= 0 and not foreseen:

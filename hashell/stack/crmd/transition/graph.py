@@ -37,6 +37,8 @@ class Completion(IntEnum):
 
 
 _CHANGES = frozenset({"start", "stop", "promote", "demote", "migrate_to", "migrate_from"})
+#: A resource that has waited for this many transitions goes before those that have waited for fewer.
+OVERDUE = 3
 
 
 class GraphError(ValueError):
@@ -287,7 +289,9 @@ class Transition:
         if completion > self.completion:
             self.completion, self.abort_reason = completion, reason
 
-    def prioritize(self, failing: Collection[str], urgent: Collection[str] = ()) -> None:
+    def prioritize(
+        self, failing: Collection[str], urgent: Collection[str] = (), age: Callable[[Action], int] = lambda _: 0
+    ) -> None:
         """Sort a transition's synapses so that the most important actions run first.
 
         Starts of the `urgent` resources come first, followed by ordinary actions. Recurring monitors and operations on
@@ -296,14 +300,22 @@ class Transition:
         The order matters because an overloaded node runs only one action at a time. Starting a service is then more
         important than starting a monitor, and a fence device works even before it is started. A failure aborts the
         transition, so a resource that always fails would block everything sorted after it.
+
+        For the same reason, no place is permanent. `age(action)` is the number of transitions for which the action's
+        resource has waited. Overdue resources follow the urgent starts, and they and the failing ones go oldest first.
         """
 
-        def turn(synapse: Synapse) -> int:
-            if failing and any(action.resource_id in failing for action in synapse.actions):
-                return 2
-            if urgent and any(action.task == "start" and action.resource_id in urgent for action in synapse.actions):
-                return -1
-            return int(any(action.interval_ms or action.is_fence_device for action in synapse.actions))
+        def turn(synapse: Synapse) -> tuple[int, int]:
+            waited = max(map(age, synapse.actions), default=0)
+            is_failing = any(action.resource_id in failing for action in synapse.actions)
+            is_urgent = any(action.task == "start" and action.resource_id in urgent for action in synapse.actions)
+            if is_urgent and not is_failing:
+                return -2, 0
+            if waited >= OVERDUE:
+                return -1, -waited
+            if is_failing:
+                return 2, -waited
+            return int(any(action.interval_ms or action.is_fence_device for action in synapse.actions)), 0
 
         self.synapses.sort(key=turn)
         self._index_synapses()

@@ -78,7 +78,7 @@ class FaultScenarios(Interference, Switchovers, Migrations, LayoutScenarios, Dur
         if REPLICATED in cluster.judge.copied:
             self._kinds += ((12, self.fault_during_role_change), (6, self.forgotten_primary))
         if GUEST in resources:
-            self._kinds += ((20, self.fault_during_migration),)
+            self._kinds += ((20, self.fault_during_migration), (6, self.loss_of_a_migration_target))
         self._kinds += self._list_layout_scenarios()
 
     def numbers(self, name: str) -> Iterator[int]:

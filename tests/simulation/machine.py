@@ -45,6 +45,7 @@ class Machine:
         self._agents = 0  #: counts up when all that run are ended
         self.changing: dict[str, str] = {}  #: what is being done to a resource
         self.migration_target: Node | None = None  #: of the last `migrate_to`
+        self._migration: AgentJob | None = None  #: the last `migrate_to`, unless it was interrupted
         self.awaits_migrate_from = False
         self.has_storage = True  #: false from a fabric fencing to the next unfencing
 
@@ -66,6 +67,7 @@ class Machine:
             self.replica.record_start(job.action)
         agents = self._agents
         if job.action == "migrate_to":
+            self._migration = job
             self._migrate(job, seconds / 2)
         elif job.resource == GUEST and job.action in ("start", "migrate_from"):
             self.awaits_migrate_from = False
@@ -73,7 +75,7 @@ class Machine:
             self.changing[job.resource] = job.action
 
         def end() -> None:
-            if agents != self._agents:
+            if agents != self._agents or (job.action == "migrate_to" and job is not self._migration):
                 return
             if self._world.net.now < self._node.frozen_until:
                 self._world.net.when(self._node.frozen_until, end)
@@ -94,6 +96,12 @@ class Machine:
 
         self._node.after(min(seconds, job.timeout or seconds), end)
 
+    def interrupt(self, resource: str) -> None:
+        """End a resource's running `migrate_to`, as the agent's exit does."""
+        if self.changing.get(resource) == "migrate_to":
+            del self.changing[resource]
+            self._migration = None
+
     def _report(self, job: AgentJob) -> None:
         node, action = self._node, job.action
         if action in ("start", "stop", "promote", "demote", "notify", "migrate_to"):
@@ -111,6 +119,8 @@ class Machine:
         boot = target.started
 
         def hand_over() -> None:
+            if job is not self._migration:
+                return
             if agents == self._agents and job.resource in self.active and target.up and target.started == boot:
                 self._world.note(f"{job.resource} migrates from {self._node.name} to {name}")
                 del self.active[job.resource]

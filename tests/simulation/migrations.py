@@ -6,6 +6,9 @@ from tests.simulation.choices import step
 from tests.simulation.scenario_steps import ScenarioSteps
 from tests.simulation.sites import GUEST
 
+# Seconds within which a lost target must be fenced and its resources recovered. The migration would hang for longer.
+_RECOVERY = 60.0
+
 
 class Migrations(ScenarioSteps):
     @step("after_handover daemon earlier end_standby fails freeze hit hits moment node seconds victim wait", guest=True)
@@ -44,3 +47,34 @@ class Migrations(ScenarioSteps):
         self._net.run(pick.choice("wait", (1.0, 4.0, 8.0)))
         self._net.heal()
         self._net.run(5.0)
+
+    @step("end_standby moment node", guest=True)
+    def loss_of_a_migration_target(self) -> None:
+        """Power off the target of a migration that then hangs. The node's fencing and recovery must not wait for it."""
+        cluster = self._cluster
+        cluster.judge.touch(*self._net.members)
+        cluster.slow = 0.0
+        source = self._holder(GUEST) or self._other()
+        machine = source.machine
+        self._set_migration_timeout(source.id, "600s")
+        machine.takes[GUEST, "migrate_to"] = 590.0
+        machine.migration_target = None
+        cluster.set_standby(source, True, through=source.id)
+        self._net.run_until(lambda: machine.migration_target is not None, 10.0)
+        del machine.takes[GUEST, "migrate_to"]
+        if (target := machine.migration_target) is not None:
+            self._wait_a_moment()
+            if self._pick.chance("end_standby", 0.5):
+                cluster.end_standby()
+            self._note(f"{target.name} loses its power during {source.name} -> {target.name}")
+            self._power_off(target)
+            self._expect(_RECOVERY, lambda: cluster.judge.fencings[target.name], f"{target.name} is not fenced")
+            self._expect(_RECOVERY, lambda: machine.changing.get(GUEST) != "migrate_to", "the migration does not end")
+            if cluster.judge.fencings[source.name]:
+                cluster.violated(f"{source.name} is fenced because its migration was cancelled")
+        self._set_migration_timeout(source.id, "20s")
+
+    def _set_migration_timeout(self, through: int, timeout: str) -> None:
+        operation = f'<op id="{GUEST}-migrate" name="migrate_to" interval="0" timeout="{timeout}"/>'
+        guest = f'<primitive id="{GUEST}"><operations>{operation}</operations></primitive>'
+        self._cluster.configure(through, "resources", f"<resources>{guest}</resources>")

@@ -67,6 +67,7 @@ from hashell.stack.crmd.transition.abort_detection import (
 )
 from hashell.stack.crmd.transition.engine import ACTION_TIMER, RECHECK_TIMER
 from hashell.stack.crmd.transition.fencing_hold import TIMER as FENCING_HOLD_TIMER
+from hashell.stack.crmd.transition.overlap import TIMER as OVERLAP_TIMER
 from hashell.stack.crmd.transition.remote_batch import TIMER as REMOTE_BATCH_TIMER
 from hashell.stack.crmd.transition.slow_remotes import TIMER as SLOW_REMOTES_TIMER
 from hashell.stack.crmd.transition.throttle import Mode, NodeLoad
@@ -234,7 +235,7 @@ class Controller(StateMachine):
         self.preparation.settle()
         self.te.counts.changed(diff)
         if self._concerns_transition(diff):
-            busy = bool(self.te.graph.pending())
+            busy = self.te.has_pending_actions()
             self.results.take(analyze_diff(diff, self._expected_down, busy=busy))
         renewed = notification.get("cib_op") in ("cib_replace", "cib_erase")
         if renewed:
@@ -265,7 +266,7 @@ class Controller(StateMachine):
             return False
         if self.ctx.state in (State.IDLE, State.TE):  # a configuration change since the last input has already aborted
             return not self.scheduling.attribute_usage.is_irrelevant(diff)
-        return self.ctx.state is State.PE or not self.te.graph.complete
+        return self.ctx.state is State.PE or not self.te.graph.complete or bool(self.te.overlap.list_running())
 
     def _log_failures(self, diff: etree._Element) -> None:
         """Log the operation failures in a CIB diff, whichever node they occurred on.
@@ -450,7 +451,7 @@ class Controller(StateMachine):
         self._turn(now)
         self.ctx.timers.pop(name, None)
         if name.startswith(ACTION_TIMER):
-            self.te.action_timeout(int(name.removeprefix(ACTION_TIMER)))
+            self.te.action_timeout(name)
         elif name.startswith(REMOTE_TIMER):
             self.hosting.timer(name)
         elif name in _TIMEOUTS:
@@ -484,6 +485,7 @@ class Controller(StateMachine):
             QUIET_TIMER: self.preparation.start_planning,
             QUORUM_TIMER: lambda: self.te.restart("Quorum gained"),
             RECHECK_TIMER: lambda: self.te.restart("Recheck while actions are held back"),
+            OVERLAP_TIMER: self.te.advance,
             REMOTE_BATCH_TIMER: self.te.check_remote_batch,
             SLOW_REMOTES_TIMER: self.te.check_slow_remotes,
         }

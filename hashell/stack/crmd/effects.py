@@ -57,7 +57,7 @@ class ExecuteOperation(Effect):
 
 @dataclass(frozen=True, slots=True)
 class CancelOperation(Effect):
-    """An instruction to have the executor cancel a recurring operation.
+    """An instruction to have the executor cancel a recurring operation or a `migrate_to`.
 
     The daemon reports the result to the controller's state machine by calling `operation_cancelled`. It passes back
     `token`, which identifies this request.

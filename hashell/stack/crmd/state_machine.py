@@ -77,7 +77,10 @@ class StateMachine:
         self.election = Election(str(node_id), name, "crmd", lambda task, now: self.ctx.reference(task, "crmd"))
         self.lrm = LocalExecutor(self.ctx, lambda effect: self.hosting.do(effect))
         self.te = TransitionEngine(
-            self.ctx, lambda message: self.router.local(message), lambda action: self.fencing.request(action)
+            self.ctx,
+            lambda message: self.router.local(message),
+            lambda action: self.fencing.request(action),
+            self._cancel_migrations,
         )
         self.te.throttle.local_limit = job_limit
         self.own_load = LoadReporter(self.ctx, job_limit, own_job_limit)
@@ -113,6 +116,11 @@ class StateMachine:
     def waits(self) -> list[Wait]:
         """Return the conditions that are holding up this DC, such as pending fencing or a node's join."""
         return [*list_waits(self.ctx, self.te, self.scheduling), *self.results.refusals.list_waits(self.ctx.now)]
+
+    def _cancel_migrations(self, target: str) -> None:
+        """Cancel the migrations to a fenced node, from this node and from the remote nodes that it connects."""
+        for executor in (self.lrm, *self.hosting.executors.values()):
+            executor.cancel_migrations(target)
 
     def _turn(self, now: float) -> None:
         self.ctx.now = now

@@ -77,7 +77,7 @@ def _action_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:
         for action in te.fencing_retries:
             wait = _make_wait(ctx, WaitReason.FENCING_RETRY, Expiry.RETRY, timer, [action.node])
             yield replace(wait, operation="fencing" if action.removes_node else "unfencing", blocks_all=False)
-    superseded = te.graph.completion is not Completion.DONE
+    is_aborted = te.graph.completion is not Completion.DONE
     for request in te.in_flight[FencingRequest].values():
         if te.owns(request.action):
             wait = _make_wait(ctx, WaitReason.FENCING, Expiry.ALERT, request.period, [request.node])
@@ -85,7 +85,8 @@ def _action_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:
     for sent in te.in_flight[SentAction].values():
         if te.owns(sent.action):
             wait = _make_wait(ctx, WaitReason.ACTION, Expiry.FAIL, sent.period, [sent.node])
-            yield replace(wait, operation=sent.action.key, blocks_all=superseded and sent.awaited)
+            blocks_all = is_aborted and sent.awaited and te.overlap.find_graph(sent.action) is None
+            yield replace(wait, operation=sent.action.key, blocks_all=blocks_all)
 
 
 def _interlock_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:

@@ -10,7 +10,7 @@ Rules (docs/reference/daemons.md 6.1):
   option notify-changes-only, only when return code or status differ from the last ones.
 - An event can bring a resource's monitor forward: three times in a row at once, and then after 1, 2, 4 s and so on.
 - Cancelling: queued or waiting ones are reported cancelled at once, with the return code of their last run; a running
-  recurring one is killed and reported cancelled; a running one that is not recurring cannot be cancelled.
+  recurring one or `migrate_to` is killed and reported cancelled; any other running one cannot be cancelled.
 
 Run numbers are the serial numbers of operations, so a late result finds its operation even if the resource is gone.
 """

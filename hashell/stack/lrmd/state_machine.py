@@ -297,7 +297,7 @@ class Executor:
         for op in resource.operations():
             if op.cancelled or not op.matches(wanted.action, wanted.interval_ms):
                 continue
-            if op.phase == Phase.ACTIVE and not op.recurring:
+            if op.phase == Phase.ACTIVE and not op.recurring and op.action != "migrate_to":
                 continue
             effects = [self._reply(request, 0), *self._queues.cancel(resource, op)]
             return effects + self._queues.advance(resource, request.now)

@@ -52,6 +52,7 @@ class ExecutorProcess(Process):
 
     def _kill(self, asked: KillRun) -> None:
         """Kill the agent, which exits after a short delay."""
+        self.node.machine.interrupt(self.runs.get(asked.run, ""))
         self.world.at(self.world.latency(), partial(self._ended, asked.run, _CANCELLED))
 
     def _ended(self, run: int, result: OperationResult) -> None:

@@ -214,6 +214,15 @@ def test_stop_cancels_recurring_operations() -> None:
     assert not any(isinstance(e, SetTimer) for e in effects)
 
 
+def test_a_running_migration_can_be_cancelled() -> None:
+    bench = Bench()
+    bench.exec("migrate_to")
+    effects = bench.cancel("migrate_to", 0)
+    assert rc(effects) == 0 and KillRun(1) in effects and not events(effects)
+    (event,) = events(bench.finish(1))
+    assert event.get("lrmd_exec_op_status") == "1"
+
+
 def test_only_recurring_operations_can_be_cancelled() -> None:
     bench = Bench()
     assert rc(bench.cancel("monitor", 10000)) == -95

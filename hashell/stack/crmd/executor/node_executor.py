@@ -49,6 +49,7 @@ DIRECT = "controld_ack_event_directly"
 # Exit reason for temporarily refusing one start. DCs of all releases recognize this text and continue other actions.
 NOT_YET = "what it belongs to is being put down"
 _CONNECTION_TRAITS = AgentTraits(reload="reload-agent", fixed=("port", "server"))
+_TARGET_FENCED = "The migration was cancelled because its target was fenced"
 _WORKING_STATES = frozenset({State.NDC, State.PE, State.TE})
 
 
@@ -75,6 +76,7 @@ class NodeExecutor:
         self.state = ExecutorState()
         self._askers: dict[int, Requester] = {}
         self._cancels: dict[int, tuple[Operation, Requester]] = {}
+        self._abandoned: set[int] = set()  # migrations that the executor was asked to cancel
         self._second_looks: dict[int, etree._Element] = {}  # configured primitive for probes using an old agent
         self._awaited: dict[AgentId, list[tuple[Operation, Requester | None]]] = {}
         self._traits: dict[AgentId, AgentTraits] = {CONNECTION: _CONNECTION_TRAITS}
@@ -258,6 +260,20 @@ class NodeExecutor:
         op.result = OperationResult(0, ExecStatus.DONE)
         self.ack(op, asker)
 
+    def cancel_migrations(self, target: str) -> None:
+        """Cancel the migrations to a node whose fencing is confirmed, because they may hang until their timeout.
+
+        The executors of Pacemaker and of hashell 1.4.0 and older refuse, and the migration then ends by itself.
+        """
+        for token, op in list(self.state.running.items()):
+            resource = self.state.resources.get(op.resource)
+            if op.action != "migrate_to" or resource is None or resource.agent == CONNECTION:
+                continue
+            if op.parameters.get("CRM_meta_migrate_target", "").lower() == target.lower():
+                self.ctx.log("notice", f"cancelling {op.key} on {self.node}: its target {target} was fenced")
+                self._abandoned.add(token)
+                self.order(CancelOperation(self.ctx.next_token(), op.resource, op.action, 0), resource.agent)
+
     def refused(self, token: int, rc: int, reason: str) -> None:
         """Record the executor's refusal to run an operation as that operation's result."""
         op = self.state.running.get(token)
@@ -278,6 +294,9 @@ class NodeExecutor:
         asked = self.state.running[token]
         done.parameters, done.removed = asked.parameters or done.parameters, asked.removed
         done.lock_time = asked.lock_time
+        if token in self._abandoned and done.result.status == ExecStatus.CANCELLED:
+            # The guest may be paused or gone. A monitor would call a paused one running, so it must be restarted.
+            done.result = replace(done.result, rc=OcfCode.UNKNOWN_ERROR, status=ExecStatus.ERROR, reason=_TARGET_FENCED)
         resource = self.state.resources.get(done.resource)
         excerpt = extract_evidence(done, resource.traits.private if resource else (), remote=self.node != self.ctx.name)
         done.result = replace(done.result, output=excerpt)
@@ -305,6 +324,7 @@ class NodeExecutor:
 
     def _finish(self, token: int, done: Operation) -> None:
         asker = self._askers.get(token)
+        self._abandoned.discard(token)
         if done.interval_ms == 0 or done.result.status == ExecStatus.CANCELLED:
             self.state.running.pop(token, None)
             self._askers.pop(token, None)

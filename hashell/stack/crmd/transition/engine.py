@@ -27,6 +27,7 @@ from hashell.stack.crmd.transition.fencing_hold import FencingHold
 from hashell.stack.crmd.transition.graph import Action, Completion, Transition
 from hashell.stack.crmd.transition.in_flight import InFlightTable, SentAction
 from hashell.stack.crmd.transition.interlocks import Interlocks
+from hashell.stack.crmd.transition.overlap import Overlap
 from hashell.stack.crmd.transition.remote_batch import RemoteBatch
 from hashell.stack.crmd.transition.slow_remotes import SlowRemotes
 from hashell.stack.crmd.transition.throttle import Throttle
@@ -51,10 +52,15 @@ class TransitionEngine:
     """Executes one transition at a time.
 
     `local(message)` passes a request to this node's executor, and `fence(action)` requests fencing.
+    `on_fenced(node)` is called on every controller once a node's fencing is confirmed.
     """
 
     def __init__(
-        self, context: Context, local: Callable[[etree._Element], None], fence: Callable[[Action], None]
+        self,
+        context: Context,
+        local: Callable[[etree._Element], None],
+        fence: Callable[[Action], None],
+        on_fenced: Callable[[str], None] = lambda _: None,
     ) -> None:
         self.ctx = context
         self.uuid = ""
@@ -67,8 +73,10 @@ class TransitionEngine:
         self.failing: set[str] = set()  #: resources whose last change failed
         self.fencing_failures: dict[str, int] = {}  #: failed attempts in a row, by node
         self.fencing_retries: list[Action] = []  #: failed in this transition, and repeated at the next recheck
+        self.overlap = Overlap(context, self.in_flight)
         self._aging = Aging()
-        self._local, self._fence = local, fence
+        self._local, self._fence, self._on_fenced = local, fence, on_fenced
+        self._has_late_result = False  # an action of a superseded transition has ended
         self._dismissed: dict[str, None] = {}
         self._remote_batch = RemoteBatch(context)
         self.slow_remotes = SlowRemotes(context, self.in_flight)
@@ -100,15 +108,17 @@ class TransitionEngine:
         self.fencing_retries.clear()
         self.ctx.remotes.expect_fencing(action.node for action in graph.actions.values() if action.removes_node)
         self.holds.add_orderings(graph)
+        self.overlap.forget_finished()
+        self.overlap.is_recovering |= any(action.removes_node for action in graph.actions.values())
         graph.prioritize(self.failing, self._get_urgent_resources(), self._aging.get_age)
         for action in self.slow_remotes.find_repeated_starts(graph):
             graph.confirm(action)
             graph.fail(action)
-        for action, cause in self.holds.of(graph, second):
+        for action, cause in self.holds.of(graph, second, self.overlap.list_running()):
             self.ctx.log("info", f"{action.key} on {action.node} waits for {cause}")
             graph.held.add(action.id)
         self.fencing_hold.apply(graph)
-        if graph.held:
+        if graph.held or self.overlap.graphs:
             self.ctx.emit(SetTimer(RECHECK_TIMER, self.recheck_delay()))
         self._limit = graph.batch_limit
         self._remote_batch.expect(graph)
@@ -153,9 +163,11 @@ class TransitionEngine:
         A node cannot finish joining the DC while a transition is running, so waiting would block the whole cluster. The
         node reports the results of its stops as part of the join instead.
         """
+        running = self.overlap.list_running()
         joining = {p.name for p in self.ctx.peers.active() if p.phase is JoinPhase.WELCOMED and p.takes_orders}
         for sent in () if self.holds.quorate else self.in_flight[SentAction].values():
-            if sent.task == "stop" and sent.node in joining and sent.action.may_outlive_transition:
+            may_outlive = sent.action.may_outlive_transition and sent not in running
+            if sent.task == "stop" and sent.node in joining and may_outlive:
                 self.ctx.log(
                     "info",
                     f"not waiting for {sent.action.key} on {sent.node}: "
@@ -166,6 +178,7 @@ class TransitionEngine:
 
     def stop(self) -> None:
         """Abandon the transition when this node resigns as DC. Actions already sent keep running."""
+        self.overlap.stop()
         self._drop_timers()
         self.graph = Transition.empty()
         self._dismissed.clear()
@@ -174,6 +187,7 @@ class TransitionEngine:
         self.fencing_hold.stop()
         self.failing.clear()
         self._aging.clear()
+        self._has_late_result = False
         self.active = False
 
     def abort(self, priority: int, completion: Completion, reason: str) -> None:
@@ -201,25 +215,57 @@ class TransitionEngine:
 
     def advance(self) -> None:
         """Fire all ready actions, then complete the transition if no results are outstanding."""
-        if self._advancing or self.graph.complete or self.ctx.held:
+        if self._advancing or self.ctx.held:
+            return
+        if self._has_late_result:
+            self._advance_superseded()
+        if self.graph.complete:
             return
         if self._remote_batch.complete:
             self._abort_for_new_remotes()
         self._advancing = True
         graph = self.graph
         graph.batch_limit = self.throttle.batch_limit(self._limit, len(self.ctx.peers.active()))
+        self._fire_ready(graph, self._may_fire)
+        self._advancing = False
+        if graph.complete:
+            return
+        if self._awaits_results():
+            if not self.overlap.is_due(graph):
+                return
+            self._supersede()
+        if self._remote_batch.waiting:
+            self._abort_for_new_remotes()
+        self._complete_transition()
+
+    def _fire_ready(self, graph: Transition, allowed: Callable[[Action], bool]) -> None:
         fired = True
         while fired:
             fired = False
-            for synapse in graph.ready(self._may_fire):
+            for synapse in graph.ready(allowed):
                 fired = True
                 for action in synapse.actions:
                     self._fire(action)
-        self._advancing = False
-        if not graph.complete and not self._awaits_results():
-            if self._remote_batch.waiting:
-                self._abort_for_new_remotes()
-            self._complete_transition()
+
+    def _supersede(self) -> None:
+        """Let the transition end while its actions are still running, so that they do not delay a recovery."""
+        graph = self.graph
+        graph.abort(INFINITY, graph.completion, graph.abort_reason)
+        self.overlap.graphs.append(graph)
+        running = [action for action in graph.pending() if self.owns(action) and action.kind == "rsc_op"]
+        for action in running:
+            if action.is_fence_device:  # it may be queued behind the fencing
+                self._forget_sent(action)
+        names = ", ".join(f"{action.key} on {action.node}" for action in running)
+        self.ctx.log("notice", f"transition {graph.id} ends early for the recovery of a node; still running: {names}")
+
+    def _advance_superseded(self) -> None:
+        """Send the notifications that follow the results of superseded transitions, and request a new transition."""
+        self._advancing = True
+        for graph in self.overlap.graphs:
+            self._fire_ready(graph, lambda action: action.task == "notify")
+        self._advancing = self._has_late_result = False
+        self.restart("Result of a superseded transition")
 
     def _awaits_results(self) -> bool:
         """Return whether the DC must wait for outstanding actions before it ends the current transition.
@@ -231,7 +277,7 @@ class TransitionEngine:
         Slow remote node connections, and operations that began before their node joined, also do not delay the next
         transition.
         """
-        if self.graph.held and self.graph.completion is Completion.DONE:
+        if self.graph.completion is Completion.DONE and (self.graph.held or self.overlap.list_running()):
             return True
         pending = list(filter(self.in_flight.is_awaited, self.graph.pending()))
         if self.graph.completion is not Completion.RESTART:
@@ -240,8 +286,34 @@ class TransitionEngine:
         return any(not (action.removes_node or (fences and action.is_fence_device)) for action in pending)
 
     def owns(self, action: Action) -> bool:
-        """Return whether an action belongs to the running transition and has not finished yet."""
-        return not self.graph.complete and not action.confirmed and self.graph.actions.get(action.id) is action
+        """Return whether an action has not finished yet, and belongs to the running transition or a superseded one.
+
+        A superseded transition leaves its fencing to the next one.
+        """
+        if action.confirmed:
+            return False
+        if not self.graph.complete and self.graph.actions.get(action.id) is action:
+            return True
+        sent = self.in_flight[SentAction].get(action)
+        return sent is not None and sent.awaited and self.overlap.find_graph(action) is not None
+
+    def get_graph(self, action: Action) -> Transition:
+        """Return the superseded transition that contains an action, or else the latest transition."""
+        return self.overlap.find_graph(action) or self.graph
+
+    def find_action(self, key: TransitionKey) -> Action | None:
+        """Return the action of the latest or a superseded transition that a transition key names, or None."""
+        graphs = [graph for graph in (*self.overlap.graphs, self.graph) if graph.id == key.transition]
+        found = [
+            graph.actions[key.action]
+            for graph in graphs
+            if key.action in graph.actions and key.action not in graph.held
+        ]
+        # A restarted scheduler reuses the numbers of transitions.
+        return next(filter(self.owns, found), found[-1] if found else None)
+
+    def has_pending_actions(self) -> bool:
+        return bool(self.graph.pending() or self.overlap.list_running())
 
     def _has_pending_probes(self, node: str) -> bool:
         """Return whether the current transition has unfinished probes on the node.
@@ -264,7 +336,7 @@ class TransitionEngine:
         self._drop_timers()
         graph.complete = True
         # Other unfinished actions reach the next scheduler input through the CIB or their node's join.
-        self.in_flight.remove(SentAction, lambda sent: not sent.action.connects)
+        self.in_flight.remove(SentAction, lambda sent: not (sent.action.connects or self.owns(sent.action)))
         self._aging.record(graph)
         incomplete = len(graph.incomplete())
         foreseen = graph.put_off or graph.held or self.slow_remotes.find_repeated_starts(graph)
@@ -273,6 +345,8 @@ class TransitionEngine:
             if graph.has_changed_something():  # They may have been in a cycle that is now resolved.
                 graph.setback = True
                 graph.abort(0, Completion.RESTART, "Actions that cannot start")
+        if graph.completion is Completion.DONE:
+            self.overlap.is_recovering = False
         if graph.setback:
             self.backoff.failed(self.ctx.now)
         self.ctx.log(
@@ -295,10 +369,11 @@ class TransitionEngine:
             self.ctx.raise_input("TE_SUCCESS", graph.abort_reason)
 
     def _fire(self, action: Action) -> None:
-        self.graph.execute(action)
+        graph = self.get_graph(action)
+        graph.execute(action)
         if action.kind == "pseudo_event":
             self._fire_pseudo_action(action)
-            self.graph.confirm(action)
+            graph.confirm(action)
         elif action.kind == "crm_event":
             self._fire_cluster(action)
         else:
@@ -319,8 +394,9 @@ class TransitionEngine:
         message = self._invocation("lrm_invoke", "lrmd", action, request)
         seconds = (action.timeout_ms + action.start_delay_ms) / 1000 if action.timeout_ms > 0 else 0.0
         # No result arrives while the membership waits for a silent node.
-        period = self._start_timer(action, seconds + max(self.graph.cluster_delay, self.ctx.loss_detection))
-        sent = SentAction(action.node, action.resource_id, action.task, period, action, self._key(action))
+        timer = f"{ACTION_TIMER}{self.ctx.next_token()}"
+        period = self._start_timer(timer, seconds + max(self.graph.cluster_delay, self.ctx.loss_detection))
+        sent = SentAction(action.node, action.resource_id, action.task, period, action, self._key(action), timer=timer)
         self.in_flight[SentAction][action] = sent
         self.slow_remotes.track_start(sent)
         if action.no_wait:
@@ -337,9 +413,9 @@ class TransitionEngine:
         """Send `migrate_to` if its target is now recorded in the CIB. Otherwise leave it to the next transition."""
         if not self.owns(action):
             return
-        if rc or self.ctx.held:
+        if rc or self.ctx.held or self.overlap.find_graph(action):
             self.confirm(action)
-            self.graph.fail(action)
+            self.get_graph(action).fail(action)
             self.graph.setback = True
             self.restart("Migration target not recorded in time")
         else:
@@ -352,8 +428,8 @@ class TransitionEngine:
         else:
             self.ctx.send(message, to=action.runs_on, to_daemon=daemon)
 
-    def _start_timer(self, action: Action, seconds: float) -> Period:
-        self.ctx.emit(SetTimer(f"{ACTION_TIMER}{action.id}", seconds))
+    def _start_timer(self, name: str, seconds: float) -> Period:
+        self.ctx.emit(SetTimer(name, seconds))
         return Period(self.ctx.now, self.ctx.now + seconds)
 
     def _fire_cluster(self, action: Action) -> None:
@@ -389,29 +465,34 @@ class TransitionEngine:
         self.confirm(action)
 
     def _key(self, action: Action) -> str:
-        return str(TransitionKey(action.id, self.graph.id, action.target_rc, self.uuid))
+        return str(TransitionKey(action.id, self.get_graph(action).id, action.target_rc, self.uuid))
 
     def confirm(self, action: Action) -> None:
         """Mark the action as finished or abandoned, and cancel its timer."""
-        self.graph.confirm(action)
-        self.in_flight[SentAction].pop(action, None)
-        self.ctx.emit(CancelTimer(f"{ACTION_TIMER}{action.id}"))
+        self._has_late_result |= action.executed and self.overlap.find_graph(action) is not None
+        self.get_graph(action).confirm(action)
+        self._forget_sent(action)
+
+    def _forget_sent(self, action: Action) -> None:
+        if sent := self.in_flight[SentAction].pop(action, None):
+            self.ctx.emit(CancelTimer(sent.timer))
 
     # Timeouts and node changes
 
-    def action_timeout(self, action_id: int) -> None:
+    def action_timeout(self, timer: str) -> None:
         """Fail an action that got no result in time, and record the timeout in the CIB."""
-        action = self.graph.actions.get(action_id)
-        if action is None or not self.owns(action) or action not in self.in_flight[SentAction]:
+        sent = next((sent for sent in self.in_flight[SentAction].values() if sent.timer == timer), None)
+        if sent is None or not self.owns(sent.action):
             return
         if self.ctx.held:
-            self.in_flight[SentAction][action].period = self._start_timer(action, self.graph.cluster_delay)
+            sent.period = self._start_timer(timer, self.graph.cluster_delay)
             return
+        action, graph = sent.action, self.get_graph(sent.action)
         self.ctx.log("error", f"{action.key} on {action.node}: timed out waiting for the result")
         self.confirm(action)
-        self.graph.fail(action)
+        graph.fail(action)
         self._record_lost(action)
-        self.graph.abort(INFINITY, Completion.RESTART, "Action lost")
+        graph.abort(INFINITY, Completion.RESTART, "Action lost")
         self.advance()
 
     def _record_lost(self, action: Action) -> None:
@@ -427,17 +508,19 @@ class TransitionEngine:
         self.ctx.cib("cib_modify", "status", update, CallOption.CAN_CREATE)
 
     def node_lost(self, peer: Peer) -> None:
-        """Fail the current transition's unconfirmed actions that run on a lost node or are routed through it.
+        """Fail the unconfirmed actions that run on a lost node or are routed through it.
 
         Fencing actions are exempt. The DC also stops waiting for that node's results from earlier transitions.
         """
+        self.overlap.is_recovering |= not self.expects_down(peer)
         lost = []
-        for action in self.graph.actions.values():
+        superseded = [action for graph in self.overlap.graphs for action in graph.actions.values()]
+        for action in (*superseded, *self.graph.actions.values()):
             if action.kind == "pseudo_event" or action.confirmed or action.task == "stonith":
                 continue
             if peer.name.lower() in (action.node.lower(), action.router.lower()):
                 self.confirm(action)
-                self.graph.fail(action)
+                self.get_graph(action).fail(action)
                 lost.append(action.key)
                 is_starting = action.executed and action.task == "start" and not action.counted_as
                 if is_starting and (peer.member or action.router):  # its executor carries on
@@ -463,6 +546,8 @@ class TransitionEngine:
         self._dismissed[target.lower()] = None
         self.fencing_failures.pop(target, None)
         self.fencing_hold.handle_fencing(target)
+        self.overlap.is_recovering |= self.active
+        self._on_fenced(target)
 
     def handle_node_returned(self, node: str) -> None:
         """Clear the record that a node was fenced or shut down, because it has returned to the cluster."""
@@ -498,7 +583,12 @@ class TransitionEngine:
         The DC gives up on them if no connection attempt has finished since the last check. If the transition awaits
         nothing else, it is aborted and the scheduler runs again.
         """
-        if self.slow_remotes.give_up() and not self.graph.complete:
+        running = self.overlap.list_running()
+        if not self.slow_remotes.give_up():
+            return
+        if not all(sent.awaited for sent in running):
+            self.restart("Remote nodes are not responding")
+        elif not self.graph.complete:
             if not any(map(self.in_flight.is_awaited, self.graph.pending())):
                 self.graph.abort(INFINITY, Completion.RESTART, "Remote nodes are not responding")
             self.advance()
@@ -512,16 +602,19 @@ class TransitionEngine:
     def _drop_timers(self) -> None:
         if RECHECK_TIMER in self.ctx.timers:
             self.ctx.emit(CancelTimer(RECHECK_TIMER))
-        for action in self.graph.pending():
-            self.ctx.emit(CancelTimer(f"{ACTION_TIMER}{action.id}"))
+        running = {sent.timer for sent in self.overlap.list_running()}
+        for sent in self.in_flight[SentAction].values():
+            if sent.timer not in running:
+                self.ctx.emit(CancelTimer(sent.timer))
 
     def check_invariants(self) -> None:
         """Raise AssertionError if the engine's state is inconsistent."""
         assert not self._advancing, "the graph is being walked between two inputs"
         self.graph.check_invariants()
         sent = [row.action for row in self.in_flight[SentAction].values() if row.awaited or self.owns(row.action)]
-        pending = [action for action in self.graph.pending() if action.kind == "rsc_op" and self.owns(action)]
-        assert sent == pending, "the operations in flight do not match the transition's pending actions"
+        graphs = (*self.overlap.graphs, self.graph)
+        pending = {a for graph in graphs for a in graph.pending() if a.kind == "rsc_op" and self.owns(a)}
+        assert set(sent) == pending, "the operations in flight do not match the transition's pending actions"
         for action in self.graph.actions.values():
             assert action.executed or not action.confirmed or action.failed, (
                 f"{action.key} was confirmed without being executed"

@@ -38,6 +38,7 @@ class SentAction(InFlight):
     awaited: bool = True  #: the transition cannot end without the result
     was_online: bool = False  #: connection starts: the remote node appeared online before, so that proves no success
     recorded: bool = False  #: connection starts: a scheduler input has shown it as pending
+    timer: str = ""  #: the name of the timer for its deadline
 
 
 @dataclass(slots=True)

@@ -6,7 +6,7 @@ stays open meanwhile, so the cluster does not appear idle. A newer transition ca
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from lxml import etree
@@ -28,7 +28,8 @@ from hashell.stack.crmd.transition.dependent_actions import (
 )
 from hashell.stack.crmd.transition.fencing_loops import estimate_return, is_releasing_ticket
 from hashell.stack.crmd.transition.graph import Action, Transition
-from hashell.stack.crmd.transition.in_flight import FencingRequest, InFlightTable, InheritedOperation
+from hashell.stack.crmd.transition.in_flight import FencingRequest, InFlightTable, InheritedOperation, SentAction
+from hashell.stack.crmd.transition.overlap import Conflicts
 from hashell.stack.crmd.transition.postponed_stops import find_failed_resources, find_premature_stops
 from hashell.stack.crmd.transition.promotion_guard import (
     PendingNode,
@@ -162,7 +163,9 @@ class Interlocks:
         if self._configuration is not None:
             probe_before_stops(graph, self._erased, self._configuration)
 
-    def of(self, graph: Transition, second: Transition | None) -> list[tuple[Action, str]]:
+    def of(
+        self, graph: Transition, second: Transition | None, running: Sequence[SentAction] = ()
+    ) -> list[tuple[Action, str]]:
         """Return (action, reason) for each action in a transition that must wait because of a joining node.
 
         Promotions wait for nodes that have not finished joining. Other actions wait for operations that a node was
@@ -170,6 +173,8 @@ class Interlocks:
 
         `second` is the same transition computed as if those operations' resources were stopped or demoted. It reveals
         which actions depend on them. If it is None, all possible dependents wait.
+
+        `running` holds the unfinished actions of superseded transitions. Whatever conflicts with them waits too.
         """
         inherited = self._find_conflicts(graph, second or Transition.empty())
         self.current = [self._hold_for_node(graph, node) for node in self._pending_nodes]
@@ -188,7 +193,18 @@ class Interlocks:
         for reboot in self._hold_for_reboots(graph):
             self.current.append(reboot)
             held += [(action, "the node to return from an earlier fencing") for action in reboot.actions]
+        for hold in self._hold_for_running(graph, running):
+            self.current.append(hold)
+            held += [(action, f"{hold.operation} on {hold.node}") for action in hold.actions]
         return held
+
+    def _hold_for_running(self, graph: Transition, running: Sequence[SentAction]) -> Iterator[Hold]:
+        """Yield the actions that wait for each running action of a superseded transition."""
+        if running and self._configuration is not None:
+            conflicts = Conflicts(self._configuration)
+            for sent in running:
+                actions = conflicts.find(graph, sent.action)
+                yield Hold(WaitReason.ACTION, Expiry.FAIL, sent.period, sent.node, actions, sent.action.key)
 
     def _hold_for_reboots(self, graph: Transition) -> Iterator[Hold]:
         """Yield the fencing actions that wait because their target is probably booting after an earlier fencing.

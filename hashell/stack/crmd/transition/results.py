@@ -53,10 +53,8 @@ class Results:
             if not self._will_be_reported_again(node_id, element, key, rc):
                 self.te.restart("Foreign event")
             return
-        action = self.te.graph.actions.get(key.action) if key.transition == self.te.graph.id else None
-        if action is not None and action.id in self.te.graph.held:
-            action = None
-        if action is None or action.confirmed or self.te.graph.complete:
+        action = self.te.find_action(key)
+        if action is None or not self.te.owns(action):
             self._handle_late_result(node_id, element, key, status, known=action)
             return
         self._handle_action_result(action, node_id, element, key, rc)
@@ -80,6 +78,7 @@ class Results:
     def _handle_action_result(
         self, action: Action, node_id: str, element: etree._Element, key: TransitionKey, rc: int
     ) -> None:
+        graph = self.te.get_graph(action)
         self.te.confirm(action)
         is_refused = _is_refusal(element) and element.get("exit-reason") != NOT_YET
         self.refusals.record(action, self.ctx.now, is_refused=is_refused)
@@ -87,22 +86,22 @@ class Results:
             if element.get("exit-reason") == NOT_YET:
                 self._postpone_start(action)
                 return
-            self.te.graph.refused = True
+            graph.refused = True
         # `on-fail=ignore` does not apply to a probe's finding, which invalidates the transition's assumptions.
         finding = action.is_probe and effective_rc(rc) in (*_FOUND, OcfCode.FAILED_PROMOTED)
         cannot_run = action.is_probe and rc in (OcfCode.NOT_INSTALLED, OcfCode.INVALID_PARAM)
         if finding or cannot_run or effective_rc(rc) == OcfCode.OK:
-            self.te.unreported.resolve(action, element, self.te.graph)
+            self.te.unreported.resolve(action, element, graph)
         ignored = action.attributes.get("CRM_meta_on_fail") == "ignore" and not finding
         if action.task != "monitor" or action.interval_ms:  # a probe that finds something has not failed
             self._note_result(action, effective_rc(rc) == key.target_rc)
         elif effective_rc(rc) not in _FOUND:
-            self.te.graph.setback = True  # the probe is repeated and may fail just as fast
+            graph.setback = True  # the probe is repeated and may fail just as fast
             if integer(element.get("op-status"), ExecStatus.UNKNOWN) == ExecStatus.TIMEOUT:
                 self.te.failing.add(action.resource_id)  # run the next slow probe last
         if effective_rc(rc) != key.target_rc and not ignored:
-            synapse = self.te.graph.fail(action)
-            self.te.graph.abort(synapse.priority + 1, Completion.RESTART, "Event failed")
+            synapse = graph.fail(action)
+            graph.abort(synapse.priority + 1, Completion.RESTART, "Event failed")
             outcome = "found another state" if action.is_probe and effective_rc(rc) in _FOUND else "failed"
             self.ctx.log("notice", f"{action.key} on {action.node} {outcome}: rc={rc}, expected {key.target_rc}")
         self._count_failure(node_id, element, key, ignored=ignored)
@@ -113,14 +112,15 @@ class Results:
 
         The rest of the current transition continues. If every refusal aborted it, a long transition might never finish.
         """
-        self.te.graph.put_off = True
-        self.te.graph.fail(action)
-        self.te.graph.abort(0, Completion.RESTART, "Start postponed")
+        graph = self.te.get_graph(action)
+        graph.put_off = True
+        graph.fail(action)
+        graph.abort(0, Completion.RESTART, "Start postponed")
         self.te.advance()
 
     def _note_result(self, action: Action, good: bool) -> None:
         if not good:
-            self.te.graph.setback = True
+            self.te.get_graph(action).setback = True
             self.te.failing.add(action.resource_id)
         elif action.task != "stop":
             self.te.failing.discard(action.resource_id)
@@ -145,7 +145,8 @@ class Results:
 
         Return whether the transition has such an action.
         """
-        for action in self.te.graph.actions.values():
+        superseded = (sent.action for sent in self.te.overlap.list_running())
+        for action in (*superseded, *self.te.graph.actions.values()):
             if action.task == "cancel" and action.node_id == finding.node_id and action.key == finding.key:
                 if not action.confirmed:
                     self.te.confirm(action)
@@ -187,6 +188,9 @@ class Results:
         if status == ExecStatus.NOT_CONNECTED and self.ctx.remote(node.name) is not None:
             return  # the connection failed; after a merge, the count would ban the resource from a healthy node
         task, interval = element.get("operation", ""), element.get("interval", "0")
+        resource = (element.get("operation_key") or "").removesuffix(f"_{task}_{interval}")
+        if self.ctx.remote(resource) is not None and (task, interval) != ("monitor", "0"):
+            self.te.overlap.is_recovering = True  # the connection to a remote node has failed
         if interval == "0" and task not in ("promote", "demote", "start", "stop") and not outside:
             return
         value = "value++"
@@ -194,7 +198,6 @@ class Results:
             value = self.te.graph.failed_start_offset
         elif task == "stop":
             value = self.te.graph.failed_stop_offset
-        resource = (element.get("operation_key") or "").removesuffix(f"_{task}_{interval}")
         suffix = f"{resource}#{task}_{interval}"
         values: list[tuple[str, str | None]] = [(f"last-failure-{suffix}", str(int(self.ctx.epoch)))]
         if not ignored:

@@ -149,8 +149,8 @@ def test_a_loss_right_after_a_change_finds_new_orders() -> None:
     assert len(world.holders("vip")) == 1 and logged(world, "failover plan for the loss of")
 
 
-def starting_slowly() -> PerfectWorld:
-    """The group runs on n1, and the DC's transition waits for fifteen more seconds for a start on n2."""
+def starting_slowly(elapsed: float = 5.0) -> PerfectWorld:
+    """The group runs on n1, and the DC's transition waits for a start on n2 that takes 20 s."""
     world = cluster(on=1)
     quick = world.operation_time
     world.operation_time = lambda: 20.0  # type: ignore[method-assign]
@@ -158,7 +158,8 @@ def starting_slowly() -> PerfectWorld:
     there = '<constraints><rsc_location id="d" rsc="db" node="n2" score="INFINITY"/></constraints>'
     world.configure("constraints", there)
     world.configure("resources", SERVICES.replace("<group", f"{slow}<group"))
-    world.run(25)
+    world.run_until(lambda: "db_start_0" in world.hosts[2].operations, 25)
+    world.run(elapsed)
     assert world.hosts[2].operations[-1] == "db_start_0" and not world.holders("db")
     world.operation_time = quick  # type: ignore[method-assign]
     return world
@@ -174,8 +175,8 @@ def test_a_service_does_not_wait_for_the_slow_start_of_another() -> None:
 
 
 def lost_after_a_change() -> PerfectWorld:
-    """There are no orders for the CIB as it is."""
-    world = starting_slowly()
+    """There are no orders for the CIB as it is, and the slow start is too recent for the DC to supersede it."""
+    world = starting_slowly(elapsed=0.3)
     world.configure("crm_config", FENCING.replace("x-f", "x-y").replace("stonith-enabled", "cluster-name"))
     world.run(0.1)
     lose(world, 1)

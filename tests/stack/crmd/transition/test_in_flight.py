@@ -12,6 +12,7 @@ from hashell.stack.crmd.membership.peers import JoinPhase
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.engine import RECHECK_TIMER
 from hashell.stack.crmd.transition.graph import Action, unpack
+from hashell.stack.crmd.transition.in_flight import SentAction
 from tests.stack.crmd.transition.test_dependent_actions import ONE, R, cluster
 
 UUID = "b" * 36
@@ -78,13 +79,14 @@ def test_a_reelected_dc_does_not_apply_a_deadline_from_its_earlier_term(dc: Cont
 def test_a_stop_that_finishes_while_its_node_joins_does_not_time_out(dc: Controller) -> None:
     dc.te.holds.read(etree.Element("cib"))
     stop = start_transition(dc, operation(1, "stop", "r", "n1"), operation(2, "stop", "slow", "n2"))
+    timer = dc.te.in_flight[SentAction][stop].timer
     peer = dc.ctx.peers.get("n1")
     peer.phase, peer.takes_orders = JoinPhase.WELCOMED, True
     dc.te.restart("Node join")
     dc.te.handle_join_offered()
     result = {"transition-key": str(TransitionKey(1, 7, 0, UUID)), "op-status": "0", "rc-code": "0"}
     dc.results.record("1", etree.Element("lrm_rsc_op", result))
-    dc.te.action_timeout(stop.id)
+    dc.te.action_timeout(timer)
     assert not stop.failed and not dc.te.graph.complete
 
 

@@ -142,7 +142,9 @@ class OcfClass:
             return start_failure(error, job.agent, path)
         except ValueError as error:
             return OperationResult(OcfCode.INVALID_PARAM, ExecStatus.ERROR, f"A parameter cannot be passed: {error}")
-        outcome = process_outcome(await process.wait(job.timeout), job.timeout)
+        # virsh aborts its migration on SIGINT. After SIGKILL, libvirt would carry on and refuse to shut the guest down.
+        ended = await process.wait(job.timeout, interrupt=job.action == "migrate_to")
+        outcome = process_outcome(ended, job.timeout)
         if job.agent.type.startswith("podman") and job.action in ("start", "monitor") and not job.interval:
             from hashell.ra.systemd_shutdown_order import order_containers
 

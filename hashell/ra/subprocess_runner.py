@@ -25,6 +25,8 @@ from hashell.timeouts import running_timeout
 OUTPUT_LIMIT = 64 * 1024
 _CHUNK = 65536
 _POLL = 0.02
+# Seconds between SIGINT and SIGKILL.
+_INTERRUPT_GRACE = 3.0
 _SCARCE = (errno.EAGAIN, errno.ENOMEM, errno.EMFILE, errno.ENFILE)
 _SCARCE_SECONDS = 5.0
 _SCARCE_PAUSE = 0.1
@@ -255,23 +257,40 @@ class RunningProcess:
                 with contextlib.suppress(OSError):
                     stream.close()
 
-    async def wait(self, timeout: float = 0.0) -> ProcessResult:
-        """Wait up to `timeout` seconds (0: no limit) for the exit. Kill the group on timeout or cancellation."""
+    async def wait(self, timeout: float = 0.0, *, interrupt: bool = False) -> ProcessResult:
+        """Wait up to `timeout` seconds (0: no limit) for the exit. Kill the group on timeout or cancellation.
+
+        With `interrupt`, the group first gets SIGINT and a few seconds to exit.
+        """
         try:
             async with running_timeout(timeout or None):
                 code = await asyncio.shield(self._exited)
         except TimeoutError:
-            self.kill_group()
-            await self._wait_after_kill()
-            self._close()
+            await self._end(interrupt)
             return ProcessResult(None, self.stdout.text(), self.stderr.text(), timed_out=True)
         except asyncio.CancelledError:
-            self.kill_group()
-            await self._wait_after_kill()
-            self._close()
+            await self._end(interrupt)
             raise
         self._close()
         return ProcessResult(code, self.stdout.text(), self.stderr.text())
+
+    async def _end(self, interrupt: bool) -> None:
+        try:
+            if interrupt:
+                await self._interrupt_group()
+        finally:
+            self.kill_group()
+            await self._wait_after_kill()
+            self._close()
+
+    async def _interrupt_group(self) -> None:
+        """Send SIGINT to the process group, and wait briefly until it is empty. Children may outlive the agent."""
+        with contextlib.suppress(ProcessLookupError, PermissionError, TimeoutError):
+            os.killpg(self._popen.pid, signal.SIGINT)
+            async with running_timeout(_INTERRUPT_GRACE):
+                while True:
+                    await asyncio.sleep(_POLL)
+                    os.killpg(self._popen.pid, 0)
 
     async def _wait_after_kill(self) -> None:
         """Wait up to 5 s for a killed process, which may survive SIGKILL in uninterruptible sleep."""

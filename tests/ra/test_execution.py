@@ -67,6 +67,18 @@ async def test_cancelling_kills_the_group(settings: NodeSettings) -> None:
     assert await gone(int((settings.agent_dir / "hang.child").read_text()))
 
 
+@pytest.mark.parametrize("timeout", [0, 2.0], ids=["cancelled", "timed out"])
+async def test_a_migration_is_interrupted_before_it_is_killed(settings: NodeSettings, timeout: float) -> None:
+    task = asyncio.create_task(run(settings, "migrating", "migrate_to", timeout))
+    record = settings.agent_dir / "migration"
+    while not record.exists() or not (client := record.read_text().strip()):
+        await asyncio.sleep(0.01)
+    if not timeout:
+        task.cancel()
+    await asyncio.wait([task])
+    assert not record.exists() and await gone(int(client))
+
+
 @pytest.mark.parametrize("klass", ["ocf", "lsb", "systemd", "service", "stonith"])
 async def test_overlong_agent_name_gives_a_metadata_error(klass: str) -> None:
     with pytest.raises(HashellError):

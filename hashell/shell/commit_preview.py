@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from hashell.client.diagnostics import Warned
 from hashell.model.diagnostics import HashellError
 from hashell.operations.commit import announce_risks
 from hashell.operations.shadows import with_live_status

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from textual.app import App
-from textual.widgets import OptionList
 
 from hashell.tui.config_editor.add_dialog import AddDialog
 from tests.authoring.forms.desk import configured
@@ -27,7 +26,7 @@ async def test_dialog_finds_entries_by_purpose_and_agents_that_only_nodes_have()
         for typed in ("postgres", "billing"):
             await app.push_screen(AddDialog(configured(), Nodes()), chosen.append)
             await press(pilot, *typed)
-            await until(pilot, lambda: bool(app.screen.query_one(OptionList).option_count))
+            await until(pilot, lambda: bool(app.screen.items))  # the nodes' agents arrive later
             await press(pilot, "enter")
         await app.push_screen(AddDialog(configured(), Nodes()), chosen.append)
         await press(pilot, "down", "down", "up", "enter")

@@ -109,14 +109,17 @@ class Cluster:
         return [Host(seen.system).name for seen in self.controller.orders() if seen.order == "On"]
 
     def wait_for_fencing(self, victim: Host, since: float) -> float:
-        """Wait until a fence agent has rebooted `victim`, and return when. Both times are on the monotonic clock."""
+        """Wait until a fence agent has rebooted `victim`, and return when it was confirmed to be off.
+
+        Recovery may begin then. Both times are on the monotonic clock.
+        """
         offset = time.time() - time.monotonic()
 
-        def find_reboots() -> list[float]:
-            orders = self.controller.orders(victim.number, since + offset)
-            return [seen.ended - offset for seen in orders if seen.order == "On"]
+        def is_switched_on() -> bool:
+            return any(seen.order == "On" for seen in self.controller.orders(victim.number, since + offset))
 
-        return wait_for(f"fencing of {victim.name}", find_reboots)[0]
+        wait_for(f"fencing of {victim.name}", is_switched_on)
+        return self.controller.find_off_confirmation(victim.number, since + offset) - offset
 
     def _set_up(self, token: int | None) -> None:
         first = self.hosts[0]

@@ -117,9 +117,9 @@ class Controller:
         found = [s for s in done if s.began >= since and system in (None, s.system)]
         return sorted(found, key=lambda s: s.began)
 
-    def find_off_confirmation(self, system: int) -> float:
+    def find_off_confirmation(self, system: int, since: float = 0.0) -> float:
         """Return when the controller first reported a system as off, after its latest `ForceOff` if there was one."""
-        since = max((seen.ended for seen in self.orders(system) if seen.order == "ForceOff"), default=0.0)
+        since = max((seen.ended for seen in self.orders(system, since) if seen.order == "ForceOff"), default=since)
         return min(s.ended for s in list(self.seen) if s.system == system and s.reports_off and s.ended >= since)
 
     # --- for the handler

@@ -23,11 +23,11 @@ from hashell.model.values.scalars import is_true
 from hashell.operations.actions import DECLARATIONS, Action, edit_copy, require_known
 from hashell.operations.caller import Caller, deny
 from hashell.operations.goals import State
+from hashell.operations.harm import Harm
 from hashell.operations.node_loss import check_fence_target, find_members
 from hashell.operations.plans import ReviewRequired, authorize, build_plan, convert_risks, list_changes
 from hashell.operations.proposal import TextRequest, propose
 from hashell.operations.results import ACTIONS, DISRUPTIONS, Change, Plan, Step
-from hashell.operations.risks import Harm
 from hashell.operations.runner import Runner
 from hashell.operations.steps import join_transitions, predict_steps
 from hashell.status.dashboard.board_builder import build_board

@@ -11,6 +11,7 @@ from lxml.etree import _Element as Element
 
 from hashell.authoring.declarative_config.comparison import compute_signature
 from hashell.authoring.diagnostics import RecordOverridden, RecordsKept
+from hashell.authoring.fencing_warnings import check_unfenced_data
 from hashell.client.diagnostics import Warned
 from hashell.grammar.editable_cib import Cib
 from hashell.grammar.id_store import IdStore
@@ -91,6 +92,11 @@ def list_changed_keys(before: Element, after: Element) -> set[RecordKey]:
     reader = RecordReader(before, after)
     old, new = ({(key, record.value) for key, record in reader.read(cib).items()} for cib in (before, after))
     return {key for key, _ in old ^ new}
+
+
+def check_data(before: Element, after: Element) -> list[Diagnostic]:
+    """Return the warnings that a change overrides data records, or leaves data without fencing."""
+    return [*check_overrides(before, after), *check_unfenced_data(Cib(before), Cib(after))]
 
 
 def check_overrides(before: Element, after: Element, *, transient: bool = False) -> Iterator[Diagnostic]:

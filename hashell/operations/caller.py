@@ -18,8 +18,8 @@ from hashell.model.exit_codes import ExitCode
 from hashell.operations.context import Context
 from hashell.operations.conversion import convert_diagnostics
 from hashell.operations.errors import Incomplete, Refused, with_exit_code
+from hashell.operations.harm import Risk
 from hashell.operations.results import Plan, Result
-from hashell.operations.risks import Risk
 from hashell.stack.wire.pacemaker.unix_accounts import unix_groups
 from hashell.status.dashboard.acl_filter import has_history
 

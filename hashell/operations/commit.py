@@ -13,8 +13,7 @@ from copy import deepcopy
 from typing import TYPE_CHECKING
 
 from hashell.authoring.deletion_checks import deleted_resources
-from hashell.authoring.fencing_warnings import check_unfenced_data
-from hashell.authoring.record_keeping import check_adoptions, check_overrides, keep_records
+from hashell.authoring.record_keeping import check_adoptions, check_data, keep_records
 from hashell.client.diagnostics import Warned
 from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import Diagnostic, HashellError
@@ -115,11 +114,6 @@ class Commit:
             cluster.takes_back = ()
 
 
-def check_data(before: Element, after: Element) -> list[Diagnostic]:
-    """Return the warnings that a change overrides data records, or leaves data without fencing."""
-    return [*check_overrides(before, after), *check_unfenced_data(Cib(before), Cib(after))]
-
-
 def announce_risks(context: Context, before: Element, after: Element, *, may_ask: bool = True) -> None:
     """Ask a user at a terminal about the risks of a commit, and warn any other. Raises HashellError if they decline.
 
@@ -150,8 +144,7 @@ def stopped_for_deletion(
     from hashell.client.undo.change import Change, change_between, revert_changes
     from hashell.deploy.interrupts import all_or_nothing
     from hashell.operations.deletions import build_stopping_cib
-    from hashell.operations.runner import build_arrival_check
-    from hashell.operations.wait import take_baseline, wait_for_goals
+    from hashell.operations.wait import build_arrival_check, take_baseline, wait_for_goals
 
     stops: list[Change] = []
 

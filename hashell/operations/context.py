@@ -14,7 +14,7 @@ from hashell.model.diagnostics import Diagnostic
 if TYPE_CHECKING:
     from hashell.client.cluster import Cluster
     from hashell.grammar.editable_cib import Cib
-    from hashell.operations.risks import Risk
+    from hashell.operations.harm import Risk
     from hashell.status.dashboard.board import Board
 
 T = TypeVar("T")

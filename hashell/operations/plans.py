@@ -20,8 +20,8 @@ from hashell.model.cib.merge import are_elements_equal
 from hashell.model.diagnostics import Diagnostic
 from hashell.operations.conversion import convert_diagnostics
 from hashell.operations.errors import Refused
+from hashell.operations.harm import Harm, Risk
 from hashell.operations.results import Change, Kept, Plan, Step
-from hashell.operations.risks import Harm, Risk
 
 _REVIEW = "review-required"
 

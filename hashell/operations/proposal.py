@@ -19,7 +19,7 @@ from hashell.authoring.declarative_config.reconciliation import Leftovers, recon
 from hashell.authoring.declarative_config.runtime_values import find_lost_constraints
 from hashell.authoring.declarative_config.secret_masking import mask_attribute
 from hashell.authoring.declarative_config.text_editing import apply_edited, compute_revision, render_editable
-from hashell.authoring.record_keeping import check_adoptions
+from hashell.authoring.record_keeping import check_adoptions, check_data
 from hashell.authoring.validation import downgrade_to_warning
 from hashell.authoring.workspace import Workspace
 from hashell.client.diagnostics import Warned, failed
@@ -36,7 +36,6 @@ from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
 from hashell.operations.actions import Edit, edit_copy
 from hashell.operations.caller import Caller, deny
-from hashell.operations.commit import check_data
 from hashell.operations.deletions import (
     build_stopping_cib,
     list_stops_before_deletion,
@@ -44,9 +43,10 @@ from hashell.operations.deletions import (
     refuse_empty_input,
 )
 from hashell.operations.errors import with_exit_code
+from hashell.operations.harm import Harm
 from hashell.operations.plans import ReviewRequired, build_plan, convert_risks, list_changes
 from hashell.operations.results import Plan, Step
-from hashell.operations.risks import Harm, find_commit_risks
+from hashell.operations.risks import find_commit_risks
 from hashell.operations.secrets import SecretSync, read_secret_directory
 from hashell.operations.steps import join_transitions, predict_steps
 from hashell.status.dashboard.board import Board

@@ -5,20 +5,19 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from contextlib import closing, suppress
 from copy import deepcopy
-from enum import Enum, auto
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from hashell.authoring.deletion_checks import deleted_resources
 from hashell.authoring.diagnostics import RecordOverridden
-from hashell.authoring.record_keeping import describe_outdated_promotion
+from hashell.authoring.record_keeping import check_data, describe_outdated_promotion
 from hashell.client.cib_commands import is_acl_filtered
 from hashell.client.connection import Connection
-from hashell.client.diagnostics import Note, Warned
+from hashell.client.diagnostics import Warned
 from hashell.client.sources import LiveSource, Source
 from hashell.grammar.editable_cib import Cib
 from hashell.model.cib.node_kinds import NodeKind, RemoteNode, has_remote_node_in_maintenance, remote_nodes
 from hashell.model.data_records import list_outdated
-from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.diagnostics import HashellError
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.operation.history import was_active
 from hashell.model.query import CibQuery
@@ -29,9 +28,9 @@ from hashell.model.values.durations import interval_ms
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
 from hashell.model.values.scores import INFINITY, score
-from hashell.operations.commit import check_data
 from hashell.operations.deletions import build_stopping_cib, plan_stops
 from hashell.operations.goals import Goal, explain_unmet_goal, find_unmet_goals
+from hashell.operations.harm import Harm, Risk
 from hashell.operations.node_loss import request_shutdown
 from hashell.status.membership.absent_nodes import Membership
 from hashell.status.simulation.cleanup import members, plan_after_cleanup
@@ -53,47 +52,6 @@ if TYPE_CHECKING:
 _UNMANAGED_WHEN = {"maintenance-mode": True, "maintenance": True, "is-managed": False}
 # The scheduled changes that interrupt a resource without moving it.
 _STOP_VERBS = {"Stop": "stops", "Restart": "restarts"}
-
-
-class Harm(Enum):
-    """What a risk threatens, which decides who must confirm it. Everyone else gets a warning.
-
-    The monitor confirms every change anyway, and shows the risks in its prompt.
-    """
-
-    DUPLICATE = auto()  #: a resource could run twice; needs confirmation in the shell and the API
-    DATA_LOSS = auto()  #: a data record is overridden, or data has no fencing; needs confirmation only if typed
-    OUTAGE = auto()  #: a service has no node left, or an absent node is fenced; needs confirmation in the shell
-    DEFERRED = auto()  #: maintenance has held back a stop or a fencing; needs confirmation only at a terminal
-    FUTILE = auto()  #: the action is predicted to miss its goal; needs confirmation only at a terminal
-    STOP = auto()  #: other resources stop as a consequence; needs no confirmation
-
-
-class Risk(NamedTuple):
-    """A harmful effect that a change is predicted to have."""
-
-    harm: Harm
-    message: str
-    hint: str = ""
-    question: str = ""  #: for a prompt, if the message is not suitable
-    warning: Diagnostic | None = None  #: the diagnostic that reports the risk, if it has a code of its own
-
-    @classmethod
-    def of_data_loss(cls, warning: Diagnostic) -> Risk:
-        """Return the risk that a warning about data describes."""
-        text = warning.text()
-        return cls(Harm.DATA_LOSS, text, warning.remedy(), f"{text[:1].upper()}{text[1:]}", warning)
-
-    def needs_confirmation(self, *, is_attended: bool, in_scripts: bool, is_typed: bool = True) -> bool:
-        """Return whether the shell must ask. `in_scripts` is false for a command that never fails a script."""
-        if self.harm is Harm.DATA_LOSS:
-            return is_attended and is_typed
-        return self.harm is not Harm.STOP if is_attended else in_scripts and self.harm in (Harm.DUPLICATE, Harm.OUTAGE)
-
-    def as_diagnostic(self) -> Diagnostic:
-        if self.warning is not None:
-            return self.warning
-        return Note(message=self.message) if self.harm is Harm.STOP else Warned(message=self.message, hint=self.hint)
 
 
 def find_risks(

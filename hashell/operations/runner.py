@@ -9,18 +9,17 @@ from typing import TYPE_CHECKING
 from hashell.client.diagnostics import failed
 from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import replace
-from hashell.model.diagnostics import HashellError
 from hashell.operations.actions import Action, MoveRequest, prepare_move
 from hashell.operations.commit import commit_edit
 from hashell.operations.context import Context
-from hashell.operations.goals import Goal, State, find_unmet_goals
+from hashell.operations.goals import Goal, State
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.client.sources import Source
+    from hashell.operations.harm import Risk
     from hashell.operations.restart import Restart
-    from hashell.operations.risks import Risk
     from hashell.status.membership.ring_status import RingView
 
 #: The goals that cannot appear to be met while the cluster is still working on them.
@@ -86,7 +85,7 @@ class Runner:
         """Return the risks that the user must see first. Changing a CIB file has none."""
         if not self._context.checks_risks or not self.actions:
             return []
-        from hashell.operations.risks import Harm, Risk
+        from hashell.operations.harm import Harm, Risk
 
         risks = find_action_risks(self.actions, self.before.root, self.predict(), self._context.cluster().source)
         if self.actions[0].verb == "fence" and (self._ring is None or self._ring.votes is None):
@@ -146,6 +145,8 @@ class Runner:
     def _build_arrival_check(self) -> Callable[[_Element], bool] | None:
         if not self.goals or any(goal.state not in _FINAL_STATES for goal in self.goals):
             return None
+        from hashell.operations.wait import build_arrival_check
+
         return build_arrival_check(self._context.run(self._context.cluster().newest()), self.goals)
 
 
@@ -153,7 +154,8 @@ def find_action_risks(
     actions: Sequence[Action], before: _Element, after: _Element, source: Source | None
 ) -> list[Risk]:
     """Return the risks of one action on several subjects, given the CIB before it and its predicted result."""
-    from hashell.operations.risks import Harm, find_fencing_risks, find_missed_goals, find_risks
+    from hashell.operations.harm import Harm
+    from hashell.operations.risks import find_fencing_risks, find_missed_goals, find_risks
     from hashell.status.dashboard.board_builder import build_board
 
     first, subjects = actions[0], {action.subject for action in actions}
@@ -179,7 +181,8 @@ def _find_deletion_risks(before: _Element, after: _Element, source: Source | Non
     """Return the risks of stopping resources and of then deleting them. Raises HashellError."""
     from hashell.authoring.deletion_checks import deleted_resources
     from hashell.operations.deletions import build_stopping_cib, require_stops, select_active
-    from hashell.operations.risks import Harm, Risk, find_risks
+    from hashell.operations.harm import Harm, Risk
+    from hashell.operations.risks import find_risks
     from hashell.status.dashboard.board_builder import build_board
 
     stopping = build_stopping_cib(before, require_stops(before, after))
@@ -188,26 +191,3 @@ def _find_deletion_risks(before: _Element, after: _Element, source: Source | Non
     if running:
         risks.append(Risk(Harm.OUTAGE, f"{', '.join(running)} will be stopped and then deleted"))
     return list(dict.fromkeys(risks))
-
-
-def build_arrival_check(committed: _Element, goals: Sequence[Goal]) -> Callable[[_Element], bool]:
-    """Return a test of whether a CIB meets the goals, with every resource where the transition will leave it.
-
-    `committed` is the CIB right after the change, from which the transition is predicted.
-    """
-    from hashell.status.dashboard.board_builder import build_board
-    from hashell.status.simulation.resulting_cib import cib_after_transition
-
-    try:
-        before, after = build_board(committed), build_board(cib_after_transition(committed))
-        names = [view.id for view in after.resources if not view.depth]
-        awaited = {name: after.places(name) for name in names if after.places(name) != before.places(name)}
-    except HashellError:
-        awaited = {}  # without a prediction, wait only for the goals
-
-    def has_arrived(cib: _Element) -> bool:
-        board = build_board(cib)
-        is_placed = all(board.places(name) == places and not board.is_busy(name) for name, places in awaited.items())
-        return is_placed and not board.partial and not find_unmet_goals(Cib(cib), board, goals)
-
-    return has_arrived

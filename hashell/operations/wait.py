@@ -22,6 +22,7 @@ from hashell.operations.context import Context
 from hashell.operations.fencing import CLOCK_SKEW, FencingReasons, diagnose_fencing, select_new_fencing
 from hashell.operations.goals import Goal, State, UnmetGoal, derive_goals, explain_unmet_goal, find_unmet_goals
 from hashell.status.dashboard.board import Board
+from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.notices import explain_pending_nodes
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dc_waits import describe_postponement, find_postponed_fencing
@@ -143,6 +144,28 @@ def wait_for_goals(
             raise HashellError(*_diagnose_unmet(cib, unmet))
         return
     raise StillBusy(*failed(*wait.explain_timeout(), reason="timed-out").diagnostics, exit_code=ExitCode.TIMEOUT)
+
+
+def build_arrival_check(committed: _Element, goals: Sequence[Goal]) -> Callable[[_Element], bool]:
+    """Return a test of whether a CIB meets the goals, with every resource where the transition will leave it.
+
+    `committed` is the CIB right after the change, from which the transition is predicted.
+    """
+    from hashell.status.simulation.resulting_cib import cib_after_transition
+
+    try:
+        before, after = build_board(committed), build_board(cib_after_transition(committed))
+        names = [view.id for view in after.resources if not view.depth]
+        awaited = {name: after.places(name) for name in names if after.places(name) != before.places(name)}
+    except HashellError:
+        awaited = {}  # without a prediction, wait only for the goals
+
+    def has_arrived(cib: _Element) -> bool:
+        board = build_board(cib)
+        is_placed = all(board.places(name) == places and not board.is_busy(name) for name, places in awaited.items())
+        return is_placed and not board.partial and not find_unmet_goals(Cib(cib), board, goals)
+
+    return has_arrived
 
 
 class _Wait:

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from hashell.authoring.workspace import Workspace, WorkspaceOptions
     from hashell.grammar.syntax_tree import Statement
     from hashell.operations.goals import Goal
-    from hashell.operations.risks import Risk
+    from hashell.operations.harm import Risk
     from hashell.status.history.history_files import Records
     from hashell.status.simulation.trial_status import TrialStatus
 

@@ -20,7 +20,8 @@ from hashell.model.data_records import RecordReader, find_holders
 from hashell.model.drbd_constraint import find_constraint
 from hashell.operations.caller import Caller
 from hashell.operations.commit import Commit
-from hashell.operations.risks import Harm, find_commit_risks
+from hashell.operations.harm import Harm
+from hashell.operations.risks import find_commit_risks
 from hashell.shell.session import Options, Session
 from hashell.status.simulation.resulting_cib import cib_after_transition
 from hashell.tui.draft.draft import Draft

@@ -8,8 +8,7 @@ from lxml import etree
 from hashell.grammar.editable_cib import Cib
 from hashell.operations.actions import Action, prepare_move
 from hashell.operations.goals import Goal, find_unmet_goals
-from hashell.operations.runner import build_arrival_check
-from hashell.operations.wait import _diagnose_unmet
+from hashell.operations.wait import _diagnose_unmet, build_arrival_check
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.notices import notices_of
 from tests.stack.pengine.cibs import cib, primitive, ran, state, under_way

@@ -9,10 +9,9 @@ from lxml import etree
 
 from hashell.model.survivor_record import SurvivorRecord, SurvivorState
 from hashell.operations.actions import Action
+from hashell.operations.harm import Harm, Risk
 from hashell.operations.node_loss import without_nodes
 from hashell.operations.risks import (
-    Harm,
-    Risk,
     find_blocked_shutdown,
     find_readdressed_remotes,
     find_risks,

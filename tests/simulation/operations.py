@@ -23,8 +23,9 @@ from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import HashellError
 from hashell.model.values.ids import base_name
 from hashell.operations.actions import DECLARATIONS, Action, edit_copy
+from hashell.operations.harm import Harm, Risk
 from hashell.operations.node_loss import find_members, without_nodes
-from hashell.operations.risks import Harm, Risk, find_risks
+from hashell.operations.risks import find_risks
 from hashell.operations.runner import find_action_risks
 from hashell.stack.supervisor.state_machine import Phase
 from hashell.status.dashboard.board_builder import build_board

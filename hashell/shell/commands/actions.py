@@ -82,7 +82,8 @@ def confirm_edit(
     """
     if session.checks_risks:
         from hashell.authoring.record_keeping import check_overrides
-        from hashell.operations.risks import Risk, find_risks
+        from hashell.operations.harm import Risk
+        from hashell.operations.risks import find_risks
 
         before = session.cib().root
         after = edit_copy(before, edit)

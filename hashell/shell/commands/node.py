@@ -120,7 +120,7 @@ def ready(session: Session, words: Arguments) -> None:
 
 def _list_fencing_risks(session: Session, runner: Runner) -> list[str]:
     """Return the risks of a fencing or its confirmation for the prompt, and warn a user who will not be asked."""
-    from hashell.operations.risks import Harm
+    from hashell.operations.harm import Harm
 
     try:
         risks = [risk.message for risk in runner.find_risks() if risk.harm is not Harm.STOP]

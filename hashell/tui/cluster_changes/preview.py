@@ -14,8 +14,9 @@ from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import dataclass
 from hashell.model.command_traits import CommandTraits
 from hashell.operations.actions import Action, edit_copy, rollback_edit
+from hashell.operations.harm import Harm, Risk
 from hashell.operations.node_loss import find_members, without_nodes
-from hashell.operations.risks import Harm, Risk, find_risks
+from hashell.operations.risks import find_risks
 from hashell.operations.runner import find_action_risks
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.membership.lease_view import read_expired_leases

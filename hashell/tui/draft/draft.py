@@ -52,7 +52,7 @@ from hashell.tui.draft.store import DraftStore, ResumedDraft
 if TYPE_CHECKING:
     from hashell.authoring.cluster_agents import ClusterAgents
     from hashell.client.connection import Connection
-    from hashell.operations.risks import Risk
+    from hashell.operations.harm import Risk
 
 # The command recorded in the change history for a committed draft.
 DRAFT_COMMIT_COMMAND = "monitor: configuration"

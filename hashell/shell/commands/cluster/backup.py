@@ -9,7 +9,7 @@ from pathlib import Path
 
 from lxml import etree
 
-from hashell.authoring.record_keeping import check_adoptions, keep_records
+from hashell.authoring.record_keeping import check_adoptions, check_data, keep_records
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.host import Host, all_hosts, local_or_first, map_hosts, this_host
 from hashell.deploy import node_control
@@ -28,7 +28,7 @@ from hashell.model.cib.version import COUNTERS, CibVersion
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.rolling_markers import find_rolling_markers
-from hashell.operations.commit import announce_risks, check_data, commit_workspace
+from hashell.operations.commit import announce_risks, commit_workspace
 from hashell.settings import NodeSettings
 from hashell.shell.commands.cluster.session_cluster import SessionCluster, exclusive
 from hashell.shell.commands.cluster.setup import require_real_host

@@ -18,8 +18,8 @@ from hashell.model.values.misreadings import check_timeout
 from hashell.operations.apply import check_disruption_names
 from hashell.operations.caller import Caller
 from hashell.operations.errors import with_exit_code
+from hashell.operations.harm import Harm, Risk
 from hashell.operations.plans import authorize
-from hashell.operations.risks import Harm, Risk
 from hashell.shell.command_options import Arguments
 from hashell.shell.script_files import refuse_script
 from hashell.shell.session import Session

@@ -62,8 +62,8 @@ FAULTS = (
         "loss-not-written",
         f"{_CRMD}.node_state",
         "NodeStates.write_loss",
-        '("cluster", "peer", "join", *known)',
-        '("join", *known)',
+        '["cluster", "peer"]',
+        "[]",
         "read_cib_around_slow_fencing",
     ),
     Fault(

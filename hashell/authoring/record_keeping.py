@@ -26,6 +26,7 @@ from hashell.model.data_records import (
     describe_holders,
     find_overridden,
     find_successor,
+    has_equivalent,
     list_allowed_nodes,
     list_pairs,
 )
@@ -73,6 +74,8 @@ def keep_records(current: Element, wanted: Element, overrides: Collection[Record
             result.kept.append(record)
     known = {record.resource for record in reader.read(current).values()}
     for record in new.values():
+        if record.key.kind == "ban" and has_equivalent(current, record):
+            continue  # it is in force under another id, which this change may delete
         if record.resource in known or not _can_adopt(record, current, wanted):
             _remove(record.element)
             result.ignored.append(record)

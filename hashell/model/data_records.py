@@ -216,6 +216,12 @@ def describe_holders(cib: Element, resource: str) -> str:
     return f"{' and '.join(holders)} {'has' if len(holders) == 1 else 'have'} the current data of {resource}"
 
 
+def has_equivalent(cib: Element, ban: Record) -> bool:
+    """Return whether a CIB has a constraint with the same effect as a ban, under any id."""
+    locations = cib.iterfind("configuration/constraints/rsc_location")
+    return any(_describe_ban(each) == ban.value and _find_banned(cib, each) == ban.resource for each in locations)
+
+
 def list_allowed_nodes(ban: Element, cib: Element) -> list[str]:
     """Return the nodes of a CIB on which a DRBD handler's constraint still allows promotion."""
     return _list_exempt_nodes(ban, _read_node_attributes(cib))

@@ -17,6 +17,7 @@ from hashell.client.sources import FileSource
 from hashell.grammar.edit.nodes import set_node_attribute
 from hashell.grammar.editable_cib import Cib
 from hashell.model.data_records import RecordReader, find_holders
+from hashell.model.diagnostics import HashellError
 from hashell.model.drbd_constraint import find_constraint
 from hashell.operations.caller import Caller
 from hashell.operations.commit import Commit
@@ -24,6 +25,7 @@ from hashell.operations.harm import Harm
 from hashell.operations.risks import find_commit_risks
 from hashell.shell.session import Options, Session
 from hashell.status.simulation.resulting_cib import cib_after_transition
+from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
 from hashell.tui.draft.draft import Draft
 from tests.hashellcommand import CIB, Hashell
 from tests.shell.runningcib import let_run
@@ -255,6 +257,22 @@ def test_rollback_keeps_the_records(site: Site) -> None:
     records = site.records()
     site.run("configure", "rollback")
     assert site.records() == records and site.cib().find(".//nvpair[@value='9']") is None
+
+
+def test_rolling_back_the_renaming_of_a_ban_leaves_it_in_force(site: Site) -> None:
+    site.prepare(AGENTS["drbd"])
+    site.run("configure", "rename", BAN, "mine")
+    site.run("configure", "rollback")
+    assert find_holders(site.cib(), "db") == ["node2"]
+
+
+async def test_monitor_refuses_to_undo_a_change_of_only_a_record(site: Site) -> None:
+    site.prepare(AGENTS["paf"])
+    site.run("node", "attribute", "node1", "set", "master-db", "5")
+    executor = ClusterChangeExecutor(FileSource(site.path))
+    with pytest.raises(HashellError) as refusal:
+        await executor.roll_back(executor.last(site.cib()))
+    assert refusal.value.diagnostics[0].stable_reason() == "nothing-to-undo"
 
 
 def test_record_that_is_written_during_a_commit_is_kept(site: Site) -> None:

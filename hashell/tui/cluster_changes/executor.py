@@ -11,8 +11,9 @@ from typing import Protocol
 
 from lxml.etree import _Element as Element
 
+from hashell.authoring.record_keeping import is_same_configuration
 from hashell.client.connection import Connection
-from hashell.client.diagnostics import Refused
+from hashell.client.diagnostics import Refused, failed
 from hashell.client.factory import connect
 from hashell.client.reconnection import running_peers
 from hashell.client.sources import LiveSource, Source
@@ -20,7 +21,7 @@ from hashell.client.transition_progress import follow_transition
 from hashell.client.undo.change import Change, effective_changes
 from hashell.client.undo.history_file import Record
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.operations.actions import Action, rollback_edit
+from hashell.operations.actions import Action, edit_copy, rollback_edit
 from hashell.operations.commit import commit_edit
 from hashell.operations.context import Context
 from hashell.operations.fencing import ask_fencing_history
@@ -108,6 +109,11 @@ class _MonitorContext(Context):
     def roll_back(self, change: Change) -> bool:
         """Roll back a change, and wait until the resources that it concerns are in their configured state."""
         self.connection.purpose = "monitor: undo"
+        cib = self.cib().root
+        if change.matters(cib) and is_same_configuration(cib, edit_copy(cib, rollback_edit(change))):
+            message = "nothing was rolled back: this change concerns only records about the data"
+            hint = "to restore a value, name it in a command such as `node attribute`"
+            raise failed(message, hint, reason="nothing-to-undo")
         baseline = take_baseline(self)
         commit_edit(self, rollback_edit(change), takes_back=[change.ident])
         wait_for_goals(self, baseline, None, ())

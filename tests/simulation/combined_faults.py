@@ -66,7 +66,8 @@ class CombinedFaults(RandomFaults):
     def _isolate(self, node: Node, seconds: float) -> None:
         self._cluster.judge.touch(node.id)
         self._net.partition(tuple(n for n in self._net.members if n != node.id))
-        self._net.at(seconds, self._net.heal)
+        ended = self._ended  # the end of the faults heals it, and a later partition must last
+        self._net.at(seconds, lambda: self._net.heal() if self._ended == ended else None)
 
     @step("node", site=COMBINED)
     def killed_controller(self) -> None:

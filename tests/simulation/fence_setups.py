@@ -6,6 +6,7 @@ runs while either outlet is on. Fabric fencing leaves a host running, but its se
 The delay `favourite` lets one node win every fence race. A device with the flaw `one_session` refuses all other calls
 while it answers a power query, even if that agent is killed. With `cycle`, a reboot is one call. With `reset_only`, the
 device refuses `off` and `on` for a host that it alone can fence, and with `failing_on` it refuses every other `on`.
+Neither refuses an unfencing, without which a node cannot run anything.
 """
 
 from __future__ import annotations
@@ -95,6 +96,7 @@ class Devices(Power):
         self._fenced: set[str] = set()  #: the hosts whose known boot a fencing has ended
         self._exclusions: dict[Node, _Exclusion] = {}
         self._refused_on: set[tuple[str, str]] = set()  #: the devices and hosts whose latest `on` was refused
+        self._needs_unfencing = settings.fencing == "fabric"
         self._calm_at = 0.0  #: The DC may not know a later boot, and then rightly fences again.
 
     def run(self, by: Node, job: AgentJob, done: Callable[[FenceResult], None]) -> None:
@@ -117,7 +119,9 @@ class Devices(Power):
             super().run(by, job, done)
 
     def _refuses(self, action: str, part: str, target: str) -> bool:
-        if self._flaw == "failing_on" and action == "on" and part != "fabric":
+        if action == "on" and self._needs_unfencing:
+            return False
+        if self._flaw == "failing_on" and action == "on":
             self._refused_on ^= {(part, target)}
             return (part, target) in self._refused_on
         is_level = part in ("left", "right", "fabric")

@@ -134,7 +134,10 @@ class Results:
         if interval and status == ExecStatus.CANCELLED:
             self.confirm_cancellation(Removed(node_id, "", element.get("operation_key", "")))
             return
-        if known is not None and effective_rc(integer(element.get("rc-code"), -1)) == key.target_rc:
+        # A transition can end without the result of a fence device's action, so the next may have missed it.
+        was_abandoned = known is not None and known.is_fence_device and not interval
+        is_expected = known is not None and effective_rc(integer(element.get("rc-code"), -1)) == key.target_rc
+        if is_expected and not was_abandoned:
             return
         if not _is_copy(element):
             self._count_failure(node_id, element, key)

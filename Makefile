@@ -104,7 +104,7 @@ $(AXE): | setup
 
 # Expose rare races by stalling event loops and threads. For other tests: HASHELL_PARTS=tests/client
 stalls: setup
-	$(PYTEST) -q -p tests.stalls -n $${HASHELL_JOBS:-8} $(or $(HASHELL_PARTS),tests/tui)
+	$(PYTEST) -q -p tests.support.stalls -n $${HASHELL_JOBS:-8} $(or $(HASHELL_PARTS),tests/tui)
 
 check: setup
 	$(BIN)/ruff format --check hashell tests tools docs setup.py
@@ -150,7 +150,7 @@ model:
 
 # `lab` and `lab-vm` keep their results in build/results and continue with the parts that have not passed.
 # Some parts: HASHELL_PARTS="fencing lease". Discard their results first: HASHELL_RESTART=1. Side by side: HASHELL_LABS=2
-LABRUN = PYTHONDONTWRITEBYTECODE= $(BIN)/python -m tests.labrun $(if $(filter-out 0,$(HASHELL_RESTART)),--restart)
+LABRUN = PYTHONDONTWRITEBYTECODE= $(BIN)/python -m tests.support.labrun $(if $(filter-out 0,$(HASHELL_RESTART)),--restart)
 
 lab: setup
 	@$(LABRUN) --labs $(or $(HASHELL_LABS),1) tests/lab $(HASHELL_PARTS)

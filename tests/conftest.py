@@ -12,9 +12,9 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from hashell.stack import cloud
-from tests.hashellcommand import cib_file, hashell
-from tests.prerequisites import pytest_runtest_makereport, pytest_runtest_setup
-from tests.tiers import pytest_addoption, pytest_configure
+from tests.support.hashellcommand import cib_file, hashell
+from tests.support.prerequisites import pytest_runtest_makereport, pytest_runtest_setup
+from tests.support.tiers import pytest_addoption, pytest_configure
 
 __all__ = [
     "cib_file",

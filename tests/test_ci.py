@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.patience import DEADLINE, wait_until
+from tests.support.patience import DEADLINE, wait_until
 
 SCRIPT = Path(__file__).parents[1] / ".ci/run"
 #: A target outside the idle scheduling class uses real time. It fails if another one is running.

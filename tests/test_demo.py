@@ -20,8 +20,8 @@ from hashell import demo
 from hashell.model.diagnostics import HashellError
 from hashell.stack.embedded import EmbeddedCluster
 from hashell.stack.supervisor.process_cleanup import NODE_VARIABLE
-from tests.hashellcommand import Hashell
-from tests.terminal import Terminal
+from tests.support.hashellcommand import Hashell
+from tests.support.terminal import Terminal
 
 #: Says who has got the signal: the program at the terminal, or the one that has started it.
 IN_FOREGROUND = """

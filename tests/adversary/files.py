@@ -32,8 +32,8 @@ from tests.adversary import cib
 from tests.adversary.limits import processor_seconds
 from tests.adversary.richcib import rich_cib
 from tests.adversary.texts import EVERY
-from tests.patience import DEADLINE
 from tests.stack.cib.network import Network
+from tests.support.patience import DEADLINE
 
 PATIENCE = 60.0
 PLAN = embedded_plan.Plan(2, 5405, "adversary")

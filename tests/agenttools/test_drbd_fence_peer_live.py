@@ -21,7 +21,7 @@ from hashell.client.faults import read_faults
 from hashell.client.sources import find_source
 from hashell.model.faults import FaultId
 from hashell.ra.bundled_agents import TOOLS
-from tests.patience import wait_until
+from tests.support.patience import wait_until
 
 CONSTRAINT = "drbd-fence-by-handler-r0-copies"
 PRIMARY = Replica(is_primary=True, is_current=True, is_connected=False, is_in_sync=False)

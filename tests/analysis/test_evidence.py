@@ -16,7 +16,7 @@ from hashell.analysis.text import render_text
 from hashell.model.diagnostics import HashellError
 from hashell.status.history.log_files import LogFile
 from tests.analysis.reports import analyze_log, analyze_paths, find_recording, list_causes
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 RESULT = "n1 pacemaker-controld[9]: notice: Result of {} operation for shop on n1: {}"
 IDLE = "n1 pacemaker-controld[9]: notice: State transition S_TRANSITION_ENGINE -> S_IDLE"

@@ -15,7 +15,7 @@ import pytest
 
 from hashell.analysis.document import Document
 from tests.analysis.reports import analyze_paths, find_recording, unpack_recording
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 CASES = [("frozen-node", "2.1.5"), ("failed-stop", "3.0.0")]
 STAMP = r"(?:Dec 31 |2026-12-31T)(\d\d:\d\d:\d\d)\S* "

@@ -9,7 +9,7 @@ import pytest
 from hashell import api
 from hashell.client.cib_file import CibFile
 from tests.api.site import WEB, WITHOUT_DISK, list_changes, settle
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 RESTARTING = WEB.replace("fake=1", "fake=2")
 

@@ -13,8 +13,8 @@ import pytest
 
 from hashell import api
 from tests.api.site import WEB, WITHOUT_DISK, list_changes, locate
-from tests.patience import DEADLINE
 from tests.shell.test_live_tools import cluster, run  # noqa: F401
+from tests.support.patience import DEADLINE
 
 ACLS = """\
 property enable-acl=true

@@ -8,7 +8,7 @@ import pytest
 
 from hashell import api
 from tests.api.site import list_changes
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 
 def edit(site: api.Cluster, old: str, new: str) -> api.Result:

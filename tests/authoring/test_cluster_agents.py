@@ -21,7 +21,7 @@ from hashell.model.agent_metadata import parse_metadata
 from hashell.model.diagnostics import HashellError
 from hashell.operations.actions import require_known
 from hashell.settings import NodeSettings
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 FENCE = """<resource-agent name="fence_x"><parameters>
 <parameter name="login" required="1" deprecated="1"><content type="string"/></parameter>

@@ -11,8 +11,8 @@ from lxml import etree
 
 from hashell.model.cib.feature_set import RENAMED
 from tests.conformance.scheduler_runner import cases_dir
-from tests.hashellcommand import Hashell
 from tests.lab.harness.fuzz_scheduler import generate
+from tests.support.hashellcommand import Hashell
 
 OLD_PROPERTIES = (("default-action-timeout", "9s"), ("crmd-transition-delay", "1s"), ("stonith-max-attempts", "5"))
 SECRETS = ("lrm://", "hunter2", "two words", "https://admin:hunter2@example.org/")

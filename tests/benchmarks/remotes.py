@@ -24,7 +24,7 @@ from tests.benchmarks import memory
 from tests.benchmarks.remotemembers import Embedded, Members, Pacemakers
 from tests.benchmarks.web import processor_seconds
 from tests.lab.harness import peerlab
-from tests.patience import WaitTimeout, until
+from tests.support.patience import WaitTimeout, until
 
 #: Seconds between two monitors of a connection, and by how many one has to be late to count.
 _INTERVAL, _LATE = 10.0, 1.0

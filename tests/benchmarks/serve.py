@@ -17,8 +17,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 
-from tests.patience import wait_until
 from tests.server.harness import CONFIGURATION, Server, served_cluster
+from tests.support.patience import wait_until
 
 RESOURCES, SUBSCRIBERS, CONNECTIONS, SECONDS = 300, 100, 16, 3.0
 PLANS = 8

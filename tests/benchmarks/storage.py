@@ -17,7 +17,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from itertools import pairwise, product
 
-from tests.patience import wait_until
+from tests.support.patience import wait_until
 from tests.vm.clusters import ClusterCache, find_missing, open_clusters
 from tests.vm.guests import PORT
 from tests.vm.pair import NODES, RECOVERY_TIMEOUT, PacemakerPair, Pair

@@ -17,8 +17,8 @@ import pytest
 from hashell.model.text.xml_format import pretty
 from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_options import FORM
-from tests.hashellcommand import CIB, Result
 from tests.status.clusters import cluster
+from tests.support.hashellcommand import CIB, Result
 
 RELEASES = {
     "1.0.0": "18083fb83af5cd20f9341619ed841d2b2401cc20",

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.api.site import WEB, settle
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 PATH = os.pathsep.join([str(Path(sys.executable).parent), os.environ["PATH"]])
 LIBRARY = Path(__file__).parents[2] / "contrib/ansible/library"

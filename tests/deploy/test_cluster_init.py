@@ -27,7 +27,7 @@ from hashell.stack.corosyncconf.template import generate_corosync_conf
 from hashell.status.membership.output_formats import status_json
 from hashell.status.membership.ring_status import RingView, Votes
 from tests.deploy.host_setup.test_system import Machine
-from tests.hashellcommand import parse_words
+from tests.support.hashellcommand import parse_words
 
 TWO = {"node1": "192.0.2.11", "node2": "192.0.2.12"}
 

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 PAGES = ("start/alternatives.md", "migrate/pcs.md", "migrate/pacemaker.md")

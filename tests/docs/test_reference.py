@@ -17,8 +17,8 @@ from typing import Any
 
 import pytest
 
-from tests.patience import DEADLINE, wait_until
 from tests.stack.cib.test_daemon import connected, stack  # noqa: F401
+from tests.support.patience import DEADLINE, wait_until
 
 REPO = Path(__file__).resolve().parents[2]
 EXAMPLES = REPO / "docs" / "reference" / "examples"

@@ -13,7 +13,7 @@ from hashell.exporter import drbd, programs, sbd
 from hashell.exporter.collector import ClusterCollector
 from hashell.settings import NodeSettings
 from tests.exporter import storage
-from tests.patience import DEADLINE
+from tests.support.patience import DEADLINE
 
 
 @pytest.fixture(autouse=True)

@@ -13,13 +13,13 @@ import sys
 import textwrap
 import time
 
-from tests import prerequisites
-from tests.combinations import Meetings
 from tests.faults import plan
 from tests.faults.runner import MEETINGS, format_replay, run_rounds
 from tests.faults.scripts import REPRODUCTIONS, SCRIPTS
 from tests.faults.topology import REMOTE, TOPOLOGIES, Topology
 from tests.lab.harness import peerlab
+from tests.support import prerequisites
+from tests.support.combinations import Meetings
 
 _PROGRAMS = {**peerlab.REQUIRED_PROGRAMS, "fsfreeze": "util-linux", "nft": "nftables", "prlimit": "util-linux"}
 # Together they have a voter, watchdogs, a fencing, a key rotation, crashed services and timed faults.

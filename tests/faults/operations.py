@@ -7,9 +7,9 @@ from random import Random
 
 from hashell.operations.actions import DECLARATIONS
 from hashell.stack.corosyncconf.timing import FAST_TOKEN_MS, SAFE_TOKEN_MS, TOLERANT_TOKEN_MS
-from tests.combinations import DRAWN_ACTIONS
 from tests.faults.configuration import TICKET
 from tests.faults.topology import GUEST, PEER, Topology
+from tests.support.combinations import DRAWN_ACTIONS
 
 #: `Administrator` has a method for each of these.
 PROCEDURES = ("apply", "join", "remove", "replace", "rotate-key", "backup", "token", "restart-node")

@@ -7,10 +7,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Literal
 
-from tests.combinations import leave_some_out
 from tests.faults.configuration import AGENT_TIMEOUT
 from tests.faults.operations import CALM_VERBS, MEMBERSHIP_VERBS, VERBS, Operation, draw_operation
 from tests.faults.topology import GUEST, REMOTE, Topology, draw_topology, list_topology_labels
+from tests.support.combinations import leave_some_out
 
 #: The choices that no seed draws, each with the reason.
 EXCLUDED: Mapping[str, str] = {}

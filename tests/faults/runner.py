@@ -16,7 +16,6 @@ from pathlib import Path
 
 from lxml import etree
 
-from tests.combinations import RECORDS, Meetings
 from tests.faults import client
 from tests.faults.administrator import Administrator
 from tests.faults.checker import Checker
@@ -33,6 +32,7 @@ from tests.lab.harness.peerlab import HOME, Host, LabError
 from tests.lab.harness.stalls import forget_stalls
 from tests.lab.harness.waiting_clients import SHARED_SECONDS
 from tests.lab.lease import speakers
+from tests.support.combinations import RECORDS, Meetings
 from tools.progress import Progress
 
 #: The labels that took effect in each drawn round.

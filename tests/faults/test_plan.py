@@ -7,10 +7,10 @@ import inspect
 import pytest
 
 from hashell.operations.actions import DECLARATIONS
-from tests.combinations import DRAWN_AS
 from tests.faults.injector import Injector
 from tests.faults.plan import EXCLUDED, KINDS, draw_round, format_faults, justifies_fencing, list_labels, parse_faults
 from tests.faults.topology import GUEST, REMOTE, TOPOLOGIES
+from tests.support.combinations import DRAWN_AS
 
 ROUNDS = [draw_round(seed) for seed in range(400)]
 

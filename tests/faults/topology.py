@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from random import Random
 
 from hashell.stack.corosyncconf.timing import FAST_TOKEN_MS, SAFE_TOKEN_MS, TOLERANT_TOKEN_MS
-from tests.combinations import TOKENS, draw_options, label_options, leave_some_out, list_option_labels
+from tests.support.combinations import TOKENS, draw_options, label_options, leave_some_out, list_option_labels
 
 #: The host numbers of the remote node, the guest node and the quorum server. Members and voters count from 1.
 REMOTE, GUEST, QNETD = 7, 8, 9

@@ -23,7 +23,7 @@ from hashell.model.diagnostics import HashellError
 from tests.conformance.scheduler_runner import cases_dir
 from tests.grammar.language_profile import LANGUAGE
 from tests.grammar.random_scripts import Script, broken
-from tests.hashellcommand import CIB
+from tests.support.hashellcommand import CIB
 
 CASES = cases_dir() / "xml"
 INPUTS = sorted(CASES.glob("*.xml")) if CASES.is_dir() else []

@@ -11,7 +11,7 @@ from lxml import etree
 
 from hashell.client.connection import Connection
 from hashell.health.context import Context, Scope
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 _FENCING = (
     'property stonith-enabled=true\nprimitive power stonith:fence_embedded params pcmk_host_list="node1 node2 node3"\n'

@@ -22,9 +22,9 @@ from hashell.stack.wire.cib.storage_report import StorageReport
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.tui.data_sources.health_watch import HealthWatch
-from tests.hashellcommand import Hashell
 from tests.health.conftest import Settle
 from tests.stack.test_cloud import NITRO, write_dmi
+from tests.support.hashellcommand import Hashell
 
 WEB = "primitive web Dummy op monitor interval=10s\n"
 CLONE = f"{WEB}clone webs web\n"

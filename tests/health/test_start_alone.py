@@ -6,9 +6,9 @@ import asyncio
 
 from hashell.model.events import EventId
 from hashell.stack.embedded.cluster import EmbeddedCluster
-from tests.hashellcommand import Hashell
 from tests.health.test_unblock import cluster as cluster
-from tests.patience import wait_until
+from tests.support.hashellcommand import Hashell
+from tests.support.patience import wait_until
 
 
 def count_events(cluster: EmbeddedCluster, node: str, event: EventId) -> int:

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from hashell.stack.embedded.cluster import EmbeddedCluster
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 
 @pytest.fixture

@@ -13,8 +13,8 @@ from pathlib import Path
 
 import pytest
 
-from tests import prerequisites
 from tests.lab.harness import peerlab
+from tests.support import prerequisites
 
 HERE = Path(__file__).parent
 _IMAGE_TIMEOUT = 850

@@ -27,8 +27,8 @@ from hashell.shell.session import Options, Session
 from hashell.status.simulation.resulting_cib import cib_after_transition
 from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
 from hashell.tui.draft.draft import Draft
-from tests.hashellcommand import CIB, Hashell
 from tests.shell.runningcib import let_run
+from tests.support.hashellcommand import CIB, Hashell
 
 Edit = Callable[[Cib], object]
 CLONE = "clone dbs db meta promotable=true"

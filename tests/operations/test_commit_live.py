@@ -15,8 +15,8 @@ from hashell.client.sources import LiveSource
 from hashell.operations import guard
 from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
 from hashell.tui.draft.draft import Draft
-from tests.patience import wait_until
 from tests.server.harness import HASHELL, Site, served_cluster
+from tests.support.patience import wait_until
 
 # The stop of `database` takes a second, and lasts while the file `hold` exists.
 AGENT = """#!/bin/sh

@@ -22,7 +22,7 @@ from hashell.stack.wire.corosync.votequorum import NodelistEvent
 from hashell.status.membership.queries import connected, quorum
 from hashell.status.membership.status_collector import collect
 from hashell.tui.cluster_changes.preview import forecast
-from tests.patience import wait_until
+from tests.support.patience import wait_until
 
 MAJORITY = {"two_node: 1": "two_node: 0"}
 VOTER = "nodelist {\nnode {\nring0_addr: 127.0.0.13\nname: witness\nnodeid: 3\nonly_ring: yes\n}"

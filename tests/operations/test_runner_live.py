@@ -19,8 +19,8 @@ from hashell.operations.actions import Action
 from hashell.status.dashboard.board_builder import build_board
 from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
 from hashell.tui.cluster_changes.preview import planned_action, preview_change
-from tests.patience import wait_until
 from tests.server.harness import Site, served_cluster
+from tests.support.patience import wait_until
 
 CONFIGURATION = """
 rsc_defaults resource-stickiness=100

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 PAGE = Path(__file__).resolve().parents[2] / "docs/reference/compatibility.md"
 EXAMPLES = re.findall(r"`([^`]+)` \| (\d+) \| `([\w-]+)` \|", PAGE.read_text(encoding="utf-8"))

@@ -12,7 +12,7 @@ from hashell.ra.orphans import AgentRecord
 from hashell.ra.subprocess_runner import RunningProcess
 from hashell.settings import NodeSettings
 from hashell.stack.lrmd.daemon import ExecutorDaemon
-from tests.patience import DEADLINE, until
+from tests.support.patience import DEADLINE, until
 
 #: Leaves a service behind, as agents do, has a helper, and hangs. All outlast the deadline of a wait for their end.
 SCRIPT = """setsid sh -c 'echo $$ >service; exec sleep 600' & sleep 600 & echo $! >helper

@@ -12,8 +12,8 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.shown import missing_line
-from tests.terminal import Terminal
+from tests.support.shown import missing_line
+from tests.support.terminal import Terminal
 
 REPO = Path(__file__).resolve().parents[2]
 #: What is typed, in this order, by one reader: the pages that need neither root nor further machines.

@@ -12,8 +12,8 @@ import time
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
-from tests.patience import wait_until
 from tests.server.harness import Client
+from tests.support.patience import wait_until
 
 CHECK = "/resources/db/promoted"
 _CONFIGURATION = """global

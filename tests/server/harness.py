@@ -19,7 +19,7 @@ from urllib.parse import urlsplit
 
 from hashell.server.access_tokens import TokenStore, default_token_file
 from hashell.stack.embedded import EmbeddedCluster
-from tests.patience import wait_until
+from tests.support.patience import wait_until
 
 HASHELL = (sys.executable, "-m", "hashell.cli")
 CONFIGURATION = """

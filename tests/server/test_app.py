@@ -19,7 +19,7 @@ from hashell.server.role_gate import RoleGate
 from hashell.server.routes import ROUTES
 from hashell.server.watcher import Watcher
 from hashell.settings import NodeSettings
-from tests.patience import DEADLINE
+from tests.support.patience import DEADLINE
 
 
 @pytest.fixture

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from hashell.stack.supervisor.process_cleanup import marked_processes
-from tests.patience import wait_until
 from tests.server.balancer import CHECK, run_balancer
+from tests.support.patience import wait_until
 
 pytestmark = pytest.mark.skipif(not shutil.which("haproxy"), reason="needs haproxy (apt-get install haproxy)")
 

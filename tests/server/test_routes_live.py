@@ -12,8 +12,8 @@ from hashell.deploy.tokens import edit_live_cib
 from hashell.model.cib.revoked_tokens import identify_token
 from hashell.server.access_tokens import hash_secret
 from hashell.server.routes import ROUTES
-from tests.patience import wait_until
 from tests.server.harness import CONFIGURATION, served_cluster
+from tests.support.patience import wait_until
 
 SECRET, HIDDEN = "s3cr3t-value", "payroll"
 SETUP = f"""{CONFIGURATION}

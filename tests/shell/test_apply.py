@@ -9,7 +9,7 @@ import pytest
 from lxml import etree
 
 from tests.api.site import WEB, settle
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 
 def test_every_outcome_has_one_document(hashell: Hashell, cib_file: Path) -> None:

@@ -11,7 +11,7 @@ from hashell.shell import interactive
 from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_table import Command, iter_unique_levels
 from hashell.shell.session import Session
-from tests.hashellcommand import CIB, Hashell
+from tests.support.hashellcommand import CIB, Hashell
 
 CHANGE = "configure property cluster-name=changed\n"
 

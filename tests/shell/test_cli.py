@@ -11,7 +11,7 @@ from hashell.cli import PROGRAMS, main
 from hashell.settings import NodeSettings
 from hashell.shell.command_definitions.root import root_level
 from hashell.shell.commands.toplevel import status
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 
 def test_single_command_is_committed(hashell: Hashell, cib_file: Path) -> None:

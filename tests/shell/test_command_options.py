@@ -15,7 +15,7 @@ from hashell.shell.command_options import Option, OptionError, parse_arguments
 from hashell.shell.command_table import iter_unique_levels
 from hashell.shell.command_traits import classify_command
 from hashell.shell.global_options import parse_options
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 OPTIONS = (Option("-y --yes", ""), Option("-n --name", "", "NAME"), Option("--nodes", "", "N", implied="3"))
 

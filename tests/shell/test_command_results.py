@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from tests.hashellcommand import Hashell
 from tests.shell.runningcib import let_run
+from tests.support.hashellcommand import Hashell
 
 PRIMITIVE = "primitive p ocf:pacemaker:Dummy op monitor interval=10s\n"
 BAN = "location off p -inf: node1\n"

@@ -9,7 +9,7 @@ from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_suggestions import adapt_hint_to_batch, adapt_hint_to_level
 from hashell.shell.dispatch import run_line
 from hashell.shell.session import Session
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 
 @pytest.mark.parametrize(

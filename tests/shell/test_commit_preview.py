@@ -18,10 +18,10 @@ from hashell.shell.commit_preview import show_disruption
 from hashell.shell.dispatch import run_line
 from hashell.shell.session import Session
 from hashell.status.membership.lease_view import LeaseView
-from tests.hashellcommand import Hashell
 from tests.shell.runningcib import let_run
 from tests.stack.pengine import cibs
 from tests.status.why.situations import FENCE
+from tests.support.hashellcommand import Hashell
 
 Type = Callable[[str], ExitCode]
 

@@ -16,7 +16,7 @@ from hashell.shell.completion import complete
 from hashell.shell.completion_scripts import SHELLS, completion_script
 from hashell.shell.completion_values import SessionValues
 from hashell.shell.session import Session
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 REPO = Path(__file__).resolve().parents[2]
 FILES = {"bash": "hashell.bash", "zsh": "_hashell", "fish": "hashell.fish"}

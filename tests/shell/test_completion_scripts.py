@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from hashell.authoring.wizards import load_wizard, wizard_names
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 VALUES = {"ip": "192.0.2.7", "device": "/dev/sdb1", "directory": "/srv/x y", "clients": "192.0.2.0/24",
           "resource": "vip", "devices": "/dev/sdc", "services": "s1,s2", "nodes": "node1 node2", "spare": "node3",

@@ -10,7 +10,7 @@ import pytest
 
 from hashell.client.diagnostics import UnreadableFile
 from hashell.operations.commit import commit_workspace
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 TWO = "primitive a Dummy\nprimitive b Dummy\ngroup g a b\n"
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 THREE = "primitive a Dummy\nprimitive b Dummy\nprimitive c Dummy\n"
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from hashell.shell.help_topics import TOPICS
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 DUMMY = "ocf:pacemaker:Dummy"
 CONFIG = f"""primitive a {DUMMY} params fake=one op monitor interval=10s timeout=20s

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.hashellcommand import Hashell
 from tests.shell.runningcib import let_run
+from tests.support.hashellcommand import Hashell
 
 SETUP = """\
 primitive d ocf:pacemaker:Dummy

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.hashellcommand import CIB, Hashell
+from tests.support.hashellcommand import CIB, Hashell
 
 
 @pytest.fixture

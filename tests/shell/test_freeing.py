@@ -16,8 +16,8 @@ from hashell.operations.risks import find_risks
 from hashell.shell.session import Session
 from hashell.status.simulation.impact import effects
 from hashell.status.simulation.outages import check_leaves_nothing, describe_stop_risk, find_fenced_by_stop
-from tests.hashellcommand import Hashell
 from tests.shell.runningcib import let_run
+from tests.support.hashellcommand import Hashell
 
 CONFIGURATION = """
 property stonith-enabled=false

@@ -10,7 +10,7 @@ from lxml import etree
 
 from hashell.status.membership.lease_view import LeaseView
 from hashell.status.simulation.recorder import Recorder, as_if_up
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 
 def test_documents_have_the_lines_and_the_fields(hashell: Hashell) -> None:

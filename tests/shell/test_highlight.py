@@ -18,7 +18,7 @@ from hashell.shell.highlight import highlight_spans
 from hashell.shell.prompt_reader import PromptReader
 from hashell.shell.session import Session
 from hashell.shell.toolbar import render_toolbar
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 SETUP = "primitive web ocf:hashell:webserver port=8080\nprimitive db Dummy\nprimitive x Dummy\ngroup g x\n"
 

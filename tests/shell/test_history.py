@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from hashell.status.history.legacy_logs import is_notable
-from tests.hashellcommand import CIB, Hashell
+from tests.support.hashellcommand import CIB, Hashell
 
 ONLINE = '<node_state id="1" uname="node1" in_ccm="true" crmd="online" join="member" expected="member"/>'
 P = '<primitive id="p" class="ocf" provider="pacemaker" type="Dummy"/>'

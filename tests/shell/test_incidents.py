@@ -10,8 +10,8 @@ from unittest.mock import patch
 
 import pytest
 
-from tests.patience import WaitTimeout, wait_until
 from tests.shell.test_live_tools import run
+from tests.support.patience import WaitTimeout, wait_until
 
 AGENT = """#!/bin/sh
 state=$HA_RSCTMP/$OCF_RESOURCE_INSTANCE

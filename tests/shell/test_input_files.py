@@ -11,7 +11,7 @@ from hashell.grammar.editable_cib import Cib
 from hashell.model.text.input_limits import MAX_ERRORS, MAX_LINES, MAX_STATEMENT_LENGTH, InputTooLarge, read_stream
 from hashell.shell import batch_mode
 from hashell.shell.session import Session
-from tests.hashellcommand import CIB, Hashell
+from tests.support.hashellcommand import CIB, Hashell
 
 DUMMY = "primitive a ocf:pacemaker:Dummy"
 TEXT = f'# café\n{DUMMY} \\\n  params fake="x y"\ngroup g a\n'

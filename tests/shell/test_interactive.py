@@ -24,7 +24,7 @@ from hashell.shell.completion_values import SessionValues
 from hashell.shell.interactive import Prompt, TableCompleter, fuzzy_search, history_file, run_interactive
 from hashell.shell.prompt_reader import PromptReader
 from hashell.shell.session import Session
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 REPO = Path(__file__).resolve().parents[2]
 

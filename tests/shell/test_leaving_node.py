@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 CONFIGURATION = """
 primitive web Dummy op monitor interval=10s

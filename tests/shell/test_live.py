@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 
 @pytest.fixture

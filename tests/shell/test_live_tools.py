@@ -19,8 +19,8 @@ from hashell.shell.session import Session
 from hashell.status.history.history_files import Records
 from hashell.status.history.log_parser import LogLine
 from hashell.status.membership.ring_status import Votes
-from tests.hashellcommand import Result
-from tests.patience import DEADLINE
+from tests.support.hashellcommand import Result
+from tests.support.patience import DEADLINE
 
 SCRIPT = """\
 property stonith-enabled=false no-quorum-policy=ignore

@@ -17,7 +17,7 @@ from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_table import iter_unique_levels
 from hashell.shell.completion import print_candidates
 from hashell.shell.completion_scripts import SHELLS, completion_script
-from tests.terminal import Terminal
+from tests.support.terminal import Terminal
 
 Press = Callable[[str], str]
 

@@ -13,9 +13,9 @@ import pytest
 from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_table import Command, iter_unique_levels
 from hashell.shell.programs import PROGRAMS
-from tests.hashellcommand import CIB, Hashell
 from tests.lab.harness.examples import WALK, machine_examples
 from tests.shell.walk import prepare
+from tests.support.hashellcommand import CIB, Hashell
 from tools.pages.man import man_pages
 from tools.pages.manual import page
 

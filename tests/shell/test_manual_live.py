@@ -15,8 +15,8 @@ import pytest
 from hashell.cli import main
 from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_table import iter_unique_levels
-from tests.hashellcommand import Result
 from tests.shell.walk import SETUP
+from tests.support.hashellcommand import Result
 
 EXAMPLES = {
     "/".join((*path, command.name)): (path, command.example)

@@ -12,9 +12,9 @@ import pytest
 from hashell.cli import main
 from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_table import iter_unique_levels
-from tests.hashellcommand import CIB
 from tests.shell.walk import prepare
-from tests.terminal import Terminal
+from tests.support.hashellcommand import CIB
+from tests.support.terminal import Terminal
 
 EXAMPLES = {
     "/".join((*path, command.name)): (path, command.example)

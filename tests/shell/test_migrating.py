@@ -11,7 +11,7 @@ from hashell.deploy.rolling_upgrade.resume_state import RollingJob
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.shell.commands.cluster import migrate, upgrade
-from tests.hashellcommand import parse_words
+from tests.support.hashellcommand import parse_words
 
 HOSTS = [Host(name, NodeSettings()) for name in ("node1", "node2")]
 BEGUN = RollingJob("hashell", ["node1", "node2"], standby=False, services=["web"], turn="node2")

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 KEPT = "primitive a ocf:pacemaker:Dummy\nprimitive b ocf:pacemaker:Dummy\nlocation ban g -inf: node1\n"
 

@@ -9,7 +9,7 @@ import pytest
 
 from hashell.shell.command_traits import classify_command
 from hashell.shell.pcs_equivalents import EQUIVALENTS
-from tests.hashellcommand import CIB, Hashell, parse_words
+from tests.support.hashellcommand import CIB, Hashell, parse_words
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,7 @@ from hashell.shell.commands.history.crm_report import _redact, _redact_key, read
 from hashell.shell.crash_reports import report_crash
 from hashell.shell.interactive import _open_history, history_file
 from hashell.status.history.cache import history_cache_dir
-from tests.hashellcommand import parse_words
+from tests.support.hashellcommand import parse_words
 
 SECRETS = """\
 <nvpair id="a" name="passwd" value="Hush1 and more"/>

@@ -25,7 +25,7 @@ from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.corosyncconf.template import generate_corosync_conf
 from hashell.status.membership.queries import NodeVotes, Quorum
 from tests.deploy.hosts import Network, make_cluster, make_hosts, reason_of
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 
 class Shrinking:

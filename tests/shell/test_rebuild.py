@@ -10,8 +10,8 @@ import pytest
 from lxml import etree
 
 from hashell.model.hints import commands_in
-from tests.hashellcommand import Hashell
 from tests.shell.runningcib import let_run
+from tests.support.hashellcommand import Hashell
 
 DISABLED = 'Could not read all datas from controldata file for "/var/lib/postgresql/17/main"'
 

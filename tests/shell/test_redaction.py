@@ -8,7 +8,7 @@ import pytest
 
 from hashell.grammar.selectors import changed_statements
 from tests.grammar.constraint_text.constraints import configured
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 
 @pytest.mark.parametrize("value", ["Hush'a\"Hush\\", "Hush\nHush", "Hush>\r\n<Hush"])

@@ -17,9 +17,9 @@ from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.snapshot import snapshot_of
 from hashell.status.membership.lease_view import LeaseView
-from tests.hashellcommand import Hashell
 from tests.model.fencing_lease_policy.test_coverage import cib, history
 from tests.status.clusters import cluster
+from tests.support.hashellcommand import Hashell
 
 NOW = 1_700_000_100.0
 #: A configuration with one mistake of each kind that the check knows, as far as no schema refuses it.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 SETUP = """\
 primitive web1 ocf:pacemaker:remote params server=192.0.2.21

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 
 @pytest.mark.parametrize(

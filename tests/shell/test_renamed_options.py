@@ -11,7 +11,7 @@ from hashell.agenttools.__main__ import main as run_tool
 from hashell.grammar.edit.nvpairs import set_option
 from hashell.grammar.editable_cib import Cib
 from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
-from tests.hashellcommand import CIB, Hashell
+from tests.support.hashellcommand import CIB, Hashell
 
 OLD, NEW, FIRST = "stonith-timeout", "fencing-timeout", "cib-bootstrap-options"
 LAYOUTS = {

@@ -14,7 +14,7 @@ from lxml import html
 
 from hashell.shell.report_mode import open_in_scratch
 from tests.analysis.reports import find_recording
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 BAN = str(find_recording("leftover-ban"))
 COMMANDS = ("status", "why backup", "simulate -S", "configure show", "cluster health", "history events all")

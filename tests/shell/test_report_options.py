@@ -6,7 +6,7 @@ import pytest
 
 from hashell.model.diagnostics import HashellError
 from hashell.shell.commands.history.crm_report import ReportOptions, read_options
-from tests.hashellcommand import parse_words
+from tests.support.hashellcommand import parse_words
 
 NOW = 1_797_508_440.0
 

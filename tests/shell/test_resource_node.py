@@ -13,9 +13,9 @@ from hashell.client.cib_file import CibFile
 from hashell.model.text.xml_format import pretty
 from hashell.shell.session import Session
 from hashell.status.dashboard.board import Board, NodeView
-from tests.hashellcommand import Hashell
 from tests.shell.runningcib import let_run
 from tests.status.clusters import cluster
+from tests.support.hashellcommand import Hashell
 
 SETUP = "primitive a ocf:pacemaker:Dummy\nprimitive s ocf:pacemaker:Stateful\nclone c s\n"
 

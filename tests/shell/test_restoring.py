@@ -11,7 +11,7 @@ from hashell.model.cib.revoked_tokens import read_revoked, write_revoked
 from hashell.model.text.xml_format import parse, pretty
 from hashell.shell.commands.cluster import backup as handlers
 from tests.deploy.hosts import Network, make_cluster
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 
 def test_restore_asks_first_replaces_the_configuration_and_keeps_revocations(

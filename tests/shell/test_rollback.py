@@ -12,8 +12,8 @@ from hashell.client.sources import FileSource
 from hashell.model.text.xml_format import parse
 from hashell.operations.actions import Action
 from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
-from tests.hashellcommand import Hashell
-from tests.terminal import Terminal
+from tests.support.hashellcommand import Hashell
+from tests.support.terminal import Terminal
 
 DUMMY = ("ocf:pacemaker:Dummy", "op", "monitor", "interval=10s")
 

@@ -16,7 +16,7 @@ from hashell.shell.command_table import Command, iter_unique_levels
 from hashell.shell.commands.configure import load_command
 from hashell.shell.script_files import check_script
 from hashell.shell.session import Session
-from tests.hashellcommand import CIB, Hashell
+from tests.support.hashellcommand import CIB, Hashell
 
 DUMMY = "ocf:pacemaker:Dummy"
 TYPO = f"configure\nprimitive fs {DUMMY}\nprimitive pg {DUMMY}\ncolocation c inf pg fs\ncommit\n"

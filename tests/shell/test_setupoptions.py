@@ -7,7 +7,7 @@ import pytest
 from hashell.deploy.setup_options import Options
 from hashell.model.diagnostics import HashellError
 from hashell.shell.commands.cluster.setup import STAGES, parse_options
-from tests.hashellcommand import parse_words
+from tests.support.hashellcommand import parse_words
 
 
 def parse(words: list[str], command: str) -> Options:

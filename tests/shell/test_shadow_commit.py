@@ -9,8 +9,8 @@ import pytest
 
 from hashell.cli import main
 from hashell.operations.shadows import base_path
-from tests.hashellcommand import CIB, Hashell
 from tests.stack.pengine import cibs
+from tests.support.hashellcommand import CIB, Hashell
 
 
 class Terminal(io.StringIO):

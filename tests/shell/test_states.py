@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 
 def test_ticket_is_granted_revoked_and_deleted(hashell: Hashell, cib_file: Path) -> None:

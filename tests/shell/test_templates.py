@@ -11,7 +11,7 @@ from hashell.grammar.editable_cib import Cib
 from hashell.shell.agent_calls import build_local_job
 from hashell.stack.pengine.operations.parameters import parameters
 from hashell.status.simulation.plan import schedule_cib
-from tests.hashellcommand import Hashell, Result
+from tests.support.hashellcommand import Hashell, Result
 
 DUMMY = "ocf:pacemaker:Dummy"
 

@@ -16,8 +16,8 @@ from hashell.model.exit_codes import ExitCode
 from hashell.shell.batch_mode import run_arguments
 from hashell.shell.session import Session
 from hashell.stack.embedded import EmbeddedCluster
-from tests.hashellcommand import Hashell
-from tests.terminal import Terminal
+from tests.support.hashellcommand import Hashell
+from tests.support.terminal import Terminal
 
 Typed = Callable[..., Terminal]
 

@@ -9,7 +9,7 @@ import pytest
 from hashell.settings import NodeSettings
 from hashell.stack.embedded import EmbeddedCluster
 from hashell.stack.embedded.plan import Plan, node_settings
-from tests.hashellcommand import CIB, Hashell
+from tests.support.hashellcommand import CIB, Hashell
 
 
 @pytest.fixture

@@ -15,7 +15,6 @@ from functools import partial
 from pathlib import Path
 
 from hashell.atomicfile import write_atomically
-from tests.combinations import RECORDS, Meetings
 from tests.simulation import noise
 from tests.simulation.batches import Batch, Record, version
 from tests.simulation.cluster_scenario import FAILED
@@ -24,6 +23,7 @@ from tests.simulation.forks import MEETINGS, ClusterPool, failures
 from tests.simulation.reduction import classify, find_failure, reduce_script
 from tests.simulation.scenario_files import read_script
 from tests.simulation.script import Script, ScriptError
+from tests.support.combinations import RECORDS, Meetings
 
 _BLOCK = 50  #: clusters for each process before they are written down; all wait for the last of them
 

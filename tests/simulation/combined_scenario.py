@@ -14,7 +14,6 @@ from lxml import etree
 
 from hashell.operations.actions import DECLARATIONS
 from hashell.stack.supervisor.state_machine import Phase
-from tests.combinations import DRAWN_ACTIONS, TOKENS, draw_options, label_options, leave_some_out, list_option_labels
 from tests.simulation.choices import list_signatures
 from tests.simulation.cluster_scenario import DRIFT, PAUSES, ClusterScenario
 from tests.simulation.combined_faults import CombinedFaults
@@ -25,6 +24,14 @@ from tests.simulation.operations import ACTION_SIGNATURE, Operator
 from tests.simulation.script import COMBINED, DEVICE_FLAWS, EVENTS, FENCE_DELAYS, FENCING_SETUPS, Settings, Step
 from tests.simulation.sites import GUEST, REPLICATED, TICKETED, WORKLOADS, combine_workloads, pairs
 from tests.simulation.watchdogs import Watchdog
+from tests.support.combinations import (
+    DRAWN_ACTIONS,
+    TOKENS,
+    draw_options,
+    label_options,
+    leave_some_out,
+    list_option_labels,
+)
 
 FIRST_COMBINED_SEED = 1_000_000
 #: What only the rounds on real daemons draw, because the simulation has no model of it.

@@ -11,9 +11,9 @@ from functools import partial
 from select import select
 from types import FrameType
 
-from tests.combinations import RECORDS, Meetings
 from tests.simulation.cluster_scenario import KINDS, ClusterScenario, origin, save_on_failure
 from tests.simulation.combined_scenario import FIRST_COMBINED_SEED, CombinedScenario
+from tests.support.combinations import RECORDS, Meetings
 
 MEETINGS = RECORDS / "simulated-combinations.txt"
 LONGEST = 20.0  #: seconds of computing; what takes longer goes round in circles

@@ -31,7 +31,6 @@ from hashell.stack.supervisor.state_machine import Phase
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.simulation.forecast import forecast_of
 from hashell.status.simulation.outages import predict_stop_outage
-from tests.combinations import TOKENS
 from tests.simulation.choices import Choices, step
 from tests.simulation.cluster import Cluster
 from tests.simulation.judge import Disruption
@@ -39,6 +38,7 @@ from tests.simulation.node import Node
 from tests.simulation.script import COMBINED, MOST_HOSTS, Signature
 from tests.simulation.session import Session, Waits
 from tests.simulation.sites import REPLICATED, TICKET, TICKETED, Site
+from tests.support.combinations import TOKENS
 
 ACTION_SIGNATURE = Signature(("node", "subject", "through", "ticket_verb", "wait"), {"site": COMBINED})
 _POLL_SECONDS, _PATIENCE = 0.1, 150.0

@@ -12,7 +12,6 @@ from typing import Any
 
 from hashell.client.tickets import VERBS as TICKET_VERBS
 from hashell.operations.actions import DECLARATIONS
-from tests.combinations import OPTIONS
 from tests.simulation.sites import (
     JOB,
     REMOTE,
@@ -24,6 +23,7 @@ from tests.simulation.sites import (
     combine_workloads,
     tune_resource,
 )
+from tests.support.combinations import OPTIONS
 
 DAEMONS = ("membership", "cib", "stonithd", "lrmd", "attrd", "schedulerd", "crmd")
 COMBINED = "combined"  #: the site whose resources, fencing and options are settings

@@ -6,7 +6,6 @@ import pytest
 
 from hashell.operations.actions import DECLARATIONS
 from hashell.status.simulation.plan import Plan
-from tests.combinations import DRAWN_ACTIONS
 from tests.simulation import expectations, operations
 from tests.simulation.cluster import Violation
 from tests.simulation.combined_scenario import (
@@ -17,6 +16,7 @@ from tests.simulation.combined_scenario import (
     list_labels,
 )
 from tests.simulation.fence_setups import Devices
+from tests.support.combinations import DRAWN_ACTIONS
 
 PAIR = "set nodes=2 site=combined workload=free_ip\n"
 

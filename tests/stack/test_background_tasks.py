@@ -9,7 +9,7 @@ import logging
 import pytest
 
 from hashell.stack.background_tasks import BackgroundTasks
-from tests.patience import DEADLINE
+from tests.support.patience import DEADLINE
 
 
 async def test_task_stays_referenced_until_it_is_done() -> None:

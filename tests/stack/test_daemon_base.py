@@ -24,8 +24,8 @@ from hashell.stack.wire.attrd.client import AttrdClient
 from hashell.stack.wire.cib.client import CibClient
 from hashell.stack.wire.crmd.client import CrmdClient
 from hashell.stack.wire.peers.cpg_connection import ClusterLink
-from tests.patience import DEADLINE
 from tests.stack.attrd.test_daemon import NODE, Stack
+from tests.support.patience import DEADLINE
 
 OPTIONS = (
     '<crm_config><cluster_property_set id="o"><nvpair id="p" name="p" value="1"/></cluster_property_set></crm_config>'

@@ -21,7 +21,7 @@ from hashell.stack.lrmd.effects import RunAlert
 from hashell.stack.lrmd.running_agents import AgentRuns
 from hashell.stack.schedulerd.saved_inputs import InputStore
 from hashell.stack.supervisor.fault_tracker import FaultTracker
-from tests.patience import DEADLINE
+from tests.support.patience import DEADLINE
 
 Active = Callable[[], list[ActiveFault]]
 

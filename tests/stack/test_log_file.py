@@ -17,7 +17,7 @@ import pytest
 
 from hashell.stack import log_file
 from hashell.stack.log_file import LineFormatter, LogFile
-from tests.patience import wait_until
+from tests.support.patience import wait_until
 
 REPO = Path(__file__).resolve().parents[2]
 ROOT = os.geteuid() == 0

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.patience import DEADLINE
+from tests.support.patience import DEADLINE
 
 
 @pytest.fixture(scope="package", autouse=True)

@@ -27,8 +27,8 @@ from hashell.tui.app import Monitor
 from hashell.tui.cluster_changes.executor import ProgressCallback
 from hashell.tui.data_sources.clusters import MonitorTarget
 from hashell.tui.type_ahead import ConfirmationMixin, TypeAhead
-from tests import patience
 from tests.status.clusters import cluster
+from tests.support import patience
 
 #: When the looks are taken, epoch seconds.
 NOW = 1_700_000_100.0

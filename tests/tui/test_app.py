@@ -26,8 +26,8 @@ from hashell.tui.screens.object_details import ObjectDetails
 from hashell.tui.startup import build
 from hashell.tui.widgets.grid import Grid
 from hashell.tui.widgets.wrapped_text import WrappedText
-from tests.patience import DEADLINE
 from tests.status.clusters import cluster
+from tests.support.patience import DEADLINE
 from tests.tui.stage import Stage, drawn, header, key_event, press, rows, text_of, until
 
 

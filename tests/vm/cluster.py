@@ -8,7 +8,7 @@ from pathlib import Path
 
 from lxml import etree
 
-from tests.patience import wait_until
+from tests.support.patience import wait_until
 from tests.vm.guests import PORT, Guests
 from tests.vm.lab import ADMIN_NET, CLUSTER_NET, Lab
 from tests.vm.methods import FencingMethod

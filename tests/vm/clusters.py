@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 
-from tests.prerequisites import describe_missing
+from tests.support.prerequisites import describe_missing
 from tests.vm.cluster import Cluster
 from tests.vm.guests import Guests
 from tests.vm.images import ensure_image, export_source

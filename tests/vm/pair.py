@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
-from tests.patience import DEADLINE, wait_until
+from tests.support.patience import DEADLINE, wait_until
 from tests.vm.guests import PORT, Guests
 from tests.vm.lab import ADMIN_NET, CLUSTER_NET, REPO, Lab
 from tests.vm.workloads import MOUNTPOINT, Workload

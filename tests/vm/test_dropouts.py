@@ -8,7 +8,7 @@ from contextlib import closing
 
 import pytest
 
-from tests.patience import DEADLINE, wait_until
+from tests.support.patience import DEADLINE, wait_until
 from tests.vm.cluster import GUESTS, Cluster
 from tests.vm.methods import DISKLESS_SBD, OWN_WATCHDOG, WATCHDOG_TIMEOUT
 from tests.vm.test_fencing import WRITES_PER_OWNER, fail_over, wait_for_writer

@@ -7,7 +7,7 @@ from contextlib import closing
 
 import pytest
 
-from tests.patience import DEADLINE, wait_until
+from tests.support.patience import DEADLINE, wait_until
 from tests.vm.cluster import GUESTS, Cluster
 from tests.vm.methods import DISK_SBD, DISKLESS_SBD, OWN_WATCHDOG, POWER_SWITCH
 from tests.writecheck.client import Client

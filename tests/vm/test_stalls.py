@@ -12,7 +12,7 @@ import pytest
 from hashell.model.events import Event, EventId, decode_line
 from hashell.model.wait_reasons import HoldEnd
 from tests.lab.harness.stalls import BUDGET_MARGIN, TOLERANCE
-from tests.patience import wait_until
+from tests.support.patience import wait_until
 from tests.vm.cluster import GUESTS, Cluster
 from tests.vm.methods import OWN_WATCHDOG, POWER_SWITCH
 from tests.vm.test_dropouts import TOKEN_MS, WAIT_UNTIL_IDLE

@@ -10,7 +10,7 @@ from contextlib import closing, contextmanager
 from dataclasses import replace
 from itertools import pairwise
 
-from tests.patience import wait_until
+from tests.support.patience import wait_until
 from tests.vm.guests import PORT
 from tests.vm.pair import CLIENT, NODES, POWER_SWITCH, RECOVERY_TIMEOUT, REPLICATION_NET, WITNESS, Pair, find_peer
 from tests.vm.workloads import GFS2, VIRTUAL_IP

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from tests.patience import DEADLINE
+from tests.support.patience import DEADLINE
 from tests.writecheck.client import Client
 
 

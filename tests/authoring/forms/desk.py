@@ -10,7 +10,7 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit.statements import Mode, apply_statements
 from hashell.grammar.parse.parser import CrmParser
 from hashell.ra.catalogue import known_metadata, providers_of
-from tests.hashellcommand import CIB
+from tests.support.hashellcommand import CIB
 
 PARSER = CrmParser()
 

@@ -33,8 +33,8 @@ from hashell.status.why.resources import explain_resource
 from hashell.tui.cluster_changes.preview import forecast_command
 from hashell.tui.config_editor.object_context import describe_fencing
 from tests.grammar.constraint_text.constraints import configured
-from tests.hashellcommand import Hashell
 from tests.shell.runningcib import let_run
+from tests.support.hashellcommand import Hashell
 
 NODES = ("node1", "node2", "node3")
 BASE = """\

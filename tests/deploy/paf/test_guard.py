@@ -8,7 +8,7 @@ from hashell.deploy.paf.guard import guard_instance
 from hashell.deploy.paf.instance import Instance
 from hashell.model.diagnostics import HashellError
 from tests.deploy.paf.conftest import Site
-from tests.patience import wait_until
+from tests.support.patience import wait_until
 
 
 def guard(instance: Instance) -> None:

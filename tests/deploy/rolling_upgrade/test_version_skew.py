@@ -16,7 +16,7 @@ from hashell.model.release import VERSION
 from hashell.settings import NodeSettings
 from hashell.shell.commands.cluster import upgrade
 from hashell.shell.session import Session
-from tests.hashellcommand import parse_words
+from tests.support.hashellcommand import parse_words
 
 
 @dataclass(frozen=True)

@@ -12,7 +12,7 @@ from hashell.client.cib_file import CibFile
 from hashell.client.sources import FileSource
 from hashell.deploy.sbd.fence_resources import delete_devices
 from hashell.model.query import CibQuery
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 SBD = "primitive sbd stonith:fence_sbd params devices=/dev/vdb\n"
 IPMI = "rsc_template ipmi stonith:fence_ipmilan\nprimitive f1 @ipmi params ip=192.0.2.1 pcmk_host_list=node1\n"

@@ -9,7 +9,7 @@ import pytest
 
 from hashell import stack
 from hashell.grammar.checks.settings import META, OPERATION
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 #: Meta attributes that the scheduler sets itself, on implicit resources and on actions.
 INTERNAL = {"clone", "container", "external-ip", "internal_rsc"}

@@ -12,7 +12,7 @@ from lxml import etree
 from hashell.grammar.checks.order_cycles import find_order_cycles
 from hashell.status.simulation.plan import schedule_cib
 from tests.grammar.constraint_text.constraints import configured
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 PRIMITIVES = "".join(f"primitive {name} ocf:pacemaker:Dummy op monitor interval=10s\n" for name in "abcde")
 PROMOTABLE = "primitive p ocf:pacemaker:Stateful\nclone db p meta promotable=true\n"

@@ -12,8 +12,8 @@ from hashell.client.connection import Connection
 from hashell.grammar.editable_cib import Cib
 from hashell.model.operation.timeouts import find_timeout
 from hashell.model.text.xml_format import parse, pretty
-from tests.hashellcommand import Hashell
 from tests.stack.pengine import cibs
+from tests.support.hashellcommand import Hashell
 
 AGENT = "ocf:hashell:webserver"  # advises 40s for a start and 60s for a stop
 WEB = f"primitive web {AGENT} op monitor interval=10s timeout=30s"

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from tests.hashellcommand import CIB, Hashell
+from tests.support.hashellcommand import CIB, Hashell
 
 OLD = """\
 primitive db ocf:pacemaker:Stateful op monitor interval=10s role=Master

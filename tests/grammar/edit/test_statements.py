@@ -8,7 +8,7 @@ import pytest
 from lxml import etree
 
 from tests.api.site import settle
-from tests.hashellcommand import Hashell
+from tests.support.hashellcommand import Hashell
 
 RENAME = ("filter", "sed s/node1/stage1/")
 

@@ -12,7 +12,7 @@ import pytest
 from tests.lab.deploy.test_cluster_join import online, runs, shell
 from tests.lab.harness import admin, peerlab
 from tests.lab.harness.peerlab import Host
-from tests.terminal import Terminal
+from tests.support.terminal import Terminal
 
 NODES = ("node1", "node2", "node3")
 _ACTIONS = "/var/tmp/actions"

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from hashell.demo import example, port_is_free, site_of
-from tests.terminal import Terminal
+from tests.support.terminal import Terminal
 
 
 @pytest.mark.timeout(600)

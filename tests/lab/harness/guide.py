@@ -14,7 +14,7 @@ from dataclasses import dataclass
 
 from tests.lab.harness import extras
 from tests.lab.harness.peerlab import REPO, Host, LabError, wait_for
-from tests.shown import missing_line
+from tests.support.shown import missing_line
 
 GUIDE = REPO / "docs/start/first-cluster.md"
 _PROMPT = re.compile(r"^(all|both|node1|node2|node3|witness|web1|web2)# (.+)$")

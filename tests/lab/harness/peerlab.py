@@ -13,8 +13,8 @@ from functools import cache
 from pathlib import Path
 from typing import TypeVar
 
-from tests.patience import WaitTimeout, wait_until
-from tests.prerequisites import describe_missing
+from tests.support.patience import WaitTimeout, wait_until
+from tests.support.prerequisites import describe_missing
 
 HARNESS = Path(__file__).resolve().parent
 REPO = HARNESS.parents[2]

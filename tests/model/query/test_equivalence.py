@@ -22,8 +22,8 @@ from hashell.shell.session import Session
 from hashell.status.failover_summary import takeovers
 from hashell.status.simulation.hypothetical_cluster import as_if_started
 from hashell.status.simulation.plan import plan_of
-from tests.hashellcommand import Hashell
 from tests.model.query.equivalents import ADDED, generate_configuration, respell_booleans, use_references, use_templates
+from tests.support.hashellcommand import Hashell
 
 
 def observe(hashell: Hashell, cib_file: Path, configuration: etree._Element) -> dict[str, object]:

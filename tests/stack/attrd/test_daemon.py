@@ -18,8 +18,8 @@ from hashell.stack.wire.attrd.client import AttrdClient
 from hashell.stack.wire.cib.client import CibClient
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import PacemakerClient
-from tests.patience import DEADLINE
 from tests.stack.wire.fakering import FakeRing
+from tests.support.patience import DEADLINE
 
 NODE = "node2"
 

@@ -31,8 +31,8 @@ from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.pacemaker.ipc_server import PacemakerServer
 from tests.model.randomcib import BASE, mutate
-from tests.patience import DEADLINE, until
 from tests.stack.wire.fakering import FakeRing
+from tests.support.patience import DEADLINE, until
 
 DUMMY = '<primitive id="{}" class="ocf" provider="pacemaker" type="Dummy"/>'
 

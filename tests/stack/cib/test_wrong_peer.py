@@ -15,8 +15,8 @@ from hashell.stack.repeat_filter import RepeatFilter
 from hashell.stack.wire.cib import messages
 from hashell.stack.wire.corosync import cpg
 from hashell.stack.wire.peers.frame import ClusterMessage, encode
-from tests.patience import until
 from tests.stack.cib.test_daemon import DUMMY, Stack, connected, stack
+from tests.support.patience import until
 
 __all__ = ["stack"]
 GROUP = b"cib\0"

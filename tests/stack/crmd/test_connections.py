@@ -26,7 +26,7 @@ from hashell.stack.wire.cib.client import CibClient
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request
 from hashell.stack.wire.stonithd.messages import BACK_SINCE, CAME_SINCE
-from tests.patience import DEADLINE, until
+from tests.support.patience import DEADLINE, until
 
 
 @pytest.fixture

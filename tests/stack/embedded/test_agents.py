@@ -15,7 +15,7 @@ from hashell.client.sources import LiveSource
 from hashell.stack.embedded import EmbeddedCluster
 from hashell.stack.embedded.plan import own_agents
 from hashell.status.dashboard.board_builder import read_board
-from tests.patience import until
+from tests.support.patience import until
 
 #: Answers unless the node is cut off.
 PING = '#!/bin/sh\n[ ! -e "{base}/cut-$HASHELL_NODE_NAME" ]\n'

@@ -28,8 +28,8 @@ from hashell.stack.supervisor.state_machine import DAEMONS
 from hashell.stack.wire.ipc.client import IpcClient
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.board_builder import read_board
-from tests.patience import until
 from tests.stack.embedded import hostile, variations
+from tests.support.patience import until
 
 SEED = 20261123
 CONFIG = """property stonith-enabled=false

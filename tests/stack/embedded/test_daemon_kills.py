@@ -26,7 +26,7 @@ from hashell.stack.supervisor.process_cleanup import marked_processes
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.board_builder import read_board, read_with_daemon_state
 from hashell.status.dashboard.problem_detection import problems_of
-from tests.patience import until
+from tests.support.patience import until
 
 ADDRESS = "127.0.0.121"
 #: A restart of a daemon must not interrupt a running service at all; these few polls allow for a busy machine.

@@ -19,7 +19,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.embedded import EmbeddedCluster, __main__
 from hashell.stack.embedded.plan import Plan, corosync_conf, make_prefix, node_settings, remote_settings
 from hashell.stack.supervisor.process_cleanup import marked_processes
-from tests.patience import DEADLINE
+from tests.support.patience import DEADLINE
 
 REPO = Path(__file__).resolve().parents[3]
 COMMAND = [

@@ -8,8 +8,8 @@ import shutil
 
 import pytest
 
-from tests.patience import DEADLINE, until
 from tests.stack.embedded.test_daemon_kills import ADDRESS, Stage, find_free_port, is_served
+from tests.support.patience import DEADLINE, until
 
 CONFIGURATION = """
 property stonith-enabled=true

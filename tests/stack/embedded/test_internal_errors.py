@@ -29,7 +29,7 @@ from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.peers.cpg_connection import ClusterLink
 from hashell.stack.wire.stonithd.client import FencerClient
 from hashell.status.dashboard.board_builder import read_board
-from tests.patience import until
+from tests.support.patience import until
 
 #: By daemon: a class, and a method of it that some usual input reaches.
 SPOILT = {

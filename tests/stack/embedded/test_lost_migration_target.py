@@ -7,8 +7,8 @@ import pytest
 from lxml import etree
 
 from hashell.stack.embedded.plan import own_agents
-from tests.patience import DEADLINE, until
 from tests.stack.embedded.test_daemon_kills import Stage
+from tests.support.patience import DEADLINE, until
 
 AGENT = Path(__file__).parents[1] / "lrmd" / "agents" / "migrating"
 # Only node2 can be fenced, so a stall of the host cannot reverse the roles.

@@ -22,7 +22,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.stack.embedded import EmbeddedCluster
 from hashell.stack.supervisor.startup_checks import running_pid
 from hashell.stack.wire.ipc import frame as qbframe
-from tests.patience import DEADLINE, wait_until
+from tests.support.patience import DEADLINE, wait_until
 
 
 class OneNode:

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 
-from tests.patience import wait_until
+from tests.support.patience import wait_until
 
 OWN, FLOATING = "10.9.9.1", "10.9.9.100"
 OWN6, FLOATING6 = "fd00::1", "fd00::100"

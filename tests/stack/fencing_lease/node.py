@@ -21,8 +21,8 @@ from hashell.stack.fencing_lease.interface_watcher import DuplicateAddresses, In
 from hashell.stack.fencing_lease.lease_guard import LeaseGuard
 from hashell.stack.fencing_lease.network_interfaces import has_filter, list_interfaces
 from hashell.stack.fencing_lease.packet_filter import HOME, Filter, pin_directory
-from tests.patience import until
 from tests.stack.fencing_lease.frames import FLOATING, FLOATING6, FRAMES, STATE, ipv4, marked, state_frame
+from tests.support.patience import until
 
 FAR = 10**12
 NOTES = Path("/nonexistent")  #: nothing is started here

@@ -19,8 +19,8 @@ from hashell.ra.daemon_search import read_process
 from hashell.settings import NodeSettings
 from hashell.stack.lrmd import failure_watch
 from hashell.stack.lrmd.event_policy import EventPolicy
-from tests.patience import until
 from tests.stack.lrmd.test_daemon import Bench, serving
+from tests.support.patience import until
 
 HOUR = 3_600_000
 #: A master that replaces its worker, and starts a copy of itself on SIGUSR2.

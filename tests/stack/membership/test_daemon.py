@@ -36,7 +36,7 @@ from hashell.stack.wire.corosync.ipc_clients import (
 )
 from hashell.stack.wire.ipc import send_queue
 from hashell.stack.wire.ipc.frame import Credentials
-from tests.patience import DEADLINE, until
+from tests.support.patience import DEADLINE, until
 
 
 def free_port() -> int:

@@ -10,8 +10,8 @@ import pytest
 from hashell.stack.membership.ipc import lockspace_gate
 from hashell.stack.wire.corosync import ipc_clients
 from hashell.stack.wire.ipc import frame
-from tests.patience import DEADLINE, until
 from tests.stack.membership.test_daemon import lab  # noqa: F401
+from tests.support.patience import DEADLINE, until
 
 
 @pytest.mark.parametrize(

@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
-from tests.patience import until
 from tests.stack.membership.test_daemon import Lab
+from tests.support.patience import until
 
 
 class NameServer:

@@ -13,8 +13,8 @@ from hashell.stack.membership import token_tuner
 from hashell.stack.membership.auto_token_timeout.common_token import CommonToken
 from hashell.stack.membership.auto_token_timeout.estimator import TokenEstimator
 from hashell.stack.membership.token_tuner import ALARMS
-from tests.patience import until
 from tests.stack.membership.test_daemon import Lab
+from tests.support.patience import until
 
 WISH = "  hashell_token: auto\n"
 

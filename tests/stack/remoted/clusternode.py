@@ -15,7 +15,7 @@ from hashell.stack.remoted.daemon import RemoteNodeDaemon
 from hashell.stack.wire.remote.connection import RemoteStream
 from hashell.stack.wire.remote.credentials import Credentials
 from hashell.stack.wire.remote.messages import REPLY, REQUEST, kind_of, number_of, with_remote_header
-from tests.patience import DEADLINE, until
+from tests.support.patience import DEADLINE, until
 
 KEY = b"a key of tests"
 DUMMY = '<lrmd_rsc lrmd_rsc_id="D" lrmd_class="ocf" lrmd_provider="pacemaker" lrmd_type="Dummy"/>'

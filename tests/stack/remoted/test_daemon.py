@@ -20,8 +20,8 @@ from hashell.stack.wire.lrmd.client import LrmdClient
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request
 from hashell.stack.wire.remote.messages import to_remote
-from tests.patience import until
 from tests.stack.remoted.clusternode import DEADLINE, DUMMY, ClusterNode, remote_node
+from tests.support.patience import until
 
 
 async def test_resources_run_and_their_results_are_reported(settings: NodeSettings, tmp_path) -> None:

@@ -21,7 +21,7 @@ from hashell.stack.schedulerd.daemon import SchedulerDaemon
 from hashell.stack.schedulerd.saved_inputs import InputStore
 from hashell.stack.wire.pacemaker import frame
 from hashell.stack.wire.pacemaker.client import PacemakerClient
-from tests.patience import DEADLINE
+from tests.support.patience import DEADLINE
 
 
 class Asker:

@@ -23,7 +23,7 @@ from hashell.stack.supervisor.startup_checks import running_pid
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.pacemaker.envelope import Envelope, payload
-from tests.patience import DEADLINE, wait_until
+from tests.support.patience import DEADLINE, wait_until
 
 REPO = Path(__file__).resolve().parents[3]
 CONF = """totem {

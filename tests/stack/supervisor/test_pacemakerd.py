@@ -15,8 +15,8 @@ from hashell.settings import NodeSettings
 from hashell.stack.supervisor.pacemakerd import PacemakerdService
 from hashell.stack.supervisor.state_machine import COMPLETE, STOPPING
 from hashell.stack.watchdog import sbd
-from tests.patience import DEADLINE
 from tests.stack.wire.fakering import FakeRing
+from tests.support.patience import DEADLINE
 
 
 class Sbd:

@@ -11,8 +11,8 @@ import pytest
 
 from hashell.stack.tickle import sender
 from hashell.stack.tickle.sender import ACK, SYN_ACK, TickleSender, send_tickles
-from tests.patience import until
 from tests.stack.tickle.network import ADDRESSES, Network
+from tests.support.patience import until
 
 _TCP_REPAIR = 19
 

@@ -12,7 +12,7 @@ from typing import Any
 from unittest.mock import patch
 
 from hashell.stack.watchdog.feeder import stop_feeder
-from tests.patience import DEADLINE, until
+from tests.support.patience import DEADLINE, until
 
 _SET_OPTIONS, _SET_TIMEOUT = 4, 6
 

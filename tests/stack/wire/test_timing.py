@@ -7,8 +7,8 @@ import asyncio
 from hashell.model.ring_timing import TOKEN_KEY, RingTiming
 from hashell.stack.wire.corosync.cmap import CmapType
 from hashell.stack.wire.corosync.timing_tracker import TimingTracker
-from tests.patience import DEADLINE
 from tests.stack.wire.fakering import FakeRing
+from tests.support.patience import DEADLINE
 
 
 async def test_changed_and_added_keys_are_followed():

@@ -15,8 +15,8 @@ from hashell.shell.prompt_reader import PromptReader
 from hashell.shell.session import Options, Session
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.data_sources.clusters import target_for_source
-from tests.hashellcommand import Hashell
 from tests.status.clusters import cluster
+from tests.support.hashellcommand import Hashell
 
 
 @pytest.fixture

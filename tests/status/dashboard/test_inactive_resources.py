@@ -13,10 +13,10 @@ from hashell.status.dashboard.board_builder import build_board, read_status
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.metrics import collect_metrics
-from tests.hashellcommand import Hashell
 from tests.stack.pengine.cibs import cib, clone, group, primitive, ran, state
 from tests.status.clusters import cluster
 from tests.status.why.situations import failcount, failed
+from tests.support.hashellcommand import Hashell
 
 NOW = 1_700_000_100.0
 

@@ -28,9 +28,9 @@ from hashell.tui.panes.header import cluster_summary_text, header_text
 from hashell.tui.screen_reader.formatting import summary
 from hashell.tui.screens.cluster_list import cluster_row
 from hashell.tui.table_rows.board import Folds, board_rows
-from tests.hashellcommand import Hashell
 from tests.stack.pengine.cibs import cib, options, primitive, ran, state
 from tests.status.clusters import cluster
+from tests.support.hashellcommand import Hashell
 from tests.tui.stage import Stage
 
 NOW = 1_700_000_100.0

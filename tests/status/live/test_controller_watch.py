@@ -14,8 +14,8 @@ from hashell.status.dashboard.hung_controller import with_hung_controller
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.live import controller_watch
 from hashell.status.live.controller_watch import ControllerWatch
-from tests.patience import DEADLINE
 from tests.status.clusters import cluster
+from tests.support.patience import DEADLINE
 
 NOW = 1_700_000_100.0
 

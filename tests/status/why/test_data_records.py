@@ -11,8 +11,8 @@ from lxml import etree
 from hashell.grammar.edit.nodes import set_node_attribute, set_transient
 from hashell.grammar.editable_cib import Cib
 from hashell.model.drbd_constraint import find_constraint
-from tests.hashellcommand import Hashell
 from tests.shell.runningcib import let_run
+from tests.support.hashellcommand import Hashell
 
 CONFIGURATION = """
 primitive db ocf:linbit:drbd params drbd_resource=r0

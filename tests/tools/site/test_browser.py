@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from tests.patience import until
+from tests.support.patience import until
 from tests.tui.browser import Browser, chromium
 from tools.site.__main__ import build
 

@@ -20,7 +20,7 @@ from hashell.tui.config_editor.screen import Studio
 from hashell.tui.data_sources import feed
 from hashell.tui.data_sources.clusters import target_for_source
 from hashell.tui.screens import commit_confirm
-from tests.patience import DEADLINE
+from tests.support.patience import DEADLINE
 from tests.tui.config_editor.desk import said, shown, studio, write
 from tests.tui.stage import press, rows, until
 from tests.tui.test_live import cib_manager, running

@@ -24,8 +24,8 @@ from hashell.tui.config_editor.scheduler_preview import SimulationProcess
 from hashell.tui.config_editor.screen import Studio
 from hashell.tui.draft.draft import Draft
 from hashell.tui.screens.commit_confirm import TOO_LATE, PendingRollback
-from tests.patience import DEADLINE
 from tests.status.clusters import cluster
+from tests.support.patience import DEADLINE
 from tests.tui.config_editor.desk import cib_file, monitor, said, shown, studio, write
 from tests.tui.stage import press, until
 from tests.tui.wayback import Guarded

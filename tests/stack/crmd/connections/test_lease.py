@@ -8,8 +8,8 @@ import pytest
 
 from hashell.settings import NodeSettings
 from hashell.stack.crmd.connections.lease import LeaseConnection
-from tests.patience import until
 from tests.stack.wire.fakering import FakeRing
+from tests.support.patience import until
 
 U8, STRING = 2, 11
 Told = list[tuple[str, frozenset[int]]]

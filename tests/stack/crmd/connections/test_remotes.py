@@ -21,7 +21,7 @@ from hashell.stack.wire.remote.connection import RemoteStream, make_server_facto
 from hashell.stack.wire.remote.credentials import Credentials
 from hashell.stack.wire.remote.gnutls import Tls
 from hashell.stack.wire.remote.messages import NOTIFY, REPLY, from_remote, number_of, with_remote_header
-from tests.patience import DEADLINE, until
+from tests.support.patience import DEADLINE, until
 
 KEY = b"k" * 4096
 DUMMY = AgentId("ocf", "pacemaker", "Dummy")

@@ -11,7 +11,7 @@ import pytest
 
 from hashell.stack.membership.transport import udpu
 from hashell.stack.membership.transport.udpu import UdpuTransport
-from tests.patience import DEADLINE
+from tests.support.patience import DEADLINE
 
 ADDRESSES = {1: "127.0.7.1", 2: "127.0.7.2", 3: "127.0.7.3"}
 PORT = 15405

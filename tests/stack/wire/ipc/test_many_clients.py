@@ -26,8 +26,8 @@ from hashell.stack.wire.pacemaker import frame as pcmkframe
 from hashell.stack.wire.pacemaker import ipc_server as pacemaker
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request
-from tests.patience import DEADLINE
 from tests.stack.embedded.hostile import Mute
+from tests.support.patience import DEADLINE
 
 
 class News:

@@ -17,7 +17,7 @@ from hashell.stack.wire.ipc import client as ipcclient
 from hashell.stack.wire.ipc import frame as qbframe
 from hashell.stack.wire.ipc.client import IpcClient, IpcError
 from hashell.stack.wire.ipc.server import Connection, IpcServer
-from tests.patience import DEADLINE, until
+from tests.support.patience import DEADLINE, until
 
 
 def message(ident: int, body: bytes = b"") -> bytes:

@@ -22,8 +22,8 @@ from hashell.stack.wire.ipc.quotas import UserQuotas
 from hashell.stack.wire.pacemaker import frame as pcmkframe
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request
-from tests.patience import DEADLINE, until
 from tests.stack.wire.ipc.test_server import message
+from tests.support.patience import DEADLINE, until
 
 
 def test_header_layout_matches_the_specification():

@@ -16,8 +16,8 @@ from hashell.stack.wire.peers import frame as cpgframe
 from hashell.stack.wire.peers import nodelist
 from hashell.stack.wire.peers.cpg_connection import ClusterLink
 from hashell.stack.wire.peers.frame import ClusterMessage, encode
-from tests.patience import DEADLINE, until
 from tests.stack.wire.fakering import FakeRing
+from tests.support.patience import DEADLINE, until
 
 
 class Daemon:

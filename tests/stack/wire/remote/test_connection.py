@@ -16,8 +16,8 @@ from hashell.stack.wire.remote import connection, frame, gnutls
 from hashell.stack.wire.remote.connection import RemoteStream, RemoteUnreachable, make_server_factory
 from hashell.stack.wire.remote.credentials import Certificates, Credentials
 from hashell.stack.wire.remote.gnutls import Tls, TlsSession
-from tests.patience import DEADLINE
 from tests.stack.wire.remote.certificates import signed_by_own_authority
+from tests.support.patience import DEADLINE
 
 KEY = Credentials(b"k" * 4096)
 

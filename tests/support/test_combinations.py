@@ -7,7 +7,14 @@ from random import Random
 from hashell.model.options import resources
 from hashell.model.options.cluster import PROPERTIES
 from hashell.stack.corosyncconf.keys import SECTIONS
-from tests.combinations import OPTIONS, Meetings, draw_options, label_options, leave_some_out, list_option_labels
+from tests.support.combinations import (
+    OPTIONS,
+    Meetings,
+    draw_options,
+    label_options,
+    leave_some_out,
+    list_option_labels,
+)
 
 #: A new option belongs here if Pacemaker has it too. Otherwise add it to `OPTIONS`.
 ALSO_IN_PACEMAKER = """

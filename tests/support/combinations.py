@@ -44,7 +44,7 @@ OPTIONS: Mapping[str, tuple[str, ...]] = {
     "op.on-fail": ("ignore", "block", "stop", "standby", "fence", "demote"),
     "totem.hashell_token": ("auto",),
 }
-RECORDS = Path(__file__).resolve().parents[1] / "build" / "records"
+RECORDS = Path(__file__).resolve().parents[2] / "build" / "records"
 
 
 def leave_some_out(generator: Random, choices: Sequence[T], least: int = 1) -> list[T]:

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests import labrun
 from tests.lab.harness import peerlab
+from tests.support import labrun
 
 #: Takes pytest's place where no report is needed, because it starts much faster. Each test file is a shell script.
 SHELL = ("sh", "-c", 'for part; do :; done; echo "${part##*/}" >>"$part/../ran"; . "$part/test_it.py"', "sh")

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.prerequisites import describe_missing
+from tests.support.prerequisites import describe_missing
 
-REPO = Path(__file__).resolve().parents[1]
+REPO = Path(__file__).resolve().parents[2]
 
 
 def _run_pytest(*arguments: str, **environment: str) -> subprocess.CompletedProcess[str]:

@@ -232,7 +232,7 @@ def _format_duration(seconds: float) -> str:
 
 def main(arguments: Sequence[str], pytest: Sequence[str] = (sys.executable, "-m", "pytest")) -> int:
     """Run the selected parts that have not passed, print the summary, and return 0 if all of them have now passed."""
-    parser = argparse.ArgumentParser(prog="python -m tests.labrun", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python -m tests.support.labrun", description=__doc__)
     parser.add_argument("suite", type=Path, help="tests/lab or tests/vm")
     parser.add_argument("parts", nargs="*", help="the parts to run (default: all)")
     parser.add_argument("--results", type=Path, help="directory for the results (default: build/results/SUITE)")

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-ROOT = Path(__file__).parent
+ROOT = Path(__file__).parents[1]
 #: Seconds that a file of the fast tier may take. Exceeding them fails nothing, because the host may be slow.
 BUDGET = 2.0
 #: Seconds. At the lowest priority, a test may get no CPU time for minutes.

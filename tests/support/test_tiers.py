@@ -4,7 +4,7 @@ import subprocess
 import sys
 from fnmatch import fnmatch
 
-from tests.tiers import ROOT, Tiers
+from tests.support.tiers import ROOT, Tiers
 
 
 def collect(*arguments):

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from tests.patience import WaitTimeout, until, wait_until
+from tests.support.patience import WaitTimeout, until, wait_until
 
 
 def poll_in_loop(condition, *args, **options):

@@ -9,6 +9,7 @@ from lxml import etree
 from hashell.model.cib.document import CallOption, Rc
 from hashell.model.events import EventId
 from hashell.model.options.self_fencing import read_watchdog_option_ms
+from hashell.model.values.scalars import is_true
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.fencing.requests import Fencing
 from hashell.stack.crmd.join.dc_side import DcJoin
@@ -89,11 +90,12 @@ class DcRole:
     def watchdog(self, guarded: bool) -> None:
         """Record whether this node has a watchdog and, on the DC, keep `have-watchdog` up to date."""
         self.guarded = guarded
-        if (
-            self.ctx.is_dc
-            and self._told
-            and (self._told != self._compute_have_watchdog() or self._may_have_pacemaker_watchdogs(self._told))
-        ):
+        if not (self.ctx.is_dc and self._told):
+            return
+        # A user can load a configuration that lacks the property, or has an older value.
+        is_overwritten = self.ctx.options.have_watchdog != is_true(self._told)
+        is_outdated = self._told != self._compute_have_watchdog() or self._may_have_pacemaker_watchdogs(self._told)
+        if is_overwritten or is_outdated:
             self.ctx.cib("cib_query", "crm_config", None, 0, self._watchdog_read)
 
     def _watchdog_read(self, rc: int, crm_config: etree._Element | None) -> None:

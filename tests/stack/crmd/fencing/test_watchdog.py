@@ -36,6 +36,18 @@ def test_the_dc_says_whether_it_has_a_watchdog() -> None:
     assert said(world) == ["false"]
 
 
+def test_the_dc_corrects_have_watchdog_after_a_user_has_overwritten_it() -> None:
+    world = world_of(3)
+    tell(world, guarded=True)
+    world.configure(
+        "crm_config", '<nvpair id="cib-bootstrap-options-have-watchdog" name="have-watchdog" value="false"/>'
+    )
+    world.run(1)
+    assert said(world) == ["false"]
+    tell(world, guarded=True)
+    assert said(world) == ["true"]
+
+
 def test_have_watchdog_is_not_cleared_while_a_pacemaker_node_is_a_member() -> None:
     world = world_of(3)
     tell(world, guarded=True)

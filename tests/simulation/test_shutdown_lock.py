@@ -38,6 +38,18 @@ def test_a_resource_waits_for_its_node_and_can_move_afterwards(is_dc):
     assert net.run_until(lambda: cluster.holders("a") not in ([], [holder.name]), 30)
 
 
+def test_a_failed_monitor_does_not_renew_the_lock():
+    scenario, holder = stop_holder(False)
+    cluster, net = scenario.cluster, scenario.net
+    cluster.slow = 0.0
+    holder.boot()
+    assert net.run_until(lambda: cluster.holders("a") and cluster.is_idle(), 60)
+    holder.machine.ends("a")
+    manager = holder.processes["cib"]
+    assert net.run_until(lambda: manager.core.document.xpath("//*[@id='a_last_failure_0']"), 30)
+    assert not manager.core.document.xpath("//lrm_resource[@shutdown-lock > 0]")
+
+
 def test_the_lock_ends_after_its_limit():
     scenario, _ = stop_holder(False, shutdown_lock_limit="40s")
     assert not scenario.net.run_until(lambda: scenario.cluster.holders("a"), 20)

@@ -390,8 +390,8 @@ class NodeExecutor:
 
     def _write(self, resource: Resource, op: Operation, origin: str) -> None:
         element = resource.element()
-        if op.lock_time and op.result.status != ExecStatus.PENDING:
-            # The lock lasts until the resource is active on this node again.
+        if op.lock_time and not op.interval_ms and op.result.status != ExecStatus.PENDING:
+            # The lock lasts until the resource is active on this node again. A later failure does not renew it.
             is_inactive = (op.action, op.result.rc) in (("stop", OcfCode.OK), ("monitor", OcfCode.NOT_RUNNING))
             element.set("shutdown-lock", str(op.lock_time if is_inactive else 0))
         element.extend(record(op, self.ctx.name, origin, resource.traits))

@@ -126,7 +126,8 @@ class Handler:
         Raises ToolError if the replicas reconnect first, or if a secondary lacks the evidence. A primary never gives
         up, because DRBD would not call the handler again.
         """
-        deadline = time.monotonic() + _PROMOTION_SECONDS
+        loop = asyncio.get_running_loop()
+        deadline = loop.time() + _PROMOTION_SECONDS
         while not (replica := self._read()).is_connected:
             self._changed.clear()
             try:
@@ -139,7 +140,7 @@ class Handler:
                 reason = f"cannot write the constraint: {error}"
             except (IpcError, TimeoutError):
                 reason = "the cluster on this node does not answer"
-            if not replica.is_primary and (not replica.is_current or time.monotonic() > deadline):
+            if not replica.is_primary and (not replica.is_current or loop.time() > deadline):
                 raise ToolError(f"refusing the promotion: {reason}")
             await self._publish(reason)
             with contextlib.suppress(TimeoutError):

@@ -20,9 +20,11 @@ from tests.simulation.batches import Batch, Record, version
 from tests.simulation.cluster_scenario import FAILED
 from tests.simulation.combined_scenario import FIRST_COMBINED_SEED, list_labels
 from tests.simulation.forks import MEETINGS, ClusterPool, failures
+from tests.simulation.judge import KnownFault
 from tests.simulation.reduction import classify, find_failure, reduce_script
 from tests.simulation.scenario_files import read_script
 from tests.simulation.script import Script, ScriptError
+from tests.simulation.waivers import Coverage
 from tests.support.combinations import RECORDS, Meetings
 
 _BLOCK = 50  #: clusters for each process before they are written down; all wait for the last of them
@@ -92,19 +94,23 @@ def _run_batch(given: argparse.Namespace) -> int:
     name = "noise" if given.noise else "combinations" if given.first_seed >= FIRST_COMBINED_SEED else "portions"
     record, code = Record(given.record or RECORDS / f"{name}.tsv"), version()
     kinds: dict[str, int] = {}
+    coverage = Coverage()
     end = time.monotonic() + 60 * given.minutes
     remaining = given.count
     while remaining > 0 and time.monotonic() < end:
         first = max(record.next_seed, given.first_seed)
         seeds = range(first, first + min(remaining, block * given.jobs))
         remaining -= len(seeds)
-        found = dict(failures(action, seeds, given.jobs))
+        found = dict(failures(action, seeds, given.jobs, coverage))
         failed = tuple(seed for seed in seeds if found[seed])
         for seed in failed:
             print(f"seed {seed}: {found[seed]}", flush=True)
             kinds.setdefault(classify(found[seed]), seed)
         record.add(Batch(first, seeds[-1], code, date.today().isoformat(), failed))
     print(record.sum(what), flush=True)
+    if name == "combinations":
+        expected = ", ".join(f"{coverage[fault]} {fault}" for fault in KnownFault)
+        print(f"Expected failures in this batch: {expected}\n{coverage.describe()}", flush=True)
     for path in (FAILED / f"seed-{seed}.scenario" for seed in kinds.values()):
         if not (given.noise or given.no_reduce) and path.exists():
             reduce_file(path)

@@ -28,6 +28,7 @@ class Filter:
 
     def left_out(self) -> None:
         self.epoch = max(self.epoch + 1, self._node.nanoseconds)
+        self._node.world.judge.record_quorum_loss(self._node)
 
     def put(self, address: str, ordered_at: int) -> None:
         self._gone.pop(address, None)

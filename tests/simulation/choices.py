@@ -51,6 +51,7 @@ class Choices:
         self._signature = Signature()
         self._used: Counter[str] = Counter()
         self.focus: Collection[object] = ()  #: the options that a generated step usually takes, if it has them
+        self.spared: Collection[str] = ()  #: the nodes at which a generated step does not aim
 
     @contextmanager
     def supply(self, step: Step, signature: Signature, generator: Random | None) -> Iterator[None]:
@@ -77,6 +78,9 @@ class Choices:
         return unused[0] if unused else ARGUMENTS[name][1]
 
     def choice(self, name: str, options: Sequence[T]) -> T:
+        if name in ("node", "subject"):
+            options = [option for option in options if option not in self.spared] or options
+
         def choose(generator: Random) -> T:
             preferred = [option for option in options if option in self.focus]
             return generator.choice(preferred if preferred and generator.random() < _FOCUSED else options)

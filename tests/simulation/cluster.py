@@ -38,6 +38,7 @@ from tests.simulation.network import RingNetwork, converged
 from tests.simulation.node import Node
 from tests.simulation.power import Power
 from tests.simulation.remote_node import RemoteNode
+from tests.simulation.replicas.writer import Writer
 from tests.simulation.script import Settings
 
 SLOW = 0.3
@@ -71,6 +72,7 @@ class Event(NamedTuple):
 
     name: str
     nodes: tuple[str, ...]
+    time: float
 
 
 class Configurations:
@@ -133,7 +135,8 @@ class Cluster:
         timing: Settings | None = None,
     ) -> None:
         timing = timing or choose_timing(seed)
-        self.seed, self.verbose = seed, verbose
+        self.seed, self.verbose, self.settings = seed, verbose, timing
+        self.log: list[str] = []
         self.token_ms = timing.token  #: what corosync.conf says now
         self._true_pace = timing.true_pace
         members = tuple(range(1, size + 1))
@@ -153,10 +156,10 @@ class Cluster:
         self.judge = Judge(self, covered)
         self.configurations = Configurations()
         self.ledger = Ledger(self)
+        self.writer = Writer(self)
         self.remote = RemoteNode(self) if has_remote else None
         self.copies = CibCache()
         self.heard: list[tuple[str, list[int]]] = []  #: by life of a CIB manager, what it heard in which order
-        self.log: list[str] = []
         self.events: list[Event] = []
         self.longest_action = 5.0  #: seconds
         self.slow = SLOW  #: the part of all actions that take seconds
@@ -217,7 +220,7 @@ class Cluster:
         self.log.append(f"{self.net.now:.3f} {text}")
 
     def report_event(self, name: str, *nodes: str) -> None:
-        self.events.append(Event(name, nodes))
+        self.events.append(Event(name, nodes, self.now))
 
     def violated(self, text: str) -> NoReturn:
         raise Violation(f"seed {self.seed}: {text} at {self.net.now:.3f}")
@@ -242,6 +245,8 @@ class Cluster:
             return
         if not isinstance(effect, DeliverCpg | CpgConfchg | QuorumChanged) or node_id in self.voters:
             return
+        if isinstance(effect, QuorumChanged):
+            self.judge.record_membership(self.nodes[node_id], effect.members, is_quorate=effect.quorate)
         if isinstance(effect, QuorumChanged) and effect.quorate:
             self.report_event("membership", *(node.name for node in self.nodes.values()))
             self.judge.membership(self.nodes[node_id], tuple(n for n in effect.members if n in self.nodes))

@@ -24,6 +24,7 @@ from tests.simulation.choices import Choices, list_signatures
 from tests.simulation.cluster import Cluster, Layout, Violation, choose_timing
 from tests.simulation.consistency import find_inconsistency, mark
 from tests.simulation.fault_scenarios import FaultScenarios
+from tests.simulation.judge import ExpectedFailure
 from tests.simulation.random_faults import RandomFaults
 from tests.simulation.script import Script, Settings, Step
 from tests.simulation.sites import COLD, JOB, REMOTE, Site, add_remote_node, pairs
@@ -157,16 +158,16 @@ class ClusterScenario:
         generator = self._start_generating(seed)
         for _ in range(self.rounds):
             if generator.random() < self.told:
-                self._perform(Step("story", self.scenarios.choose(generator)), generator)
+                self.perform(Step("story", self.scenarios.choose(generator)), generator)
             self._round(generator)
-        self._check_order()
+        self._conclude()
 
     def run_numbered_round(self, number: int) -> None:
         """Run one more round in a stable cluster. The number selects the faults."""
         generator = self._start_generating(number)
-        self._perform(Step("story", self.scenarios.choose(generator, number)), generator)
+        self.perform(Step("story", self.scenarios.choose(generator, number)), generator)
         self._round(generator)
-        self._check_order()
+        self._conclude()
 
     def _start_generating(self, seed: int) -> Random:
         """Seed the jitter, and return a separate stream for the steps, so that a replay has the same jitter."""
@@ -176,8 +177,8 @@ class ClusterScenario:
 
     def _round(self, generator: Random) -> None:
         for _ in range(generator.choice((0, 1, 1, 2, 4))):
-            self._perform(Step("fault", self.trouble.choose(generator)), generator)
-        self._perform(Step("recover"))
+            self.perform(Step("fault", self.trouble.choose(generator)), generator)
+        self.perform(Step("recover"))
 
     def replay(self, steps: list[Step]) -> None:
         """Start the cluster and run the steps. It recovers before each story and at the end, even without that step."""
@@ -187,15 +188,15 @@ class ClusterScenario:
         for step in steps:
             if step.kind == "story":
                 self._ensure_recovered()
-            self._perform(step)
+            self.perform(step)
         self._ensure_recovered()
-        self._check_order()
+        self._conclude()
 
     def _ensure_recovered(self) -> None:
         if self.script.steps and self.script.steps[-1].kind != "recover":
-            self._perform(Step("recover"))
+            self.perform(Step("recover"))
 
-    def _perform(self, step: Step, generator: Random | None = None) -> None:
+    def perform(self, step: Step, generator: Random | None = None) -> None:
         """Run one step. With a generator, its arguments are drawn and added as it needs them."""
         self.script.steps.append(step)
         if step.kind == "recover":
@@ -263,12 +264,19 @@ class ClusterScenario:
             return f"{[node.name for node in spared]} are in standby"
         if idle := [name for name in self.site.single if not self.cluster.holders(name)]:
             return f"nobody runs {idle}"
-        if few := [name for name in self.site.cloned if len(self.cluster.holders(name)) < len(self.cluster.nodes)]:
+        nodes = [node.name for node in self.cluster.nodes.values()]
+        if few := [
+            name for name in self.site.cloned if self.cluster.holders(name) != self.site.list_hosts(name, nodes)
+        ]:
             return f"not all nodes run {few}"
         resources = self.site.single + self.site.cloned
         if remote := self.cluster.remote:
             return remote.find_instability() or find_inconsistency(self.cluster, (*resources, JOB))
         return find_inconsistency(self.cluster, resources)
+
+    def _conclude(self) -> None:
+        """Make the checks that concern the whole run."""
+        self._check_order()
 
     def _check_order(self) -> None:
         """Assert that any two CIB managers received their common messages in the same order."""
@@ -287,6 +295,8 @@ def save_on_failure(script: Script) -> Iterator[None]:
     """Print and save the script if the run that records it fails or is interrupted."""
     try:
         yield
+    except ExpectedFailure:
+        raise
     except BaseException as error:
         seed = script.settings.jitter
         failure = " ".join(f"{type(error).__name__}: {error}".split())

@@ -4,15 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from hashell.stack.crmd.transition.throttle import Mode
 from tests.simulation.choices import Choices, step
 from tests.simulation.cluster import Cluster, Event
 from tests.simulation.fence_setups import FAVOURITE, Devices
 from tests.simulation.node import Node
 from tests.simulation.random_faults import RandomFaults
 from tests.simulation.script import COMBINED, EVENTS
-from tests.simulation.sites import GUEST
+from tests.simulation.sites import GUEST, REPLICATED
 
 _AROUND_THE_HOLD = (3.0, 4.5, 7.0)
+_JOB_LIMIT = 4
 
 
 class CombinedFaults(RandomFaults):
@@ -20,6 +22,8 @@ class CombinedFaults(RandomFaults):
         super().__init__(cluster, resources, choices)
         self._devices = devices
         self.event: Event | None = None  #: the one that ended the last wait
+        self.doomed: set[str] = set()  #: the resources that fail for ever
+        self._is_loaded = False
         detection = round(2.2 * cluster.token_ms / 1000, 1)
         self.durations += (*_AROUND_THE_HOLD * 2, detection / 2, detection + 1, detection + 4)
         self._kinds = (
@@ -33,18 +37,30 @@ class CombinedFaults(RandomFaults):
             (5, self.failing_agent),
             (4, self.dead_resource),
             (3, self.bad_fence_device),
+            (2, self.failed_restart),
+            (2, self.restart_loop),
+            (1, self.high_load),
         )
+        if REPLICATED in resources:
+            self._kinds += ((3, self.broken_replication),)
+        if cluster.settings.libvirt:
+            self._kinds += ((2, self.stalled_migration),)
 
     def list_kinds(self) -> dict[str, int]:
         """Return the weight of each fault that applies to this cluster. A later entry replaces an inherited one."""
         return {kind.__name__: weight for weight, kind in self._kinds}
 
     def end_passing_faults(self) -> None:
-        """Clear all faults but those that last until a repair: a dead host stays off, and a hung disk hangs."""
+        """Clear all faults but those that last until a repair: dead hosts, hung disks, restart loops and load."""
         wrecks = list(self._devices.wrecks)
         self._end_passing_faults()
         self._devices.wrecks += wrecks
         self._cluster.repeat_missed_reloads()
+
+    def _end_passing_faults(self) -> None:
+        super()._end_passing_faults()
+        for node in self._cluster.nodes.values():
+            node.machine.replica.is_link_broken = node.machine.hypervisor.is_stalled = False
 
     def _repair_device(self) -> None:
         self._devices.failing = self._devices.hanging = 0.0
@@ -53,6 +69,9 @@ class CombinedFaults(RandomFaults):
         super().end()
         self._devices.repair()
         self._devices.unplugged.clear()
+        self.doomed.clear()
+        if self._is_loaded:
+            self._set_load(Mode.NONE)
 
     def _list_actions(self, resource: str) -> tuple[str, ...]:
         return (*super()._list_actions(resource), *(("migrate_to", "migrate_from") if resource == GUEST else ()))
@@ -64,7 +83,7 @@ class CombinedFaults(RandomFaults):
             self._net.at(index * seconds, lambda: action() if self._ended == ended else None)
 
     def _isolate(self, node: Node, seconds: float) -> None:
-        self._cluster.judge.touch(node.id)
+        self._cluster.judge.endanger(node.id)
         self._net.partition(tuple(n for n in self._net.members if n != node.id))
         ended = self._ended  # the end of the faults heals it, and a later partition must last
         self._net.at(seconds, lambda: self._net.heal() if self._ended == ended else None)
@@ -72,8 +91,7 @@ class CombinedFaults(RandomFaults):
     @step("node", site=COMBINED)
     def killed_controller(self) -> None:
         if node := self._some_node():
-            self._note(f"the controller of {node.name} is killed")
-            self._cluster.judge.touch(node.id)
+            self._hit(node, f"the controller of {node.name} is killed")
             node.kill("crmd")
 
     @step("node seconds", site=COMBINED)
@@ -86,7 +104,8 @@ class CombinedFaults(RandomFaults):
     @property
     def can_race(self) -> bool:
         """Whether the cluster is a calm pair, one of whose nodes is meant to win a fence race."""
-        return self._devices.has_favourite and set(self._net.members) == {1, 2} and not self._cluster.judge.touched
+        is_calm = not (self._cluster.judge.hit or self._cluster.judge.waivers.granted)
+        return self._devices.has_favourite and set(self._net.members) == {1, 2} and is_calm
 
     @step(site=COMBINED)
     def fence_race(self) -> None:
@@ -95,7 +114,7 @@ class CombinedFaults(RandomFaults):
             return
         judge = self._cluster.judge
         self._note("the two nodes race to fence each other")
-        judge.touch(1, 2)
+        judge.endanger(1, 2)
         self._net.partition()
         self._net.run_until(lambda: judge.fencings.total() > 0 and not self._devices.acting, 90 + self.durations[-1])
         if judge.fencings[FAVOURITE] or not judge.fencings.total():
@@ -108,7 +127,6 @@ class CombinedFaults(RandomFaults):
             seconds = self._pick.choice("seconds", (0.5, 1.5, 3.0, self.durations[-2]))
             gap = self._pick.choice("gap", (0.5, 1.5, 9.0))
             self._note(f"{node.name} is cut off for {seconds}, again and again after {gap}")
-            self._cluster.judge.touch(node.id)
             self._repeat(self._pick.choice("hits", (3, 8)), seconds + gap, lambda: self._isolate(node, seconds))
 
     @step("daemon gap hits node", site=COMBINED)
@@ -117,8 +135,7 @@ class CombinedFaults(RandomFaults):
         if node := self._some_node():
             daemon = self._pick.choice("daemon", ("crmd",) * 4 + tuple(node.processes))
             gap, hits = self._pick.choice("gap", (0.0, 0.3, 2.0)), self._pick.choice("hits", (3, 6, 10))
-            self._note(f"{daemon} of {node.name} crashes {hits} times")
-            self._cluster.judge.touch(node.id)
+            self._hit(node, f"{daemon} of {node.name} crashes {hits} times")
             self._crash(node, daemon, gap, hits, self._ended)
 
     def _crash(self, node: Node, daemon: str, gap: float, hits: int, ended: int, former: object = None) -> None:
@@ -135,8 +152,7 @@ class CombinedFaults(RandomFaults):
     def dead_host(self) -> None:
         """Cut a host's power for the rest of the round, and that of its management controller."""
         if node := self._some_node():
-            self._note(f"{node.name} loses its power for good")
-            self._cluster.judge.touch(node.id)
+            self._hit(node, f"{node.name} loses its power for good")
             self._devices.wrecks.append(node)
             self._devices.unplugged.add(node.name)
             node.power_off()
@@ -147,12 +163,65 @@ class CombinedFaults(RandomFaults):
             self._note(f"the disk of {node.name} hangs")
             node.machine.disk.blocked = []
 
+    @step("node", site=COMBINED)
+    def repaired_host(self) -> None:
+        """Start a host that is off, even a dead one."""
+        hosts = [host for host in self._cluster.hosts.values() if not host.up and self._devices.has_power(host.name)]
+        if host := self._pick.node("node", hosts):
+            self._devices.wrecks[:] = [wreck for wreck in self._devices.wrecks if wreck is not host]
+            self._devices.unplugged.discard(host.name)
+            host.boot()
+
+    @step("resource", site=COMBINED)
+    def restart_loop(self) -> None:
+        """Make a resource fail its monitors on every node, for the rest of the round."""
+        name = self._pick.choice("resource", self._resources)
+        self._note(f"{name} fails for ever")
+        self.doomed.add(name)
+        for node in self._cluster.nodes.values():
+            node.machine.doomed = self.doomed
+
+    @step("resource", site=COMBINED)
+    def failed_restart(self) -> None:
+        """Crash one instance of a resource, and make its next start there fail."""
+        name = self._pick.choice("resource", self._resources)
+        if node := next((node for node in self._cluster.nodes.values() if name in node.machine.active), None):
+            self._note(f"{name} dies on {node.name}, and its next start will fail")
+            self._cluster.judge.record_failure(node, name, "monitor")
+            node.machine.ends(name)
+            node.machine.broken[name, "start"] = 1
+
+    @step(site=COMBINED)
+    def high_load(self) -> None:
+        """Have the controllers report a load that limits the number of actions, for the rest of the round."""
+        self._note("all nodes have a high load")
+        self._set_load(Mode.HIGH)
+
+    def _set_load(self, mode: Mode) -> None:
+        self._is_loaded = mode is not Mode.NONE
+        for node in self._cluster.nodes.values():
+            if (controller := node.processes.get("crmd")) and controller.ready:
+                controller.take(lambda each=controller: each.perform(each.core.load(mode, _JOB_LIMIT, each.now())))
+
+    @step("node", site=COMBINED)
+    def broken_replication(self) -> None:
+        """Cut a replica off from the others, while the cluster's network works."""
+        if node := self._some_node():
+            self._note(f"the replication link of {node.name} fails")
+            node.machine.replica.is_link_broken = True
+
+    @step(site=COMBINED, libvirt=True)
+    def stalled_migration(self) -> None:
+        self._note("migrations make no progress")
+        for node in self._cluster.nodes.values():
+            node.machine.hypervisor.is_stalled = True
+
     @step("event seconds", site=COMBINED)
     def wait_for(self) -> None:
         """Wait until the event happens, but no longer than so many seconds."""
         name, events = self._pick.choice("event", EVENTS), self._cluster.events
         limit = self._pick.choice("seconds", (20 + self.durations[-1],))
-        events.clear()
+        events[:] = [event for event in events if event.time == self._net.now]  # The last step may have caused it.
         self.event = None
 
         def has_happened() -> bool:

@@ -14,15 +14,34 @@ from lxml import etree
 
 from hashell.operations.actions import DECLARATIONS
 from hashell.stack.supervisor.state_machine import Phase
+from tests.simulation.administration import Administrator
 from tests.simulation.choices import list_signatures
 from tests.simulation.cluster_scenario import DRIFT, PAUSES, ClusterScenario
 from tests.simulation.combined_faults import CombinedFaults
-from tests.simulation.expectations import find_outage, find_unannounced, find_wrong_status
+from tests.simulation.combined_steps import StepGenerator
+from tests.simulation.expectations import (
+    explain_outage,
+    find_unannounced,
+    find_wrong_status,
+    list_outages,
+    list_services,
+)
 from tests.simulation.fence_setups import Devices, format_devices, format_topology
+from tests.simulation.judge import ExpectedFailure
 from tests.simulation.node import Node
-from tests.simulation.operations import ACTION_SIGNATURE, Operator
-from tests.simulation.script import COMBINED, DEVICE_FLAWS, EVENTS, FENCE_DELAYS, FENCING_SETUPS, Settings, Step
-from tests.simulation.sites import GUEST, REPLICATED, TICKETED, WORKLOADS, combine_workloads, pairs
+from tests.simulation.operations import ACTION_SIGNATURE
+from tests.simulation.script import (
+    COMBINED,
+    DEVICE_FLAWS,
+    EVENTS,
+    FENCE_DELAYS,
+    FENCING_SETUPS,
+    REPLICATIONS,
+    Settings,
+    Step,
+)
+from tests.simulation.sites import GUEST, REPLICATED, WORKLOADS, combine_workloads, list_related, pairs
+from tests.simulation.waivers import Check
 from tests.simulation.watchdogs import Watchdog
 from tests.support.combinations import (
     DRAWN_ACTIONS,
@@ -53,20 +72,6 @@ _SLOW_AGENT_SECONDS = 15.0
 _MIGRATION_SECONDS = (2.0, 10.0)
 _PATIENCE = 150.0  #: seconds, besides those that depend on the token timeout
 _LONGEST_RETRY = 70.0
-_MOMENTS = (0.0, 0.0, 0.005, 0.05, 0.3, 1.0)
-_MOVES = ("standby", "restart_node", "move", "ban")
-_LOSSES = ("power_loss", "dead_host", "isolation", "crash_loop", "frozen_node")
-#: The faults that take effect at once, so that their moment matters most.
-_SUDDEN = ("isolation", "isolation", "frozen_node", "power_loss", "killed_daemon", "killed_controller", "failing_agent")
-#: The steps that usually lead to an event, and the resource at whose node they aim.
-_CAUSES = {
-    **dict.fromkeys(("start", "stop"), ((*_MOVES, *_LOSSES, "dead_resource", "failing_agent"), "")),
-    **dict.fromkeys(("promote", "demote", "notify"), ((*_MOVES, *_LOSSES, "dead_resource"), REPLICATED)),
-    **dict.fromkeys(("migrate_to", "handover", "migrated"), (_MOVES, GUEST)),
-    **dict.fromkeys(("fence_agent", "fenced"), ((*_LOSSES, "fence"), "")),
-    "membership": ((*_LOSSES, "restart_node", "join", "remove"), ""),
-}
-_RISKY_EVENTS = ("migrate_to", "handover", "migrated", "promote", "fence_agent")
 #: With these, the manual leaves a failed resource to the operator.
 _MANUAL_RECOVERY = ("ignore", "block", "stop", "standby")
 
@@ -82,6 +87,8 @@ def choose_combination(seed: int) -> Settings:
     setups = [each for each in FENCING_SETUPS if each != "watchdog" or (nodes + voters > 2 and policy != "ignore")]
     is_tuned = any(name.startswith(("meta.", "op.")) for name in options)
     tuned = REPLICATED if options.get("op.on-fail") == "demote" else dice.choice(site.single + site.cloned)
+    if is_tuned and tuned == REPLICATED and "database" not in workload:
+        workload += ("database",)
     return Settings(
         nodes=nodes,
         voters=voters,
@@ -94,7 +101,9 @@ def choose_combination(seed: int) -> Settings:
         drift=DRIFT * (dice.random() < 0.5),
         boot_jitter=seed,
         jitter=seed,
-        workload=workload + ("database",) * (is_tuned and tuned == REPLICATED and "database" not in workload),
+        workload=workload,
+        replication=dice.choice(("", *REPLICATIONS * 2)) * ("database" in workload),
+        libvirt="guest" in workload,
         slow_agents=dice.random() < 0.25,
         slow_boots=dice.random() < 0.4,
         fencing=dice.choice(setups),
@@ -110,7 +119,9 @@ def label_settings(settings: Settings) -> Iterator[str]:
     yield from (f"layout={name}" for name, layout in _LAYOUTS.items() if layout[:3] == shape)
     yield from (f"token={settings.token}", f"fencing={settings.fencing}")
     yield from (f"workload:{name}" for name in settings.workload)
-    yield from (f"{name}={value}" for name in ("fence_delay", "device") if (value := getattr(settings, name)))
+    yield from (
+        f"{name}={value}" for name in ("fence_delay", "device", "replication") if (value := getattr(settings, name))
+    )
     yield from (name for name in ("slow_agents", "slow_boots") if getattr(settings, name))
     yield from label_options({**dict(settings.options), "no-quorum-policy": settings.no_quorum_policy})
 
@@ -119,6 +130,7 @@ def list_labels() -> list[str]:
     """Return the labels of all choices that a seed can draw."""
     rows = {"layout=": _LAYOUTS, "token=": TOKENS, "fencing=": FENCING_SETUPS, "workload:": WORKLOADS}
     rows |= {"fence_delay=": FENCE_DELAYS, "device=": DEVICE_FLAWS, "": ("slow_agents", "slow_boots"), "event:": EVENTS}
+    rows["replication="] = REPLICATIONS
     rows["operation:"] = CombinedScenario.signatures["operation"]
     rows["fault:"] = CombinedScenario.signatures["fault"].keys() - {"wait_for", "changed_corosync_conf"}
     return [f"{row}{name}" for row, names in rows.items() for name in names] + list_option_labels(EXCLUDED_OPTIONS)
@@ -129,7 +141,7 @@ class CombinedScenario(ClusterScenario):
 
     signatures: ClassVar = {
         "fault": list_signatures(CombinedFaults, "wait"),
-        "operation": dict.fromkeys(DRAWN_ACTIONS, ACTION_SIGNATURE) | list_signatures(Operator, "wait"),
+        "operation": dict.fromkeys(DRAWN_ACTIONS, ACTION_SIGNATURE) | list_signatures(Administrator, "wait"),
     }
 
     def __init__(self, source: int | Settings, rounds: int = 2, *, verbose: bool = False) -> None:
@@ -141,9 +153,9 @@ class CombinedScenario(ClusterScenario):
         self.trouble = CombinedFaults(cluster, self.site.single + self.site.cloned, self._choices, self._devices)
         has_watchdogs = settings.fencing == "watchdog"
         fewest = 3 - settings.voters if has_watchdogs else 2
-        self.operator = Operator(cluster, self.site, self._choices, fewest_nodes=fewest)
+        self.operator = Administrator(cluster, self.site, self._choices, fewest_nodes=fewest)
         self._watchdogs: dict[Node, Watchdog] | None = {} if has_watchdogs else None
-        self._pauses: tuple[float, ...] = PAUSES
+        self._excused: dict[str, str] = {}  #: the reason for each service that the last `serve` did not require
         self._faults = 0  #: since all was calm
         self._longest_token = settings.token
         self._rings: set[object] = set()  #: the membership daemons that ran when all was calm
@@ -153,6 +165,8 @@ class CombinedScenario(ClusterScenario):
         if settings.slow_agents:
             cluster.longest_action = _SLOW_AGENT_SECONDS
         self._prepare_new_nodes()
+        if REPLICATED in self.site.cloned:
+            cluster.writer.write_forever()
 
     def configuration(self) -> tuple[tuple[str, str], ...]:
         settings = self.script.settings
@@ -179,82 +193,21 @@ class CombinedScenario(ClusterScenario):
 
     def run_faults(self, seed: int) -> None:
         self.cluster.seed = seed
-        dice = self._start_generating(seed)
-        weights = self.trouble.list_kinds()
-        faults = [name for name in leave_some_out(dice, list(weights), least=3) for _ in range(weights[name])]
-        faults += [name for name in ("voter_fault", "remote_fault") if name in weights] * 3
-        operations = leave_some_out(dice, self._list_operations(), least=3)
+        generator = StepGenerator(self, self._choices, self._start_generating(seed))
         for _ in range(self.rounds):
-            if dice.random() < 0.25:
-                for _ in range(dice.choice((1, 1, 2))):
-                    self._draw_step(dice, dice.choice(operations), _MOMENTS)
-            else:
-                if self.trouble.can_race and dice.random() < 0.5:
-                    self._draw_step(dice, "fence_race", PAUSES)
-                self._draw_faults(dice, faults, operations)
-            self._perform(Step("serve"))
-            self._perform(Step("recover"))
-        self._check_order()
+            generator.run_round()
+        self._conclude()
 
-    def _list_operations(self) -> list[str]:
-        """Return the operations that can apply to this cluster. Procedures, and those that need a workload, repeat."""
-        useless = {"ticket"} if TICKETED not in self.site.single else set()
-        useless |= {"promote", "demote"} if REPLICATED not in self.site.cloned else set()
-        names = [name for name in self.signatures["operation"] if name not in useless]
-        rare = [name for name in names if name not in DECLARATIONS or name in ("ticket", "promote", "demote")]
-        return names + rare * 2
+    def _conclude(self) -> None:
+        super()._conclude()
+        if known := self.cluster.judge.known_faults:
+            raise ExpectedFailure("; ".join(f"{fault}: {text}" for fault, text in known.items()))
 
-    def _draw_faults(self, dice: Random, faults: list[str], operations: list[str]) -> None:
-        """Run one to three faults, half of them timed to an event, and some operations between them."""
-        for left in reversed(range(dice.choice((1, 1, 2, 2, 3)))):
-            if dice.random() < 0.4:
-                self._draw_step(dice, dice.choice(operations), PAUSES)
-            kinds = faults
-            if dice.random() < 0.5:
-                self._draw_event(dice)
-                kinds = dice.choice((faults, _SUDDEN, _SUDDEN))
-            pauses = PAUSES if left else (1.0, 8.0, 20.0, self.trouble.durations[-1])
-            if self.operator.begun and dice.random() < 0.4:
-                self._draw_step(dice, dice.choice(kinds), _MOMENTS)
-                self._draw_step(dice, "undo", pauses)
-            else:
-                self._draw_step(dice, dice.choice(kinds), pauses)
-            if self._devices.wrecks and dice.random() < 0.3:
-                self._draw_step(dice, "confirm", PAUSES)
-            elif dice.random() < 0.2:
-                self._draw_step(dice, dice.choice(operations), PAUSES)
-
-    def _draw_event(self, dice: Random) -> None:
-        """Cause an event and wait for it. The next step usually aims at a node that the event concerns."""
-        resources = self.site.single + self.site.cloned
-        names = [name for name, (_, resource) in _CAUSES.items() if resource in ("", *resources)]
-        name = dice.choice(names + [name for name in names if name in _RISKY_EVENTS] * 2)
-        causes, resource = _CAUSES[name]
-        resource = resource or dice.choice(self.site.single)
-        holders = self.cluster.holders("b" if resource == REPLICATED else resource)
-        self._choices.focus = [*holders, "database" if resource == REPLICATED else resource, resource]
-        self._draw_step(dice, dice.choice(causes), (0.0,))
-        self._choices.focus = ()
-        self._draw_step(dice, "wait_for", _MOMENTS, event=[name])
-        if event := self.trouble.event:
-            self._choices.focus = dice.choice((event.nodes[:1], event.nodes))
-
-    def _draw_step(self, dice: Random, name: str, pauses: tuple[float, ...], **arguments: list[object]) -> None:
-        self._pauses = pauses
-        if name in ("dead_resource", "failing_agent") and not self._choices.focus:
-            resource = dice.choice(
-                [*self.site.single, *self.site.cloned, *filter(None, [self.script.settings.tuned] * 6)]
-            )
-            self._choices.focus = [resource, *self.cluster.holders(resource)]
-        self._perform(Step("fault" if name in self.signatures["fault"] else "operation", name, arguments), dice)
-        self._choices.focus = ()
-
-    def _perform(self, step: Step, generator: Random | None = None) -> None:
+    def perform(self, step: Step, generator: Random | None = None, pauses: tuple[float, ...] = PAUSES) -> None:
         self.script.steps.append(step)
         if not step.name:
             getattr(self, step.kind)()
             return
-        begun = len(self.operator.begun)
         with self._choices.supply(step, self.signatures[step.kind][step.name], generator):
             if step.name in DECLARATIONS:
                 self.operator.act(step.name)
@@ -264,28 +217,15 @@ class CombinedScenario(ClusterScenario):
                 self.labels.update([f"event:{self.trouble.event.name}"] if self.trouble.event else [])
             elif step.kind == "fault":
                 self._count_fault(step.name)
-            elif len(self.operator.begun) > begun:
-                self.labels.add(f"operation:{step.name}")
-            self._allow_for_quorum_policy()
             self._prepare_new_nodes()
-            self.net.run(self._choices.choice("wait", self._pauses))
-
-    def _allow_for_quorum_policy(self) -> None:
-        """Excuse the fencing that a node without quorum carries out under some policies."""
-        cluster, policy = self.cluster, self.script.settings.no_quorum_policy
-        if cluster.judge.touched and policy == "ignore":
-            cluster.judge.touched.update(cluster.hosts)
-        if cluster.judge.touched and policy == "fence" and cluster.remote:
-            cluster.remote.touched = True
+            self.net.run(self._choices.choice("wait", pauses))
 
     def _count_fault(self, name: str) -> None:
-        self._faults += 1
+        self._faults += name != "repaired_host"
         self.labels.add(f"fault:{name}")
-        # A second instance may start, and both are then restarted. A primary returns to its locked virtual IP.
-        if self._options.keys() & {"meta.requires", "shutdown-lock"}:
-            self.cluster.judge.may_stop = True
+        waivers, tuned = self.cluster.judge.waivers, list_related(self.script.settings.tuned)
         if self._options.get("op.on-fail") == "block":
-            self.cluster.judge.may_leave_active = True
+            waivers.grant(Check.CLEAN_STOP, "on-fail=block", resources=tuned)
 
     # -- checking --------------------------------------------------------------------------------------------
 
@@ -302,7 +242,8 @@ class CombinedScenario(ClusterScenario):
         busy_at = max(self.net.now, *(node.thaws_at for node in self.cluster.nodes.values()))
         deadline, idle_limit = busy_at + seconds, _LONGEST_RETRY + 3 * self._longest_token / 1000
         while True:
-            if self.operator.running or not self.cluster.is_idle():
+            is_waiting = any(node.machine.replica.is_waiting for node in self.cluster.nodes.values())
+            if self.operator.running or is_waiting or not self.cluster.is_idle():
                 busy_at = max(busy_at, self.net.now)
             self.cluster.check_invariants()
             if not (reason := find_reason()):
@@ -325,18 +266,30 @@ class CombinedScenario(ClusterScenario):
         self.cluster.note("the faults end")
 
         def find_reason() -> str:
-            if self._find_excuse():
+            cluster, services = self.cluster, list_services(self.cluster, self.site)
+            if excuse := self._find_excuse():
+                self._excused = dict.fromkeys(services, excuse)
                 return ""
             if self.operator.running:
                 return "an operation has not ended"
-            cib = self._read_cib()
-            outage = "" if cib is not None and self._expects_outage(cib) else find_outage(self.cluster, self.site)
-            return outage or ("" if self.cluster.is_idle() else "the DC is not idle")
+            if (cib := self._read_cib()) is None:
+                return "there is no DC"
+            outages = list_outages(cluster, self.site)
+            self._excused = {name: why for name in services if (why := explain_outage(cluster, self.site, cib, name))}
+            outage = next((text for name, text in outages.items() if name not in self._excused), "")
+            return outage or ("" if cluster.is_idle() or self.trouble.doomed else "the DC is not idle")
 
         if reason := self._wait_until_quiet(find_reason, self._patience):
             self.cluster.violated(f"the client is not served: {reason}")
-        if not self._find_excuse():
+        waivers = self.cluster.judge.waivers
+        waivers.withdraw(Check.SERVED)
+        for name, reason in self._excused.items():
+            waivers.grant(Check.SERVED, reason, resources=[name])
+        if not self._find_excuse() and not self.trouble.doomed:
             self._check_status()
+        if not self._excused and not self.find_instability():
+            for check in (Check.KEEPS_RUNNING, Check.NOT_FENCED):
+                waivers.end(check, [node.name for node in self.cluster.nodes.values()])
 
     def _find_excuse(self) -> str:
         """Return why the manual lets the running hosts wait for the others or for an operator, or ''."""
@@ -344,6 +297,10 @@ class CombinedScenario(ClusterScenario):
             return "a shutdown waits for an unmanaged resource"
         if self._devices.list_forgotten():
             return "a node cannot learn of its fabric fencing"
+        return self.explain_missing_quorum()
+
+    def explain_missing_quorum(self) -> str:
+        """Return why the running hosts cannot have quorum, or ''."""
         hosts = list(self.cluster.hosts.values())
         running = [host for host in hosts if host.up]
         if len(running) == len(hosts):
@@ -355,8 +312,11 @@ class CombinedScenario(ClusterScenario):
         return ""
 
     def _is_shutdown_blocked(self) -> bool:
-        is_stopping = any(node.up and node.supervisor.phase is Phase.STOPPING for node in self.cluster.nodes.values())
-        return is_stopping and self.cluster.judge.may_leave_active and self.cluster.is_idle()
+        waivers, nodes = self.cluster.judge.waivers, self.cluster.nodes.values()
+        stopping = [node for node in nodes if node.up and node.supervisor.phase is Phase.STOPPING]
+        instances = [(node.name, name) for node in nodes for name in node.machine.active]
+        has_unmanaged = any(waivers.covers(Check.CLEAN_STOP, *instance) for instance in instances)
+        return bool(stopping) and has_unmanaged and self.cluster.is_idle()
 
     def _expects_outage(self, cib: etree._Element) -> bool:
         """Return whether an operation or an option may keep a resource from running."""
@@ -416,12 +376,25 @@ class CombinedScenario(ClusterScenario):
         if reason := self._wait_until_quiet(find_reason, 2 * self._patience):
             cluster.violated(f"it does not calm down: {reason}")
         self._check_disruptions()
+        if self._faults:
+            self._count_coverage()
         self._faults = 0
         self._check_status()
         self._calm(self.net.now - began)
-        self.operator.forget_operations()
+        self.labels.update(f"operation:{name}" for name in self.operator.begun if name in self.signatures["operation"])
+        self.operator.forget_operations(self._read_cib())
+        cluster.judge.covered = self.site.covered
         self._devices.forget_fencings()
         self._rings = {host.processes["membership"] for host in cluster.hosts.values()}
+
+    def _count_coverage(self) -> None:
+        cluster, judge = self.cluster, self.cluster.judge
+        subjects = {
+            Check.SERVED: [("", name) for name in list_services(cluster, self.site)],
+            Check.NOT_FENCED: [(node.name, "") for node in cluster.nodes.values()],
+            Check.KEEPS_RUNNING: judge.instances,
+        }
+        judge.coverage.add_round(judge.waivers, subjects)
 
     def _repair(self, node: Node) -> None:
         """Undo the operations, and have a resource probed again that its `on-fail` may have left to the operator."""
@@ -433,8 +406,11 @@ class CombinedScenario(ClusterScenario):
         judge, operator = self.cluster.judge, self.operator
         is_single = len([name for name in operator.begun if name != "rollback"]) == 1
         is_single &= "shutdown-lock" not in self._options  # A primary moves twice.
-        if not self._faults and (found := find_unannounced(judge.disruptions, operator.announced, is_single=is_single)):
-            self.cluster.violated(found)
+        # For another plan that takes a node away, a fencing that is under way is a fault.
+        has_faults = self._faults or ("fence" in operator.begun and len(judge.hit) > 1)
+        for disruption in judge.disruptions if not has_faults else ():
+            if found := find_unannounced([disruption], operator.announced, is_single=is_single):
+                judge.reject_disruption(disruption.resource, found)
         is_alone = len(judge.hit) == 1 and not {"fence", "confirm"} & {*operator.begun}
         if is_alone and self._devices.repeats:
             self.cluster.violated(f"{self._devices.repeats[0]} is fenced again, although it has not run since")

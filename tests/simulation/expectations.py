@@ -8,22 +8,58 @@ from lxml import etree
 
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.problem_detection import problems_of
+from tests.simulation import intent
 from tests.simulation.cluster import Cluster
 from tests.simulation.judge import Disruption
-from tests.simulation.sites import JOB, REPLICATED, Site
+from tests.simulation.sites import JOB, REPLICATED, Site, list_related
 
 
-def find_outage(cluster: Cluster, site: Site) -> str:
-    """Return the first service that a client cannot use, or ''."""
-    for name in site.single:
-        machines = [node.machine for node in cluster.nodes.values() if name in node.machine.active]
-        if not any(name not in each.changing and name not in each.failed for each in machines):
-            return f"{name} does not run"
-        if not any(name not in each.filter.addresses or each.filter.speaks(name) for each in machines):
-            return f"the virtual IP {name} is blocked"
-    if REPLICATED in site.cloned and not any(node.machine.replica.primary for node in cluster.nodes.values()):
-        return "the database has no primary"
-    return f"{JOB} does not run" if cluster.remote and not cluster.holders(JOB) else ""
+def list_services(cluster: Cluster, site: Site) -> list[str]:
+    """Return the resources that clients use."""
+    return [*site.single, *[REPLICATED] * (REPLICATED in site.cloned), *[JOB] * bool(cluster.remote)]
+
+
+def list_outages(cluster: Cluster, site: Site) -> dict[str, str]:
+    """Return a description of each service that a client cannot use, by its resource."""
+    return {name: text for name in list_services(cluster, site) if (text := _describe_outage(cluster, name))}
+
+
+def _describe_outage(cluster: Cluster, name: str) -> str:
+    if name == REPLICATED:
+        return "" if cluster.writer.is_served else "the database acknowledges no write"
+    if name == JOB:
+        return "" if cluster.holders(JOB) else f"{JOB} does not run"
+    machines = [node.machine for node in cluster.nodes.values() if name in node.machine.active]
+    if not any(name not in each.changing and name not in each.failed for each in machines):
+        return f"{name} does not run"
+    if not any(name not in each.filter.addresses or each.filter.speaks(name) for each in machines):
+        return f"the virtual IP {name} is blocked"
+    return ""
+
+
+def explain_outage(cluster: Cluster, site: Site, cib: etree._Element, name: str) -> str:
+    """Return why the configuration or an agent may keep a service down in a quorate cluster, or ''."""
+    if reason := intent.explain_stop(cib, name):
+        return reason
+    related, options, nodes = list_related(name), dict(cluster.settings.options), cluster.nodes.values()
+    if any(node.machine.doomed.intersection(related) for node in nodes):
+        return "a part of it fails for ever"
+    former = {node for node, resource in cluster.judge.instances if resource in related}
+    if former.intersection(intent.list_nodes_in(cib, "maintenance")):
+        return "its node is in maintenance"
+    running = [node.name for node in nodes if node.up]
+    if "shutdown-lock" in options and former.difference(running) & cluster.judge.shut_down:
+        return "shutdown-lock keeps it for its node"
+    on_fail, tuned = options.get("op.on-fail"), cluster.settings.tuned
+    failed_on = cib.xpath(f"status/node_state[.//lrm_rsc_op[@id='{tuned}_last_failure_0']]/@uname")
+    if failed_on and tuned in related and on_fail in ("ignore", "block", "stop"):
+        return f"on-fail={on_fail} leaves it to the operator"
+    usable = [node for node in site.list_hosts(name, running) if not (on_fail == "standby" and node in failed_on)]
+    if not (allowed := intent.list_allowed_nodes(cib, name, usable)):
+        return "no running node may run it"
+    if REPLICATED in related and not any(node.machine.replica.is_eligible for node in nodes if node.name in allowed):
+        return "no available replica is known to have the current data"
+    return ""
 
 
 def find_unannounced(done: Collection[Disruption], announced: Collection[Disruption], *, is_single: bool) -> str:
@@ -52,7 +88,7 @@ def find_wrong_status(cluster: Cluster, site: Site, cib: etree._Element, now: fl
         if shown != truth and not unknown:
             return f"the status shows {name} on {shown}, but it runs on {truth}"
     problems = [problem for problem in problems_of(board) if not problem.resolved]
-    if outage := find_outage(cluster, site):
+    if outage := next(iter(list_outages(cluster, site).values()), ""):
         return f"the status shows no problem, but {outage}" if should_serve and not problems else ""
     is_sound = all(host.up for host in cluster.hosts.values()) and should_serve
     severe = [problem.what for problem in problems if problem.severe or problem.down]

@@ -23,7 +23,8 @@ from tests.simulation.node import Node
 from tests.simulation.power import Power
 from tests.simulation.remote_node import RemoteNode
 from tests.simulation.script import MOST_HOSTS, Settings
-from tests.simulation.sites import REMOTE
+from tests.simulation.sites import REMOTE, list_related
+from tests.simulation.waivers import Check
 
 _DEVICES = {"two_levels": ("bmc", "pdu"), "two_supplies": ("left", "right"), "fabric": ("fabric",), "watchdog": ()}
 _LEVELS = {"two_levels": ("bmc", "pdu"), "two_supplies": ("left,right",)}
@@ -178,6 +179,8 @@ class Devices(Power):
             if not is_on:
                 super()._check_fencing(victim)
                 for resource in list(victim.machine.active):
+                    reason = f"it counts as active twice if {victim.name} returns from its fabric fencing"
+                    self._world.judge.waivers.grant(Check.KEEPS_RUNNING, reason, resources=list_related(resource))
                     victim.machine.filter.drop(resource)
                     victim.machine.ends(resource)
                 self._record_exclusion(victim)
@@ -194,7 +197,6 @@ class Devices(Power):
 
     def _record_exclusion(self, victim: Node) -> None:
         known = self._exclusions[victim] = _Exclusion(victim.started, self._list_reported(victim))
-        self._world.judge.may_stop = True  # If it returns, its resources count as active twice.
         self._world.at(_REPORT_SECONDS, lambda: setattr(known, "fencer", victim.processes.get("stonithd")))
 
     def _list_reported(self, victim: Node) -> set[str]:

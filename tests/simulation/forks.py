@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gc
+import json
 import os
 import signal
 import time
@@ -13,6 +14,8 @@ from types import FrameType
 
 from tests.simulation.cluster_scenario import KINDS, ClusterScenario, origin, save_on_failure
 from tests.simulation.combined_scenario import FIRST_COMBINED_SEED, CombinedScenario
+from tests.simulation.judge import ExpectedFailure
+from tests.simulation.waivers import Coverage
 from tests.support.combinations import RECORDS, Meetings
 
 MEETINGS = RECORDS / "simulated-combinations.txt"
@@ -30,10 +33,11 @@ def _raise_timeout(_number: int, _frame: FrameType | None) -> None:
 
 
 class Fork:
-    """A forked process that runs one action."""
+    """A forked process that runs one action. If that returns a `Coverage`, `result` stores it in `coverage`."""
 
     def __init__(self, action: Callable[[], object], longest: float = LONGEST) -> None:
         self._longest = longest
+        self.coverage = Coverage()
         self._reader, writer = os.pipe()
         self._child = os.fork()
         if not self._child:
@@ -51,32 +55,40 @@ class Fork:
         try:
             signal.signal(signal.SIGPROF, _raise_timeout)
             signal.setitimer(signal.ITIMER_PROF, self._longest)
-            action()
+            if isinstance(returned := action(), Coverage):
+                self.coverage = returned
             words = ""
         except (Exception, ForkTimeout) as error:
             words = " ".join(f"{type(error).__name__}: {error}".split())[:160]
         finally:
             signal.setitimer(signal.ITIMER_PROF, 0.0)
-            os.write(writer, f"{time.process_time()} {words}".encode())
+            os.write(writer, json.dumps([time.process_time(), words, self.coverage]).encode())
             os._exit(0)
 
     def result(self) -> tuple[float, str]:
         """Wait for the process, and return its CPU seconds and the exception text, or ''."""
         with open(self._reader, encoding="utf-8") as pipe:
-            seconds, _, words = pipe.read().partition(" ")
+            report = pipe.read()
         os.waitpid(self._child, 0)
-        return float(seconds or self._longest), words if seconds else "the process has died"
+        if not report:
+            return self._longest, "the process has died"
+        seconds, words, counts = json.loads(report)
+        self.coverage.update(counts)
+        return seconds, words
 
 
 def failures(
-    action: Callable[[int], Callable[[], object]], seeds: Iterable[int], jobs: int = 1
+    action: Callable[[int], Callable[[], object]], seeds: Iterable[int], jobs: int = 1, total: Coverage | None = None
 ) -> Iterator[tuple[int, str]]:
-    """Yield each seed with its failure text, or '', in order of completion."""
+    """Yield each seed with its failure text, or '', in order of completion. Add its coverage to `total`."""
     running: dict[Fork, int] = {}
 
     def ended() -> tuple[int, str]:
         copy = select(list(running), [], [])[0][0]
-        return running.pop(copy), copy.result()[1]
+        _, failure = copy.result()
+        if total is not None:
+            total.update(copy.coverage)
+        return running.pop(copy), failure
 
     for seed in seeds:
         if len(running) == jobs:
@@ -108,12 +120,16 @@ class ClusterPool:
         return partial(_run_faults, self._calm[first], seed)
 
 
-def _run_combination(seed: int) -> None:
+def _run_combination(seed: int) -> Coverage:
     """Run a seed that shares its cluster with no other, and record which choices have met in it."""
     scenario = CombinedScenario(seed)
-    with save_on_failure(scenario.script):
-        scenario.run()
+    try:
+        with save_on_failure(scenario.script):
+            scenario.run()
+    except ExpectedFailure as failure:
+        print(f"seed {seed}: expected failure: {failure}", flush=True)
     Meetings(MEETINGS).add(seed, scenario.labels)
+    return scenario.cluster.judge.coverage
 
 
 def _run_faults(scenario: ClusterScenario, seed: int) -> None:

@@ -7,16 +7,18 @@ another as blocked while that one can transmit.
 No two agents operate on the same resource of a node at once. No resource is started while it runs, while its dependency
 is starting or being stopped as blocked, or after that dependency has failed.
 
-A node without a fault is not fenced and keeps its resources. A fault that leaves the unaffected nodes without a
-majority counts as affecting all nodes.
+A node is not fenced and keeps its resources, unless a waiver exempts it. A fault of the network or of other nodes
+exempts a node only once it has cost that node its quorum or its membership.
 """
 
 from __future__ import annotations
 
 from collections import Counter
+from enum import StrEnum
 from typing import TYPE_CHECKING, NamedTuple
 
-from tests.simulation.sites import GUEST, JOB, REPLICATED
+from tests.simulation.sites import GUEST, JOB, REPLICATED, list_related
+from tests.simulation.waivers import Check, Coverage, Waivers
 
 if TYPE_CHECKING:
     from tests.simulation.cluster import Cluster
@@ -24,10 +26,23 @@ if TYPE_CHECKING:
 
 
 _NEEDS = {"web": "vip"}
+_STOPS_AFTER = {"vip": ("web",), "data": ("data-ip",)}
 
 
 class Violation(AssertionError):
     """A guarantee was broken."""
+
+
+class ExpectedFailure(Violation):
+    """A run has ended, and only a `KnownFault` has broken a guarantee."""
+
+
+class KnownFault(StrEnum):
+    """The faults that docs/reference/limitations.md admits. Each has a scenario in `known_faults/`."""
+
+    OUTDATED_START = "outdated-start"
+    PAUSED_COPY = "paused-copy"
+    CLEANUP_AFTER_MIGRATION = "cleanup-after-migration"
 
 
 class Disruption(NamedTuple):
@@ -39,32 +54,99 @@ class Disruption(NamedTuple):
 
 
 class Judge:
-    """`touched` has the nodes with a fault since the last stable state, `covered` what a lease covers."""
+    """Checks the events of a run as they happen. `covered` has the resources that a lease covers."""
 
     def __init__(self, world: Cluster, covered: frozenset[str] = frozenset()) -> None:
         self._world, self.covered = world, covered
         self.copied: frozenset[str] = frozenset()  #: what is in a clone
         self.unprotected: frozenset[str] = frozenset()  #: what the configuration allows to start without fencing
-        self.touched: set[int] = set(world.nodes)
-        self.hit: set[int] = set()  #: those of them that had a fault themselves
+        self.waivers, self.coverage = Waivers(world), Coverage()
+        self.known_faults: dict[KnownFault, str] = {}  #: the first occurrence of each
+        self.hit: set[int] = set()  #: the hosts that have failed, stopped or had network trouble since all was calm
+        self.at_risk: set[int] = set()  #: those, or all hosts if the rest are no majority
+        self.shut_down: set[str] = set()  #: the nodes that were told to stop since all was calm
+        self.instances: set[tuple[str, str]] = set()  #: each node and resource that was active since all was calm
         self.disruptions: list[Disruption] = []  #: since all was calm
-        self.may_stop = False  #: an operation or an option may stop resources on a node without a fault
-        self.may_leave_active = False  #: a clean shutdown may leave unmanaged resources running
+        self.is_migration_erased = False
         self.spared: Node | None = None  #: a node in standby, on which nothing may start
         self.leaving: Node | None = None  #: a node that shuts down cleanly, and must not be fenced
         self.fencings: Counter[str] = Counter()  #: by node, since all was calm
         self._met: dict[int, set[int]] = {}  #: by ring daemon, the members of its rings with quorum
+        self.touch(*world.nodes, reason="the cluster is starting")
 
-    def touch(self, *nodes: int) -> None:
-        self.hit.update(nodes)
-        self.touched.update(nodes)
-        everybody = self._world.net.members
-        if 2 * (len(everybody) - len(self.touched)) <= len(everybody):
-            self.touched.update(everybody)
+    # -- waivers ---------------------------------------------------------------------------------------------
+
+    def touch(self, *nodes: int, reason: str = "it has a fault") -> None:
+        """Allow these nodes to be fenced and to lose their resources."""
+        self.endanger(*nodes)
+        names = [self._world.nodes[n].name for n in nodes if n in self._world.nodes]
+        for check in (Check.NOT_FENCED, Check.KEEPS_RUNNING):
+            self.waivers.grant(check, reason, nodes=names)
+
+    def endanger(self, *hosts: int) -> None:
+        """Note that these hosts may leave the membership. That waives nothing until it happens."""
+        self.hit.update(hosts)
+        self.at_risk.update(hosts)
+        members = self._world.net.members
+        if 2 * len(self.at_risk) >= len(members):
+            self.at_risk.update(members)
+
+    def allow_shutdown(self, node: Node) -> None:
+        self.endanger(node.id)
+        self.shut_down.add(node.name)
+        self.waivers.grant(Check.KEEPS_RUNNING, "it shuts down", nodes=[node.name])
+        if "shutdown-lock" in dict(self._world.settings.options):
+            for service in map(list_related, node.machine.active):
+                if len(service) > 1:
+                    self.waivers.grant(Check.KEEPS_RUNNING, "it returns to its locked part", resources=service)
+
+    def record_membership(self, reporter: Node, members: tuple[int, ...], *, is_quorate: bool) -> None:
+        """Waive the checks for the nodes that a fault has cost their quorum, or their place in a quorate membership."""
+        if not is_quorate:
+            self.record_quorum_loss(reporter)
+        ignores_quorum = self._world.settings.no_quorum_policy == "ignore"
+        for node in self._world.nodes.values() if is_quorate or ignores_quorum else ():
+            if node.id not in members and (node.id in self.at_risk or (ignores_quorum and self.at_risk)):
+                self.waivers.grant(Check.NOT_FENCED, f"{reporter.name} has lost it", nodes=[node.name])
+
+    def record_quorum_loss(self, node: Node) -> None:
+        if node.id not in self.at_risk or node.id not in self._world.nodes:
+            return
+        self.waivers.grant(Check.KEEPS_RUNNING, "it has lost quorum", nodes=[node.name])
+        if self._world.settings.no_quorum_policy == "fence":
+            self.waivers.grant(Check.NOT_FENCED, "no-quorum-policy=fence", nodes=[node.name])
+
+    def record_failure(self, node: Node, resource: str, action: str) -> None:
+        """Waive what the configured recovery from a failed action needs."""
+        settings, reason = self._world.settings, f"the {action} of {resource} has failed on {node.name}"
+        on_fail = dict(settings.options).get("op.on-fail") if resource == settings.tuned else None
+        if action == "stop" or on_fail == "fence":
+            self.touch(node.id, reason=reason)
+        elif on_fail == "standby" or not settings.is_combined:
+            self.waivers.grant(Check.KEEPS_RUNNING, reason, nodes=[node.name])
+        # After these, the resource seems to be active on two nodes, or is stopped on all.
+        is_everywhere = action in ("probe", "migrate_to", "migrate_from") or on_fail == "stop"
+        nodes = ["" if is_everywhere else node.name]
+        self.waivers.grant(Check.KEEPS_RUNNING, reason, nodes=nodes, resources=list_related(resource))
+
+    def record_cleanup(self, resource: str) -> None:
+        """Note that a user erases the history of a resource, which must not disrupt it."""
+        has_migrated = any(node.machine.hypervisor.target for node in self._world.nodes.values())
+        self.is_migration_erased |= resource == GUEST and has_migrated
+
+    def record_known_fault(self, fault: KnownFault, text: str) -> None:
+        """Note a violation that is expected. The run continues, so that it hides no other."""
+        self._world.note(f"KNOWN FAULT {fault}: {text}")
+        self.known_faults.setdefault(fault, text)
+        self.coverage[fault] = 1
 
     def calm(self) -> None:
-        """Mark all nodes as healthy. A hanging fencing for an earlier loss may still complete."""
-        self.touched.clear()
+        """End all waivers. A hanging fencing for an earlier loss may still complete."""
+        self._world.note("the cluster has recovered")
+        self.waivers.granted.clear()
+        self.instances = {(node.name, name) for node in self._world.nodes.values() for name in node.machine.active}
+        self.at_risk.clear()
+        self.shut_down.clear()
         self.hit.clear()
         self.disruptions.clear()
         self.fencings.clear()
@@ -76,7 +158,8 @@ class Judge:
 
     def started(self, resource: str, node: Node, *, again: bool) -> None:
         """Check a start that has begun. The resource may already be running on that node."""
-        if again and node.id not in self.touched:
+        self.instances.add((node.name, resource))
+        if again and not self.waivers.covers(Check.KEEPS_RUNNING, node.name, resource):
             self._world.violated(f"{resource} is started on {node.name}, where it runs")
         if node is self.spared:
             self._world.violated(f"{resource} is started on {node.name}, which is in standby")
@@ -89,6 +172,8 @@ class Judge:
         if needed in node.machine.failed:
             self._world.violated(f"{resource} is started on {node.name}, where {needed} has failed")
         holders = [other for other in self._world.nodes.values() if resource in other.machine.active]
+        if len(holders) > 1 and resource in self.unprotected - self.copied:
+            self._allow_duplicate(resource)
         if resource in self.covered:
             # A blocked instance is unreachable, even if it starts only now: it was ordered before the exclusion.
             holders = [other for other in holders if not other.machine.filter.mute]
@@ -99,6 +184,12 @@ class Judge:
         others = [each.name for each in self._world.nodes.values() if each.machine.replica.primary and each != node]
         if others and REPLICATED not in self.unprotected:
             self._world.violated(f"{node.name} is promoted beside {others}")
+        if others:
+            self._allow_duplicate(REPLICATED)
+
+    def _allow_duplicate(self, resource: str) -> None:
+        reason = f"`requires` has let {resource} become active twice"
+        self.waivers.grant(Check.KEEPS_RUNNING, reason, resources=list_related(resource))
 
     def listen(self) -> None:
         """Check for duplicate transmitters after an address was added or a lease was renewed."""
@@ -131,26 +222,47 @@ class Judge:
             if node.id not in members and node.machine.filter.deadline is not None and not node.machine.filter.late:
                 self._world.violated(f"{told_by.name} hears that {node.name} is lost, which has a lease")
 
-    def stopping(self, resource: str, node: Node) -> None:
+    def stopping(self, resource: str, node: Node, verb: str = "stopped") -> None:
+        if not self.at_risk:
+            self._check_stop_order(resource, node)
         if resource == JOB and self._world.remote and self._world.remote.is_disturbed:
             return  # it moves back to the remote node
-        if resource == GUEST and node.machine.awaits_migrate_from and self.touched:
-            return  # like Pacemaker's, the scheduler restarts a guest whose migration it cannot continue
-        if node.id not in self.touched and not self.may_stop:
-            self._world.violated(f"{resource} is stopped on {node.name}, which has had no trouble")
+        if self.waivers.covers(Check.KEEPS_RUNNING, node.name, resource):
+            return
+        if resource == GUEST and node.machine.hypervisor.awaits_migrate_from and self.waivers.granted:
+            reason = "like Pacemaker's, the scheduler restarts a guest whose migration it cannot continue"
+            self.waivers.grant(Check.KEEPS_RUNNING, reason, nodes=[node.name], resources=[GUEST], seconds=0.0)
+            return
+        self.reject_disruption(resource, f"{resource} is {verb} on {node.name}, which has had no trouble")
+
+    def reject_disruption(self, resource: str, text: str) -> None:
+        """Raise Violation for a needless disruption, unless it is a known fault."""
+        if resource != GUEST or not self.is_migration_erased:
+            self._world.violated(text)
+        self.record_known_fault(KnownFault.CLEANUP_AFTER_MIGRATION, text)
+
+    def _check_stop_order(self, resource: str, node: Node) -> None:
+        for dependent in _STOPS_AFTER.get(resource, ()):
+            if dependent in node.machine.active and not self.waivers.covers(Check.CLEAN_STOP, node.name, dependent):
+                self._world.violated(f"{resource} is stopped on {node.name} before {dependent}, which needs it")
+
+    def monitoring_paused_copy(self, node: Node) -> None:
+        """Note that the cluster takes the paused copy of an unfinished migration for the running guest."""
+        self.record_known_fault(KnownFault.PAUSED_COPY, f"the paused copy on {node.name} counts as started")
+        self.record_failure(node, GUEST, "monitor")
 
     def fencing(self, node: Node) -> None:
-        if node.id not in self.touched:
+        if not self.waivers.covers(Check.NOT_FENCED, node.name):
             self._world.violated(f"{node.name} is fenced, which has had no trouble")
         if node is self.leaving:
             self._world.violated(f"{node.name} is fenced, which is to stop in order")
         self.fencings[node.name] += 1
         self.disruptions.append(Disruption("fence", "", node.name))
-        self.touch(node.id)
+        self.touch(node.id, reason="it was fenced")
 
     def stopped(self, node: Node) -> None:
         """Check that a clean shutdown left no resource active. After a restart the node may run resources."""
         if node is self.spared:
             self.spared = None
-        if node.machine.active and not self.may_leave_active:
+        if not all(self.waivers.covers(Check.CLEAN_STOP, node.name, name) for name in node.machine.active):
             self._world.violated(f"{node.name} stopped with {list(node.machine.active)} running")

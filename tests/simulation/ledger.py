@@ -23,6 +23,7 @@ class Write:
     xpath: str
     rc: int | None = None
     is_acknowledged: bool = False  #: it succeeded with quorum and without a warning
+    is_withdrawn: bool = False
     is_alone: bool = False  #: its node was one of two, and answered without the other
 
     def answer(self, element: etree._Element) -> None:
@@ -60,6 +61,11 @@ class Ledger:
         text = f'<status><tickets><ticket_state id="{ticket}" granted="{value}"/></tickets></status>'
         return self._send(self._tickets[ticket], "status", text)
 
+    def record_replacement(self, old: etree._Element, new: etree._Element) -> None:
+        """Stop expecting the commits that a user removes on purpose, as by loading an older configuration."""
+        for write in self._commits:
+            write.is_withdrawn |= old.find(write.xpath) is not None and new.find(write.xpath) is None
+
     def forget_tickets(self) -> None:
         """Stop expecting the tickets, which are not stored, before faults that may restart a majority."""
         self._tickets.clear()
@@ -75,7 +81,7 @@ class Ledger:
         """Raise Violation if the CIB of this node lacks an acknowledged write."""
         cib = node.processes["cib"].core.document
         for write in (*self._commits, *self._tickets.values()):
-            if write.is_acknowledged and cib.find(write.xpath) is None:
+            if write.is_acknowledged and not write.is_withdrawn and cib.find(write.xpath) is None:
                 if not self._has_lost_a_conflict(write):
                     self._cluster.violated(f"the acknowledged write {write.xpath} is lost on {node.name}")
                 write.is_acknowledged = False

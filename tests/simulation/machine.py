@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import TYPE_CHECKING
 
 from hashell.model.operation import OperationResult
@@ -12,8 +14,12 @@ from hashell.ra.agent_types import AgentJob
 from hashell.ra.virtual_ip.address_guard import ORDERED_AT, SILENCED
 from tests.simulation.address_filter import Filter
 from tests.simulation.disk import Disk
+from tests.simulation.hypervisor import Hypervisor
 from tests.simulation.judge import Disruption
-from tests.simulation.replica import Replica
+from tests.simulation.programs import VirtualLoop
+from tests.simulation.replicas.drbd import DrbdReplica
+from tests.simulation.replicas.pgsql import PgsqlReplica
+from tests.simulation.replicas.plain import Replica
 from tests.simulation.sites import GUEST, REPLICATED
 
 if TYPE_CHECKING:
@@ -22,6 +28,8 @@ if TYPE_CHECKING:
     from tests.simulation.node import Node
 
 _ADDRESS = "IPaddr2"
+_REPLICAS = {"": Replica, "pgsql": PgsqlReplica, "drbd": DrbdReplica}
+_POLL_SECONDS = 0.5
 Done = Callable[[OperationResult], None]
 
 
@@ -38,24 +46,27 @@ class Machine:
         self.clock_shift = 0.0  #: by how much the time of day was set forward, seconds
         self.active: dict[str, None] = {}
         self.filter = Filter(node)
-        self.replica = Replica(node)
+        self.loop = VirtualLoop(node)
+        self.replica = _REPLICAS[node.world.settings.replication](node)
+        self.hypervisor = Hypervisor(node)
         self.broken: dict[tuple[str, str], int] = {}  #: (resource, action) to how often it still fails
         self.takes: dict[tuple[str, str], float] = {}  #: (resource, action) to seconds, if not by chance
         self.failed: set[str] = set()  #: the resources whose last start was in vain
         self._agents = 0  #: counts up when all that run are ended
         self.changing: dict[str, str] = {}  #: what is being done to a resource
-        self.migration_target: Node | None = None  #: of the last `migrate_to`
-        self._migration: AgentJob | None = None  #: the last `migrate_to`, unless it was interrupted
-        self.awaits_migrate_from = False
+        self._jobs: dict[str, AgentJob] = {}  #: the last job of each resource, unless its agent was killed
+        self.doomed: set[str] = set()  #: the resources that start, but fail every recurring monitor
+        self.has_power = True
         self.has_storage = True  #: false from a fabric fencing to the next unfencing
 
     def run(self, job: AgentJob, done: Done) -> None:
         """Run an agent, and kill it at its timeout."""
         seconds = self._world.operation_time(job.action, recurring=bool(job.interval))
         seconds = self.takes.get((job.resource, job.action), seconds)
+        deadline = self._node.monotonic + (job.timeout or math.inf)
         late = job.timeout and seconds > job.timeout
         self._report(job)
-        if job.action == "start" and self.has_storage:
+        if job.action == "start" and self.has_storage and not self._is_paused(job.resource):
             again = job.resource in self.active
             self.active[job.resource] = None
             self._world.judge.started(job.resource, self._node, again=again)
@@ -66,41 +77,60 @@ class Machine:
         if job.resource == REPLICATED:
             self.replica.record_start(job.action)
         agents = self._agents
+        self._jobs[job.resource] = job
         if job.action == "migrate_to":
-            self._migration = job
-            self._migrate(job, seconds / 2)
+            self.hypervisor.migrate(job, seconds / 2)
         elif job.resource == GUEST and job.action in ("start", "migrate_from"):
-            self.awaits_migrate_from = False
+            self.hypervisor.awaits_migrate_from = False
         if not job.interval:
             self.changing[job.resource] = job.action
 
         def end() -> None:
-            if agents != self._agents or (job.action == "migrate_to" and job is not self._migration):
+            if agents != self._agents or job is not self._jobs.get(job.resource):
                 return
             if self._world.net.now < self._node.frozen_until:
                 self._world.net.when(self._node.frozen_until, end)
                 return
-            if not job.interval:
-                self.changing.pop(job.resource, None)
-            if late:
-                done(OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.TIMEOUT, "too slow"))
-                return
-            if job.action == "migrate_to" and self.migration_target:
-                self._world.report_event("migrated", self.migration_target.name, self._node.name)
-            is_blocked = self.filter.is_silenced(job.resource)
-            code = self._outcome(job)
-            reason = SILENCED if is_blocked and code == OcfCode.NOT_RUNNING else ""
-            if job.resource == REPLICATED:
-                code = self.replica.ended(job.action, code)
-            done(OperationResult(code, ExecStatus.DONE, reason))
+            is_hanging = self.hypervisor.transfer is job
+            if is_hanging and not late and self._node.monotonic < deadline:
+                self._node.after(_POLL_SECONDS, end)
+            elif late or is_hanging:
+                self.interrupt(job.resource)
+                self._exit(job, done, None)
+            else:
+                self._finish(job, done, job.timeout - seconds)
 
         self._node.after(min(seconds, job.timeout or seconds), end)
 
+    def _finish(self, job: AgentJob, done: Done, seconds_left: float) -> None:
+        if job.action == "migrate_to" and self.hypervisor.target:
+            self._world.report_event("migrated", self.hypervisor.target.name, self._node.name)
+        is_blocked = self.filter.is_silenced(job.resource)
+        code = self._outcome(job)
+        if job.resource == REPLICATED:
+            self.replica.finish(job, code, seconds_left, partial(self._exit, job, done))
+        else:
+            self._exit(job, done, code, SILENCED if is_blocked and code == OcfCode.NOT_RUNNING else "")
+
+    def _exit(self, job: AgentJob, done: Done, code: int | None, reason: str = "") -> None:
+        """Report an agent's exit code, or with None its timeout."""
+        if not job.interval:
+            self.changing.pop(job.resource, None)
+        if code is None:
+            done(OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.TIMEOUT, "too slow"))
+        else:
+            done(OperationResult(code, ExecStatus.DONE, reason))
+
     def interrupt(self, resource: str) -> None:
-        """End a resource's running `migrate_to`, as the agent's exit does."""
+        """Kill a resource's agent, which ends a migration or a wait for the cluster."""
         if self.changing.get(resource) == "migrate_to":
-            del self.changing[resource]
-            self._migration = None
+            del self.changing[resource], self._jobs[resource]
+            self.hypervisor.abort()
+        elif resource == REPLICATED:
+            self.replica.kill_agent()
+
+    def _is_paused(self, resource: str) -> bool:
+        return resource == GUEST and self.hypervisor.paused is not None and GUEST not in self.active
 
     def _report(self, job: AgentJob) -> None:
         node, action = self._node, job.action
@@ -110,26 +140,6 @@ class Machine:
         if is_disruptive and job.resource in self.active:
             self._world.judge.disruptions.append(Disruption(action, job.resource, node.name))
 
-    def _migrate(self, job: AgentJob, seconds: float) -> None:
-        """Hand a guest over after this time, as a hypervisor does: over its own network, and with no agent there."""
-        name, agents = job.params["CRM_meta_migrate_target"], self._agents
-        target = self.migration_target = next((node for node in self._world.nodes.values() if node.name == name), None)
-        if target is None or not target.machine.has_storage:
-            return
-        boot = target.started
-
-        def hand_over() -> None:
-            if job is not self._migration:
-                return
-            if agents == self._agents and job.resource in self.active and target.up and target.started == boot:
-                self._world.note(f"{job.resource} migrates from {self._node.name} to {name}")
-                del self.active[job.resource]
-                target.machine.active[job.resource] = None
-                target.machine.awaits_migrate_from = True
-                self._world.report_event("handover", name, self._node.name)
-
-        self._node.after(seconds, hand_over)
-
     def _outcome(self, job: AgentJob) -> int:
         key = (job.resource, job.action)
         if job.action == "start" and job.resource not in self.active and not self.has_storage:
@@ -138,10 +148,18 @@ class Machine:
             self.broken[key] -= 1
             if job.action == "start":
                 self.failed.add(job.resource)
-            if job.action == "monitor" and not job.interval:  # it seems to run here, too, and all of it is restarted
-                others = self._world.nodes.values()
-                self._world.judge.touch(*(node.id for node in others if job.resource in node.machine.active))
+            is_probe = job.action == "monitor" and not job.interval
+            self._world.judge.record_failure(self._node, job.resource, "probe" if is_probe else job.action)
             return OcfCode.UNKNOWN_ERROR
+        if job.interval and job.resource in self.doomed:
+            self._world.judge.record_failure(self._node, job.resource, "monitor")
+            return OcfCode.UNKNOWN_ERROR
+        if self._is_paused(job.resource):
+            if job.action == "stop":
+                self.hypervisor.discard_copy()
+            elif job.interval:
+                self._world.judge.monitoring_paused_copy(self._node)
+            return OcfCode.OK
         if not job.interval:  # also a probe: without a history, the agent's result is all that is known
             self.failed.discard(job.resource)
         if job.action == "monitor":
@@ -161,17 +179,23 @@ class Machine:
         """Make a resource fail. A virtual IP disappears from its interface."""
         self.active.pop(resource, None)
         self.filter.vanish(resource)
-        self.replica.primary &= resource != REPLICATED
+        if resource == REPLICATED:
+            self.replica.crash()
 
     def executor_gone(self) -> None:
         """Kill the running agents, and leave their resources as they are."""
         self._agents += 1
         self.changing.clear()
+        self.hypervisor.abort()
+        self.replica.kill_agent()
 
     def power_lost(self) -> None:
+        self.has_power = False
+        self.hypervisor.lose_power()
         self.executor_gone()
         self.active.clear()
-        self.filter, self.replica = Filter(self._node), Replica(self._node)
+        self.filter = Filter(self._node)
+        self.replica.crash()
         self.broken.clear()
         self.failed.clear()
         self.disk.resume()

@@ -26,11 +26,11 @@ class Migrations(ScenarioSteps):
         machine = source.machine
         machine.takes[GUEST, "migrate_to"] = pick.choice("seconds", (0.3, 3.0, 10.0))
         machine.broken[GUEST, "migrate_to"] = int(pick.chance("fails", 0.2))
-        machine.migration_target = None
+        machine.hypervisor.target = None
         cluster.set_standby(source, True)
-        self._net.run_until(lambda: machine.migration_target is not None, 10.0)
+        self._net.run_until(lambda: machine.hypervisor.target is not None, 10.0)
         del machine.takes[GUEST, "migrate_to"]
-        if (target := machine.migration_target) is None:
+        if (target := machine.hypervisor.target) is None:
             return
         if pick.chance("after_handover", 0.6):
             self._net.run_until(lambda: GUEST not in machine.active, 10.0)
@@ -58,11 +58,11 @@ class Migrations(ScenarioSteps):
         machine = source.machine
         self._set_migration_timeout(source.id, "600s")
         machine.takes[GUEST, "migrate_to"] = 590.0
-        machine.migration_target = None
+        machine.hypervisor.target = None
         cluster.set_standby(source, True, through=source.id)
-        self._net.run_until(lambda: machine.migration_target is not None, 10.0)
+        self._net.run_until(lambda: machine.hypervisor.target is not None, 10.0)
         del machine.takes[GUEST, "migrate_to"]
-        if (target := machine.migration_target) is not None:
+        if (target := machine.hypervisor.target) is not None:
             self._wait_a_moment()
             if self._pick.chance("end_standby", 0.5):
                 cluster.end_standby()

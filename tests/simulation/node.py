@@ -96,6 +96,8 @@ class Node:
             return
         self.world.note(f"boot {self.name}")
         self.up, self.started, self.frozen_until, self._died = True, self.world.net.now, 0.0, False
+        self.machine.has_power = True
+        self.world.report_event("boot", self.name)
         self.supervisor = Supervisor(self._specs)
         self._supervise(self.supervisor.start())
 
@@ -122,6 +124,7 @@ class Node:
     def stop(self) -> None:
         """Stop the cluster services cleanly. The machine stays on."""
         if self.up:
+            self.world.report_event("shutdown", self.name)
             self._supervise(self.supervisor.stop())
 
     @property

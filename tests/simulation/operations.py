@@ -1,7 +1,7 @@
 """What an operator does in a combined run: every declared action, and the daemons' side of some procedures.
 
 An operation continues in the background, so that faults and other operations can overlap it. The operator heeds the
-warning that a resource could run twice, and accepts every other risk.
+warnings that a resource could run twice or lose data, and accepts every other risk.
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ from hashell.grammar.edit import nodes as edit_nodes
 from hashell.grammar.edit import nvpairs
 from hashell.grammar.edit.node_references import delete_node_references
 from hashell.grammar.editable_cib import Cib
+from hashell.model.data_records import DRBD_BAN_PREFIX
 from hashell.model.diagnostics import HashellError
 from hashell.model.values.ids import base_name
 from hashell.operations.actions import DECLARATIONS, Action, edit_copy
@@ -31,13 +32,17 @@ from hashell.stack.supervisor.state_machine import Phase
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.simulation.forecast import forecast_of
 from hashell.status.simulation.outages import predict_stop_outage
+from tests.simulation import intent
 from tests.simulation.choices import Choices, step
 from tests.simulation.cluster import Cluster
+from tests.simulation.consistency import MARK
 from tests.simulation.judge import Disruption
 from tests.simulation.node import Node
 from tests.simulation.script import COMBINED, MOST_HOSTS, Signature
 from tests.simulation.session import Session, Waits
-from tests.simulation.sites import REPLICATED, TICKET, TICKETED, Site
+from tests.simulation.sites import JOB, PAIRED_NODES, REPLICATED, TICKET, TICKETED, Site
+from tests.simulation.terminal import History
+from tests.simulation.waivers import Check
 from tests.support.combinations import TOKENS
 
 ACTION_SIGNATURE = Signature(("node", "subject", "through", "ticket_verb", "wait"), {"site": COMBINED})
@@ -48,7 +53,6 @@ _PERMITTED = {
     **dict.fromkeys(("Demote", "Re-promote"), ("demote",)),
     "Migrate": ("migrate_to",),
 }
-_UNMANAGING = ("unmanage", "maintenance-on", "node-maintenance")
 
 
 class Operator:
@@ -59,6 +63,8 @@ class Operator:
         self._fewest_nodes = fewest_nodes
         self._baseline: etree._Element | None = None
         self._last_subject = ""
+        self._history = History()
+        self.exports: list[etree._Element] = []  #: the CIB when all was calm, and then before each operation
         self.running = 0  #: operations that have not ended
         self.begun: list[str] = []  #: the operations that were not refused, since all was calm
         self.announced: set[Disruption] = set()  #: by their plans
@@ -66,10 +72,10 @@ class Operator:
     def remember_configuration(self, cib: etree._Element) -> None:
         self._baseline = deepcopy(cib)
 
-    def forget_operations(self) -> None:
+    def forget_operations(self, cib: etree._Element) -> None:
+        self.exports[:1] = [cib]
         self.begun.clear()
         self.announced.clear()
-        self._cluster.judge.may_stop = self._cluster.judge.may_leave_active = False
 
     def _begin(self, name: str, procedure: Callable[[Session], Waits], node: Node | None = None) -> None:
         """Run a procedure on a node up to its first wait, and continue it in the background."""
@@ -77,7 +83,7 @@ class Operator:
         node = node or self._pick.node("through", [node for node in cluster.nodes.values() if node.up])
         if node is None:
             return
-        waits, boot = procedure(Session(node)), node.started
+        waits, boot = procedure(Session(node, self._history)), node.started
         self.running += 1
 
         def advance(condition: Callable[[], object], deadline: float) -> None:
@@ -97,17 +103,39 @@ class Operator:
         cluster.note(f"OPERATION {name} through {node.name}")
         advance(lambda: True, 0.0)
 
-    def _announce(self, name: str, predicted: etree._Element) -> None:
-        """Record that an operation begins, and what the plan for its predicted CIB would disrupt."""
+    def _announce(
+        self, name: str, before: etree._Element, predicted: etree._Element, *, is_node_loss: bool = False
+    ) -> None:
+        """Record that an operation begins, and what the plan for its predicted CIB would disrupt.
+
+        The prediction of a node's loss has settings that are never committed.
+        """
         plan = forecast_of(predicted).plan
         self._cluster.note(f"PLAN {'; '.join(step.text for step in plan.steps())}")
-        self._cluster.judge.may_stop = True
-        self._cluster.judge.may_leave_active |= name in _UNMANAGING
+        self._waive_changed(name, before, before if is_node_loss else predicted)
+        self.exports.append(before)
         self.begun.append(name)
         self.announced.update(Disruption("fence", "", node) for node in plan.fencing)
         for change in plan.changes:
             actions = _PERMITTED.get(change.kind, ())
             self.announced.update(Disruption(action, base_name(change.id), change.origin) for action in actions)
+
+    def _waive_changed(self, name: str, before: etree._Element, after: etree._Element) -> None:
+        """Waive the checks for the services and nodes whose settings change. A plan alone excuses nothing."""
+        cluster, waivers = self._cluster, self._cluster.judge.waivers
+        resources = (*self._site.single, *self._site.cloned, JOB)
+        changed = [each for each in resources if intent.summarize(before, each) != intent.summarize(after, each)]
+        waivers.grant(Check.KEEPS_RUNNING, f"{name} changes its service", resources=changed)
+        waivers.grant(Check.KEEPS_RUNNING, "it is in standby", nodes=intent.list_nodes_in(after, "standby"))
+        unmanaged = [each for each in resources if intent.is_unmanaged(after, each)]
+        waivers.grant(Check.CLEAN_STOP, "it is unmanaged", resources=unmanaged)
+        waivers.grant(Check.CLEAN_STOP, "it is in maintenance", nodes=intent.list_nodes_in(after, "maintenance"))
+        cluster.ledger.record_replacement(before, after)
+        mark = f"configuration/crm_config//nvpair[@name='{MARK}']/@value"
+        if before.xpath(mark) != after.xpath(mark):
+            cluster.kept = 0
+        if REPLICATED in changed and after.find(".//clone[@id='database']") is None:
+            cluster.judge.covered |= {"b"}  # Without its database, it is a free virtual IP.
 
     # -- declared actions ------------------------------------------------------------------------------------
 
@@ -126,11 +154,16 @@ class Operator:
         if not subjects:
             return
         subject = self._last_subject = self._choose_subject(subjects)
-        if declaration.takes_node and (node := self._pick.draw("node", lambda dice: dice.choice(nodes).name)):
+        if declaration.takes_node and (node := self._choose_target(verb, [each.name for each in nodes])):
             argument = node
         if subject in subjects:
             action = Action(verb, "" if subject == "cluster" else subject, argument, keep=True)
             self._begin(str(action), partial(self._act, action))
+
+    def _choose_target(self, verb: str, names: Sequence[str]) -> str:
+        if verb == "move":  # The focus is on the node that the resource is to leave.
+            return self._pick.draw("node", lambda dice: dice.choice(names))
+        return self._pick.choice("node", names)
 
     def _choose_subject(self, subjects: Sequence[str]) -> str:
         focus, self._pick.focus = self._pick.focus, self._pick.focus or [self._last_subject]
@@ -141,11 +174,11 @@ class Operator:
     def _act(self, action: Action, session: Session) -> Waits:
         cluster, before = self._cluster, session.read()
         after = action.predict(before)
-        _heed(find_action_risks([action], before, after, None))
-        self._announce(action.verb, after)
+        heed(find_action_risks([action], before, after, None))
+        self._announce(action.verb, before, after, is_node_loss=action.declaration.is_fencing)
         if action.declaration.is_fencing:
             victim = next(node for node in cluster.nodes.values() if node.name == action.subject)
-            cluster.judge.touch(victim.id)
+            cluster.judge.touch(victim.id, reason="the operator fences it")
             self.announced.add(Disruption("fence", "", victim.name))
             if action.verb == "confirm":
                 victim.power_off()
@@ -168,7 +201,7 @@ class Operator:
         self._begin(f"apply to {name}", partial(self._edit, "apply", partial(_set_parameter, name, value)))
 
     def _edit(self, name: str, edit: Callable[[Cib], object], session: Session) -> Waits:
-        self._announce(name, edit_copy(session.read(), edit))
+        self._announce(name, session.read(), edit_copy(session.read(), edit))
         yield from session.commit(edit)
 
     @step("through", site=COMBINED)
@@ -179,8 +212,8 @@ class Operator:
     def _undo(self, session: Session) -> Waits:
         before = session.read()
         after = edit_copy(before, self._restore)
-        _heed(find_risks(before, after, None))
-        self._announce("undo", after)
+        heed(find_risks(before, after, None))
+        self._announce("undo", before, after)
         yield from session.commit(self._restore)
 
     @step("node", site=COMBINED)
@@ -198,12 +231,12 @@ class Operator:
     def _announce_stops(self, name: str, session: Session, nodes: Sequence[Node]) -> None:
         cib, names = session.read(), [node.name for node in nodes]
         after = without_nodes(cib, names, None, killed=False)
-        self._announce(name, after)
+        self._announce(name, cib, after, is_node_loss=True)
         if after.get("have-quorum") == "0" and predict_stop_outage(cib, names, quorum_lost=True).is_fatal:
             self.announced.update(Disruption("fence", "", other) for other in find_members(cib).difference(names))
 
     def _stop(self, node: Node) -> Waits:
-        self._cluster.judge.touch(node.id)
+        self._cluster.judge.allow_shutdown(node)
         boot = node.started
         node.stop()
         yield lambda: not node.up or node.started != boot, 4 * _PATIENCE
@@ -213,7 +246,7 @@ class Operator:
         self._begin("token change", partial(self._change_token, self._pick.choice("token", TOKENS[:3] * 3 + TOKENS)))
 
     def _change_token(self, token: int, session: Session) -> Waits:
-        self._announce("token", session.read())
+        self._announce("token", session.read(), session.read())
         yield from self._reload(session, token)
 
     def _reload(self, session: Session, token: int = 0) -> Waits:
@@ -242,9 +275,9 @@ class Operator:
         cluster = self._cluster
         self._require_all_reachable()
         if len(cluster.hosts) < MOST_HOSTS - 1:
-            self._announce("join", session.read())
+            self._announce("join", session.read(), session.read())
             node = cluster.add_node(min(set(range(1, MOST_HOSTS + 1)) - cluster.hosts.keys()))
-            cluster.judge.touch(node.id)
+            cluster.judge.touch(node.id, reason="it is in the node list before it has started")
             yield from self._reload(session)
             node.boot()
 
@@ -256,6 +289,7 @@ class Operator:
         for argument in ("node", "other")[: len(nodes) - self._fewest_nodes]:
             name = self._pick.draw(argument, lambda dice: dice.choice(nodes[1:]).name)
             gone += [node for node in nodes[1:] if node.name == name and node not in gone]
+        gone = [node for node in gone if not (self._site.is_paired and node.name in PAIRED_NODES)]
         if gone and nodes[0].up:
             procedure = partial(self._remove, gone, self._pick.chance("stopped", 0.5))
             self._begin(f"removal of {[node.name for node in gone]}", procedure, nodes[0])
@@ -270,7 +304,7 @@ class Operator:
                 yield from self._stop(node)
             yield cluster.is_idle, _PATIENCE
         else:
-            self._announce("remove", edit_copy(session.read(), partial(_drain, gone)))
+            self._announce("remove", session.read(), edit_copy(session.read(), partial(_drain, gone)))
         self._require_all_reachable(*gone)
         stopped = [node for node in gone if not node.up]
         for turn in filter(None, [stopped, *([node] for node in gone if node.up)]):
@@ -293,7 +327,7 @@ class Operator:
         """Return whether a CIB differs from the initial one in a way that may keep a resource from running."""
         restored = edit_copy(cib, self._restore_fully)
         is_changed = etree.tostring(restored, method="c14n") != etree.tostring(cib, method="c14n")
-        return is_changed or (TICKETED in self._site.single and not _holds_ticket(cib))
+        return is_changed or (TICKETED in self._site.single and not intent.holds_ticket(cib))
 
     def roll_back(self, node: Node) -> None:
         """Restore the initial configuration, delete removed nodes, and grant the ticket."""
@@ -302,11 +336,11 @@ class Operator:
     def _roll_back(self, session: Session) -> Waits:
         before = session.read()
         after = edit_copy(before, self._restore_fully)
-        if TICKETED in self._site.single and not _holds_ticket(before):
+        if TICKETED in self._site.single and not intent.holds_ticket(before):
             values = {"granted": "true", "standby": "false"}
             with suppress(StopIteration):
                 session.set_ticket(TICKET, values).send(None)
-        self._announce("rollback", after)
+        self._announce("rollback", before, after)
         for name in self._list_removed(Cib(before)):
             session.forget_node(name)
         yield from session.commit(self._restore_fully)
@@ -326,22 +360,20 @@ class Operator:
         self._restore(cib)
 
     def _restore(self, cib: Cib) -> None:
+        bans = [each for each in cib.section("constraints") if each.get("id").startswith(DRBD_BAN_PREFIX)]
         for section in ("resources", "constraints"):
             cib.section(section)[:] = deepcopy(Cib(self._baseline).section(section))
+        cib.section("constraints").extend(bans)
         modes = "//nvpair[@name='standby' or @name='maintenance' or @name='maintenance-mode']"
         for pair in cib.root.xpath(modes):
             pair.getparent().remove(pair)
 
 
-def _heed(risks: Iterable[Risk]) -> None:
-    """Raise HashellError if a resource could run twice."""
+def heed(risks: Iterable[Risk], harms: Sequence[Harm] = (Harm.DUPLICATE, Harm.DATA_LOSS)) -> None:
+    """Raise HashellError if a risk has one of these kinds of harm."""
     for risk in risks:
-        if risk.harm is Harm.DUPLICATE:
+        if risk.harm in harms:
             raise failed(risk.message, reason="review-required")
-
-
-def _holds_ticket(cib: etree._Element) -> bool:
-    return bool(cib.xpath(f"status/tickets/*[@id='{TICKET}' and @granted='true' and not(@standby='true')]"))
 
 
 def _set_parameter(resource: str, value: str, cib: Cib) -> None:

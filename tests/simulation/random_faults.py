@@ -82,6 +82,11 @@ class RandomFaults:
     def _note(self, text: str) -> None:
         self._cluster.note(f"TROUBLE {text}")
 
+    def _hit(self, node: Node, text: str) -> None:
+        """Log a fault for which a node may be fenced."""
+        self._note(text)
+        self._cluster.judge.touch(node.id, reason=text)
+
     def _later(self, undo: Callable[[], None]) -> None:
         self._net.at(self._pick.choice("seconds", self.durations), undo)
 
@@ -90,8 +95,7 @@ class RandomFaults:
     @step("node")
     def power_loss(self) -> None:
         if node := self._some_node():
-            self._note(f"{node.name} loses its power")
-            self._cluster.judge.touch(node.id)
+            self._hit(node, f"{node.name} loses its power")
             node.power_off()
 
     @step()
@@ -99,8 +103,7 @@ class RandomFaults:
         for core in self._cluster.controllers(self._cluster.up()):
             if core.ctx.is_dc:
                 node = self._cluster.nodes[core.ctx.node_id]
-                self._note(f"{node.name}, the DC, loses its power")
-                self._cluster.judge.touch(node.id)
+                self._hit(node, f"{node.name}, the DC, loses its power")
                 node.power_off()
                 return
 
@@ -113,15 +116,14 @@ class RandomFaults:
     def frozen_node(self) -> None:
         if node := self._some_node():
             seconds = self._pick.choice("seconds", self.durations)
-            self._note(f"{node.name} is frozen for {seconds}")
-            self._cluster.judge.touch(node.id)
+            self._hit(node, f"{node.name} is frozen for {seconds}")
             node.freeze(seconds)
 
     @step("node")
     def orderly_stop(self) -> None:
         if node := self._some_node():
             self._note(f"{node.name} is to stop")
-            self._cluster.judge.touch(node.id)
+            self._cluster.judge.allow_shutdown(node)
             node.stop()
 
     @step("node shift")
@@ -135,7 +137,7 @@ class RandomFaults:
         voter = self._pick.node("voter", list(self._cluster.voters.values()))
         fault = getattr(voter, self._pick.choice("voter_hit", ("power_off", "stop")))
         self._note(f"{fault.__name__} of the voter {voter.name}")
-        self._cluster.judge.touch(voter.id)
+        self._cluster.judge.endanger(voter.id)
         fault()
         voter.boot_later(self._pick.choice("seconds", self.durations))
 
@@ -160,7 +162,7 @@ class RandomFaults:
         rest = [n for n in self._net.members if n not in side]
         cells = sorted((side, rest), key=len)
         self._note(f"cut into {cells}")
-        self._cluster.judge.touch(*cells[0], *(cells[1] if len(side) == len(rest) else ()))
+        self._cluster.judge.endanger(*cells[0], *(cells[1] if len(side) == len(rest) else ()))
         self._net.partition(*(tuple(cell) for cell in cells))
         self._later(self._net.heal)
 
@@ -170,7 +172,7 @@ class RandomFaults:
         link = self._pick.draw("link", lambda random: ">".join(random.sample(names, 2)))
         source, target = (int(name[1:]) for name in link.split(">"))
         self._note(f"n{target} does not hear n{source}")
-        self._cluster.judge.touch(*self._net.members)
+        self._cluster.judge.endanger(*self._net.members)
         self._net.deaf[source, target] = None
         self._later(self._net.heal)
 
@@ -179,7 +181,7 @@ class RandomFaults:
         self._net.loss = self._pick.choice("loss", (0.0, 0.02, 0.1, 0.3))
         self._net.delay = (0.0002, self._pick.choice("delay", (0.001, 0.02, 0.1)))
         self._note(f"network loses {self._net.loss} and takes {self._net.delay[1]} s")
-        self._cluster.judge.touch(*self._net.members)
+        self._cluster.judge.endanger(*self._net.members)
         self._later(self._repair_network)
 
     # -- daemons ---------------------------------------------------------------------------------------------
@@ -190,8 +192,7 @@ class RandomFaults:
         if node and node.processes:
             name = self._pick.choice("daemon", list(node.processes))
             seconds = self._pick.choice("seconds", self.durations)
-            self._note(f"{name} of {node.name} is frozen for {seconds}")
-            self._cluster.judge.touch(node.id)
+            self._hit(node, f"{name} of {node.name} is frozen for {seconds}")
             if process := node.processes.get(name):
                 process.freeze(seconds)
 
@@ -200,8 +201,7 @@ class RandomFaults:
         node = self._some_node()
         if node and node.processes:
             name = self._pick.choice("daemon", list(node.processes))
-            self._note(f"{name} of {node.name} is killed")
-            self._cluster.judge.touch(node.id)
+            self._hit(node, f"{name} of {node.name} is killed")
             node.kill(name)
 
     # -- resources and devices -------------------------------------------------------------------------------
@@ -215,7 +215,7 @@ class RandomFaults:
                 self._cluster.note(f"SCRIPT resource={name} does not apply now")
                 return
             self._note(f"{name} dies on {node.name}")
-            self._cluster.judge.touch(node.id)
+            self._cluster.judge.record_failure(node, name, "monitor")
             node.machine.ends(name)
 
     @step("action node resource")
@@ -224,7 +224,6 @@ class RandomFaults:
             name = self._pick.choice("resource", self._resources)
             action = self._pick.choice("action", self._list_actions(name))
             self._note(f"{action} of {name} will fail on {node.name}")
-            self._cluster.judge.touch(node.id)
             node.machine.broken[name, action] = 1
 
     def _list_actions(self, resource: str) -> tuple[str, ...]:

@@ -7,9 +7,8 @@ from collections.abc import Callable, Iterator
 from dataclasses import asdict, replace
 
 from tests.simulation.forks import Fork
-from tests.simulation.scenario_files import build_scenario
-from tests.simulation.script import Script, Settings
-from tests.simulation.sites import WORKLOADS
+from tests.simulation.scenario_files import build_scenario, parse_text
+from tests.simulation.script import Script, ScriptError, Settings
 
 _LONGEST_RUN = 120.0  #: seconds of CPU time
 _OPTIONAL = ("drift", "true_pace", "slow_starts", "slow_agents", "slow_boots", "fencing", "fence_delay", "device")
@@ -50,7 +49,7 @@ def _list_simpler(script: Script) -> Iterator[Script]:
     for index in range(len(steps)):
         yield Script(settings, steps[:index] + steps[index + 1 :])
     for simpler in _list_simpler_settings(settings):
-        if _has_all_subjects(Script(simpler, steps)):
+        if _is_valid(Script(simpler, steps)):
             yield Script(simpler, steps)
 
 
@@ -61,12 +60,16 @@ def _list_simpler_settings(settings: Settings) -> Iterator[Settings]:
         yield from (replace(settings, **{name: tuple(each for each in values if each != one)}) for one in values)
     if not any("." in name for name, _ in settings.options):
         yield replace(settings, tuned="")
-    yield from (replace(settings, **{name: defaults[name]}) for name in (*_OPTIONAL, "no_quorum_policy"))
+    yield from (
+        replace(settings, **{name: defaults[name]})
+        for name in (*_OPTIONAL, "no_quorum_policy", "replication", "libvirt")
+    )
 
 
-def _has_all_subjects(script: Script) -> bool:
-    """Return whether the script still has every resource that it names, so that it can be read again."""
-    everything = replace(script.settings, workload=tuple(WORKLOADS)).build_site().list_ids()
-    absent = set(everything) - set(script.settings.build_site().list_ids())
-    named = {value for step in script.steps for values in step.arguments.values() for value in values}
-    return not absent & {*named, script.settings.tuned}
+def _is_valid(script: Script) -> bool:
+    """Return whether the script still has every resource and setting that it needs, so that it can be read again."""
+    try:
+        parse_text(str(script), "")
+    except ScriptError:
+        return False
+    return True

@@ -15,6 +15,7 @@ from hashell.stack.crmd import effects as fx
 from tests.simulation.judge import Disruption
 from tests.simulation.node import EPOCH
 from tests.simulation.sites import JOB, REMOTE
+from tests.simulation.waivers import Check
 
 if TYPE_CHECKING:
     from tests.simulation.cluster import Cluster
@@ -33,7 +34,6 @@ class RemoteNode:
         self.sockets: list[RemoteSocket] = []  #: oldest first
         self.recurring: dict[str, Operation] = {}  #: monitors by resource
         self.shares_network = True  #: only the largest partition reaches it; otherwise all do
-        self.touched = False  #: it has had a fault since the cluster was calm
         self._hosts: set[int] = set()  #: the connection hosts since the cluster was calm
         self._newest: RemoteSocket | None = None
         self._queue: deque[Operation] = deque()
@@ -83,7 +83,9 @@ class RemoteNode:
             self.check_exclusive(op.resource)
         elif op.action == "stop" and op.resource in self.active:
             self._world.judge.disruptions.append(Disruption("stop", op.resource, self.name))
-            if not self.is_disturbed and not self._world.judge.may_stop:
+            if not self.is_disturbed and not self._world.judge.waivers.covers(
+                Check.KEEPS_RUNNING, self.name, op.resource
+            ):
                 self._world.violated(f"{op.resource} is stopped on {self.name}, which has had no trouble")
         self._world.at(self._world.operation_time(op.action), lambda: self._finish(op))
 
@@ -105,14 +107,15 @@ class RemoteNode:
     # -- faults ----------------------------------------------------------------------------------------------
 
     def crash_job(self) -> None:
-        self.touched = True
+        self._world.judge.waivers.grant(Check.KEEPS_RUNNING, f"{JOB} has crashed", resources=[JOB])
         self.active.discard(JOB)
         if JOB in self.recurring:
             self._enqueue(self.recurring[JOB])
 
     def restart_executor(self) -> None:
         """Drop all connections and operations. Resources keep running."""
-        self.touched, self.started = True, self._world.now
+        self._world.judge.waivers.grant(Check.NOT_FENCED, "its executor has failed", nodes=[self.name])
+        self.started = self._world.now
         self._queue.clear()
         self.recurring.clear()
         sockets, self.sockets = self.sockets, []
@@ -138,7 +141,8 @@ class RemoteNode:
     @property
     def is_disturbed(self) -> bool:
         """Whether this node or a connection host has had a fault, so that the job may be restarted or moved."""
-        return self.touched or bool(self._hosts & self._world.judge.touched)
+        judge = self._world.judge
+        return judge.waivers.covers(Check.NOT_FENCED, self.name) or bool(self._hosts & judge.at_risk)
 
     def check_exclusive(self, resource: str) -> None:
         if resource in self.active and len(holders := self._world.holders(resource)) > 1:
@@ -146,7 +150,8 @@ class RemoteNode:
 
     def check_fencing(self) -> None:
         """Raise Violation if this node is healthy and an undisturbed majority could have reconnected to it."""
-        if not self.touched and not self._world.judge.touched >= self._world.nodes.keys():
+        judge = self._world.judge
+        if not judge.waivers.covers(Check.NOT_FENCED, self.name) and not judge.at_risk >= self._world.nodes.keys():
             self._world.violated(f"{self.name} is fenced, which has had no trouble")
 
     def find_instability(self) -> str:
@@ -156,5 +161,4 @@ class RemoteNode:
         return "" if JOB in self.active and JOB in self.recurring else f"{self.name} does not run and monitor {JOB}"
 
     def calm(self) -> None:
-        self.touched = False
         self._hosts = {socket.node.id for socket in self.sockets if socket.is_open}

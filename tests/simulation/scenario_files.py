@@ -21,5 +21,9 @@ def build_scenario(source: int | Settings, *, verbose: bool = False) -> ClusterS
 
 def read_script(path: Path) -> Script:
     """Read a stored scenario, or raise ScriptError with the file and line."""
-    text = path.read_text(encoding="utf-8-sig", errors="replace")
-    return parse_script(text, str(path), lambda settings: _choose_class(settings).signatures)
+    return parse_text(path.read_text(encoding="utf-8-sig", errors="replace"), str(path))
+
+
+def parse_text(text: str, source: str) -> Script:
+    """Parse a scenario, or raise ScriptError with `source` and the line."""
+    return parse_script(text, source, lambda settings: _choose_class(settings).signatures)

@@ -22,6 +22,8 @@ from tests.simulation.sites import (
     add_guest,
     combine_workloads,
     tune_resource,
+    use_libvirt,
+    use_replication,
 )
 from tests.support.combinations import OPTIONS
 
@@ -29,12 +31,14 @@ DAEMONS = ("membership", "cib", "stonithd", "lrmd", "attrd", "schedulerd", "crmd
 COMBINED = "combined"  #: the site whose resources, fencing and options are settings
 MOST_HOSTS = 6  #: in a combined run, in which nodes can join
 FENCING_SETUPS = ("one_device", "two_levels", "two_supplies", "fabric", "watchdog")
+REPLICATIONS = ("pgsql", "drbd")
+EXPORT_METHODS = ("apply", "prune", "update", "replace", "push", "restore")
 FENCE_DELAYS = ("base", "random", "favourite")
 DEVICE_FLAWS = ("slow", "stateless", "hung_status", "one_session", "cycle", "reset_only", "failing_on")
 #: What the simulation reports as it happens, so that a fault can be timed to it.
 EVENTS = (
     *("start", "stop", "promote", "demote", "notify", "migrate_to", "handover", "migrated"),
-    *("fence_agent", "fenced", "membership"),
+    *("fence_agent", "fenced", "membership", "boot", "shutdown", "missed_write"),
 )
 
 
@@ -60,6 +64,8 @@ class Settings:
     jitter: int = 0  #: the seed of latencies, packet loss and agent behaviour from the first step on
     # The remaining settings apply to the combined site.
     workload: tuple[str, ...] = ()
+    replication: str = ""  #: one of `REPLICATIONS`; by default the agent knows nothing about staleness
+    libvirt: bool = False  #: migrations have the flaws of that hypervisor
     slow_agents: bool = False  #: starts and stops use most of their timeout
     slow_boots: bool = False  #: a fenced host needs up to a minute to return
     fencing: str = ""  #: one of `FENCING_SETUPS`; by default one device
@@ -74,7 +80,10 @@ class Settings:
 
     def build_site(self) -> Site:
         if self.is_combined:
-            return tune_resource(combine_workloads(self.workload), self.tuned, dict(self.options))
+            site = combine_workloads(self.workload)
+            site = use_replication(site, self.replication) if self.replication else site
+            site = use_libvirt(site) if self.libvirt else site
+            return tune_resource(site, self.tuned, dict(self.options))
         return add_guest(SITES[self.site]) if self.guest else SITES[self.site]
 
 
@@ -185,12 +194,13 @@ def _subject(text: str, settings: Settings) -> str:
 _SECONDS = _number(float)
 _FRACTION = _number(float, 0, 1)
 _SETTINGS: Mapping[str, Reader] = {
-    **dict.fromkeys(("remote", "guest", "true_pace", "slow_starts", "slow_agents", "slow_boots"), _flag),
+    **dict.fromkeys(("remote", "guest", "true_pace", "slow_starts", "slow_agents", "slow_boots", "libvirt"), _flag),
     **dict.fromkeys(("voters", "boot_jitter", "jitter"), _number(int)),
     "nodes": _number(int, 2),
     "site": _word(*SITES, COMBINED),
     "no_quorum_policy": _word("stop", *OPTIONS["no-quorum-policy"]),
     "workload": _words(*WORKLOADS),
+    "replication": _word(*REPLICATIONS),
     "fencing": _word(*FENCING_SETUPS),
     "fence_delay": _word(*FENCE_DELAYS),
     "device": _word(*DEVICE_FLAWS),
@@ -198,7 +208,10 @@ _SETTINGS: Mapping[str, Reader] = {
     "token": _number(int, 1),
     "drift": _number(float, 0, 0.5),
 }
-_COMBINED_ONLY = ("workload", "slow_agents", "slow_boots", "fencing", "fence_delay", "device", "tuned", "options")
+_COMBINED_ONLY = (
+    *("workload", "replication", "libvirt", "slow_agents", "slow_boots"),
+    *("fencing", "fence_delay", "device", "tuned", "options"),
+)
 #: The reader and the default of each argument. The default for a node is the first one that the step can use.
 ARGUMENTS: Mapping[str, tuple[Reader, Any]] = {
     **dict.fromkeys(("node", "other", "through", "cut"), (_node, None)),
@@ -217,6 +230,8 @@ ARGUMENTS: Mapping[str, tuple[Reader, Any]] = {
     "hit": (_word("power_off", "cut_off", "kill_one", "kill_controller", "freeze", "spare"), "power_off"),
     "hits": (_number(int), 1),
     "link": (_link, "n1>n2"),
+    "method": (_word(*EXPORT_METHODS), "apply"),
+    "remedy": (_number(int), 0),
     "remote_hit": (_word("power_off", "restart_executor", "crash_job"), "power_off"),
     "resource": (_resource, "a"),
     "shift": (_number(float, -math.inf), 0.0),
@@ -300,6 +315,9 @@ def _check_settings(settings: Settings) -> None:
         raise ValueError(f"{given[0]} needs the setting site={COMBINED}")
     if settings.is_combined and (settings.guest or settings.nodes + settings.voters > MOST_HOSTS):
         raise ValueError(f"site={COMBINED} takes at most {MOST_HOSTS} hosts, and its guest from workload=guest")
+    for name, workload in (("replication", "database"), ("libvirt", "guest")):
+        if getattr(settings, name) and workload not in settings.workload:
+            raise ValueError(f"{name} needs the setting workload={workload}")
     if not settings.tuned and (named := [name for name, _ in settings.options if name.startswith(("meta.", "op."))]):
         raise ValueError(f"{named[0]} needs the setting tuned=RESOURCE")
 

@@ -11,6 +11,7 @@ from lxml import etree
 from hashell.client.diagnostics import failed
 from hashell.client.live_cluster import _build_patch
 from hashell.client.resource_history import HistoryPlace, find_histories, has_failure, select_deletable
+from hashell.client.undo.history_file import Record
 from hashell.grammar.editable_cib import Cib
 from hashell.model.cib.document import CallOption, Rc
 from hashell.model.cib.version import FEATURE_SET
@@ -27,6 +28,11 @@ Waits = Iterator[tuple[Callable[[], object], float]]
 _COMMIT_TRIES, _REPLY_SECONDS = 20, 30.0
 
 
+def is_outdated(reply: etree._Element) -> bool:
+    """Return whether a patch was refused because another change came first."""
+    return int(reply.get("cib_rc", "0")) in (Rc.OLD_DATA, Rc.DIFF_RESYNC, Rc.DIFF_FAILED)
+
+
 class Session:
     """Has the methods of `hashell.client.cluster.Cluster` that actions use. Requests do not wait for their replies.
 
@@ -35,8 +41,8 @@ class Session:
 
     live = False  # The waits of a live cluster need an event loop.
 
-    def __init__(self, node: Node) -> None:
-        self.node, self._world = node, node.world
+    def __init__(self, node: Node, history: Record | None = None) -> None:
+        self.node, self._world, self.history = node, node.world, history
 
     def _connect(self, daemon: str) -> Process:
         process = self.node.processes.get(daemon)
@@ -59,10 +65,18 @@ class Session:
                         self._update(state.get("uname"), pair.get("name"), None)
             if (patch := _build_patch(old, new.root)) is None:
                 return
-            answers = self._world.ask_cib(self.node.id, cib_messages.command("cib_apply_diff", data=patch)).answers
+            answers = self.send_patch(patch)
             yield answers.__len__, _REPLY_SECONDS
-            if not answers or int(answers[0].get("cib_rc", "0")) not in (Rc.OLD_DATA, Rc.DIFF_RESYNC, Rc.DIFF_FAILED):
-                return
+            if answers and is_outdated(answers[0]):
+                continue
+            if answers and self.history is not None:
+                self.history.begin_command()
+                self.history.note(old, new.root)
+            return
+
+    def send_patch(self, patch: etree._Element) -> list[etree._Element]:
+        """Send a change, and return the list that will receive the reply."""
+        return self._world.ask_cib(self.node.id, cib_messages.command("cib_apply_diff", data=patch)).answers
 
     async def set_attribute(self, node: str, name: str, value: str | None) -> None:
         self._update(node, name, value)
@@ -73,11 +87,11 @@ class Session:
         self._connect("cib")
         self._world.configure(self.node.id, "status", etree.tostring(status, encoding="unicode"), CallOption.NONE)
 
-    async def cleanup(self, resource: str, node: str) -> None:
+    async def cleanup(self, resource: str = "", node: str = "", *_operation: str) -> None:
         cib = self.read()
         self._forget(select_deletable((p for p in find_histories(cib, resource, node) if has_failure(cib, p)), node))
 
-    async def refresh(self, resource: str, node: str) -> None:
+    async def refresh(self, resource: str = "", node: str = "") -> None:
         self._forget(select_deletable(find_histories(self.read(), resource, node), node))
 
     async def fence(self, node: str, *, asked: float | None = None) -> None:
@@ -101,6 +115,7 @@ class Session:
     def _forget(self, places: list[HistoryPlace]) -> None:
         for place in places:
             agent, is_remote = place.agent, "1" if place.router else "0"
+            self._world.judge.record_cleanup(agent.id)
             values = {"attr_host": place.node, "attr_resource": agent.id, "attr_is_remote": is_remote}
             self._ask_attrd(attrd_messages.request("clear-failure", "user", **values))
             operation = etree.Element("rsc_op", on_node=place.node)

@@ -12,7 +12,24 @@ from lxml import etree
 REPLICATED = "replica"  #: the resource of the promotable clone
 GUEST = "vm"  #: the resource that migrates live
 REMOTE, JOB = "far", "job"  #: the remote node, and the resource that prefers it
+PAIRED_NODES = ("n1", "n2")  #: where the replicas of pgsql and DRBD are
+DRBD_RESOURCE = "r0"
 TICKET, TICKETED = "site-a", "ticketed"  #: the ticket, and the resource that needs it
+
+
+#: The groups and clones, each with the primitives that it or its constraints connect. Each needs those before it.
+_SERVICES = {
+    "site": ("vip", "web"),
+    "store": ("data", "data-ip"),
+    "servers": ("server", "front"),
+    "database": (REPLICATED, "b"),
+    REMOTE: (REMOTE, JOB),
+}
+
+
+def list_related(name: str) -> tuple[str, ...]:
+    """Return the primitives of the service to which a primitive, group or clone belongs."""
+    return next((members for parent, members in _SERVICES.items() if name in (parent, *members)), (name,))
 
 
 def pairs(prefix: str, **values: str) -> str:
@@ -37,6 +54,16 @@ class Site:
     single: tuple[str, ...]  #: what runs on one node
     cloned: tuple[str, ...]  #: what runs on all
     covered: frozenset[str]  #: may start on the lease alone
+    is_paired: bool = False  #: only `PAIRED_NODES` have replicas
+
+    def list_hosts(self, resource: str, nodes: Collection[str]) -> list[str]:
+        """Return those of the nodes on which the initial configuration lets a resource run."""
+        is_paired = self.is_paired and REPLICATED in list_related(resource)
+        return [name for name in nodes if not is_paired or name in PAIRED_NODES]
+
+    def list_top_ids(self) -> list[str]:
+        """Return the ids of the groups and clones, and of the primitives outside them."""
+        return etree.fromstring(f"<resources>{self.resources}</resources>").xpath("*/@id")
 
     def list_ids(self) -> list[str]:
         """Return the ids of all primitives, groups and clones."""
@@ -141,6 +168,36 @@ def combine_workloads(names: Collection[str]) -> Site:
     return site
 
 
+def use_replication(site: Site, kind: str) -> Site:
+    """Return the site with two replicas of `pgsql` or `drbd`, which have timeouts like those of their recipes."""
+    root = etree.fromstring(f"<resources>{site.resources}</resources>")
+    primitive = root.find(f"clone/primitive[@id='{REPLICATED}']")
+    if primitive is None:
+        return site
+    etree.SubElement(primitive.getprevious(), "nvpair", id="database-meta-clone-max", name="clone-max", value="2")
+    operations = primitive.find("operations")
+    for monitor, interval in zip(operations, ("4s", "5s") if kind == "pgsql" else ("10s", "9s")):
+        monitor.attrib.update({"interval": interval, "timeout": "60s"})
+    for name in ("start", "stop", "promote", "demote", "notify"):
+        etree.SubElement(operations, "op", id=f"{REPLICATED}-{name}", name=name, interval="0s", timeout="120s")
+    if kind == "drbd":
+        primitive.attrib.update({"provider": "linbit", "type": "drbd"})
+        parameters = etree.SubElement(primitive, "instance_attributes", id="drbd")
+        etree.SubElement(parameters, "nvpair", id="drbd-resource", name="drbd_resource", value=DRBD_RESOURCE)
+    tests = "".join(f'<expression id="not-{n}" attribute="#uname" operation="ne" value="{n}"/>' for n in PAIRED_NODES)
+    rule = f'<rule id="without-disk" score="-INFINITY">{tests}</rule>'
+    constraints = f'{site.constraints}<rsc_location id="paired" rsc="database">{rule}</rsc_location>'
+    resources = "".join(etree.tostring(child, encoding="unicode") for child in root)
+    return replace(site, resources=resources, constraints=constraints, is_paired=True)
+
+
+def use_libvirt(site: Site) -> Site:
+    """Return the site with the recipe's timeout for the guest's `migrate_to`."""
+    monitor = f'<op id="{GUEST}-monitor"'
+    migration = f'<op id="{GUEST}-migrate" name="migrate_to" interval="0s" timeout="600s"/>'
+    return replace(site, resources=site.resources.replace(monitor, migration + monitor))
+
+
 def tune_resource(site: Site, name: str, options: Mapping[str, str]) -> Site:
     """Return the site with the `meta.` options set on one primitive, and the `op.` options on its monitors."""
     root = etree.fromstring(f"<resources>{site.resources}</resources>")
@@ -149,7 +206,7 @@ def tune_resource(site: Site, name: str, options: Mapping[str, str]) -> Site:
             kind, _, key = option.partition(".")
             if kind == "meta":
                 primitive.insert(0, etree.fromstring(_meta(f"{name}-{key}", **{key: value})))
-            for monitor in primitive.iter("op") if kind == "op" else ():
+            for monitor in primitive.iterfind(".//op[@name='monitor']") if kind == "op" else ():
                 if value != "demote" or monitor.get("role") == "Promoted":
                     monitor.set(key, value)
     may_move_early = name == "data" and (options.get("meta.fencing-lease") == "yes" or "meta.requires" in options)

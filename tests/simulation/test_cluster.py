@@ -28,11 +28,11 @@ from tests.simulation.cluster_scenario import (
     choose_layout,
     configuration,
     run_seed,
-    save_on_failure,
 )
 from tests.simulation.combined_scenario import FIRST_COMBINED_SEED
 from tests.simulation.consistency import MARK, find_attribute_difference
 from tests.simulation.forks import ClusterPool, failures
+from tests.simulation.judge import ExpectedFailure
 from tests.simulation.node import Node
 from tests.simulation.scenario_files import build_scenario
 
@@ -52,10 +52,8 @@ def test_random_faults_of_mixed_seeds_violate_no_invariant(kind: int) -> None:
 @pytest.mark.skipif(ONE is not None, reason="one seed is wanted")
 @pytest.mark.parametrize("part", range(min(KINDS, SEEDS)))
 def test_combinations_of_mixed_seeds_break_no_rule(part: int) -> None:
-    for seed in range(FIRST_COMBINED_SEED + part, FIRST_COMBINED_SEED + SEEDS, KINDS):
-        scenario = build_scenario(seed)
-        with save_on_failure(scenario.script):
-            scenario.run()
+    found = failures(ClusterPool().trouble, range(FIRST_COMBINED_SEED + part, FIRST_COMBINED_SEED + SEEDS, KINDS))
+    assert not {seed: words for seed, words in found if words}
 
 
 def test_the_fixed_seeds_cover_every_layout() -> None:
@@ -68,8 +66,11 @@ def test_one_seed() -> None:
     scenario = build_scenario(int(ONE or 0), verbose=True)
     try:
         scenario.run()
+    except ExpectedFailure as failure:
+        pytest.xfail(str(failure))
     finally:
         print("\n".join(scenario.cluster.log))
+        print(scenario.cluster.judge.coverage.describe())
 
 
 def test_same_seed_gives_an_identical_run() -> None:

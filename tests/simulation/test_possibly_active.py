@@ -144,7 +144,7 @@ def test_a_probe_that_finds_no_hypervisor_ends_the_record():
 def test_a_lost_source_can_hand_the_guest_over_until_it_is_fenced():
     stalls, source, _ = begin_migration(seconds=6.0, dropout_tolerance="0")
     stalls.cluster.power.delay = 5.0
-    third = [node for node in stalls.cluster.nodes.values() if node not in (source, source.machine.migration_target)]
+    third = [node for node in stalls.cluster.nodes.values() if node not in (source, source.machine.hypervisor.target)]
     prefer(stalls, GUEST, third[0], "1")
     stalls.net.run(0.2)
     stalls.isolate(source)

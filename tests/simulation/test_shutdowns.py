@@ -13,6 +13,7 @@ from tests.simulation.cluster_scenario import PAIR, WITH_VOTER
 from tests.simulation.sites import COLD, pairs
 from tests.simulation.test_dropouts import THREE
 from tests.simulation.test_stalls import choose, start
+from tests.simulation.waivers import Check
 
 
 def start_cluster(layout):
@@ -98,7 +99,8 @@ def test_nodes_that_stop_together_are_not_fenced(leavers, managed):
     """Node 0 is the DC. An unmanaged resource stays active on a stopped node."""
     stalls, *nodes = start_cluster(THREE)
     cluster = stalls.cluster
-    stalls.cluster.judge.may_leave_active = managed == "false"
+    if managed == "false":
+        stalls.cluster.judge.waivers.grant(Check.CLEAN_STOP, "it is unmanaged", resources=stalls.scenario.site.single)
     for id in ("a", "b"):
         meta = f'<meta_attributes id="{id}-meta">{pairs(id, **{"is-managed": managed})}</meta_attributes>'
         cluster.configure(1, "resources", f'<resources><primitive id="{id}">{meta}</primitive></resources>')

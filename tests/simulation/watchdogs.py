@@ -38,7 +38,7 @@ class Watchdog:
             self._tell()
         if self._keeper.armed and now >= self._fed + self._lag + SECONDS:
             self._world.note(f"the watchdog resets {node.name}")
-            self._world.judge.touch(node.id)
+            self._world.judge.touch(node.id, reason="its watchdog has reset it")
             self._world.judge.disruptions.append(Disruption("fence", "", node.name))
             node.power_off()
             node.boot_later(_REBOOT)

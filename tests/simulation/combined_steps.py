@@ -1,0 +1,186 @@
+"""Draws the steps of a combined run: operations, faults that are timed to events, and an administrator's reactions."""
+
+from __future__ import annotations
+
+from random import Random
+from typing import TYPE_CHECKING
+
+from hashell.operations.actions import DECLARATIONS
+from tests.simulation.choices import Choices
+from tests.simulation.cluster_scenario import PAUSES
+from tests.simulation.expectations import list_outages
+from tests.simulation.script import Step
+from tests.simulation.sites import GUEST, REPLICATED, TICKETED
+from tests.simulation.waivers import Check
+from tests.support.combinations import leave_some_out
+
+if TYPE_CHECKING:
+    from tests.simulation.combined_scenario import CombinedScenario
+
+_MOMENTS = (0.0, 0.0, 0.005, 0.05, 0.3, 1.0)
+#: The share of the rounds whose faults may hit every node. In the others, some nodes stay healthy and can be checked.
+_UNRESTRAINED = 0.3
+_MOVES = ("standby", "restart_node", "move", "ban")
+_LOSSES = ("power_loss", "dead_host", "isolation", "crash_loop", "frozen_node")
+#: The faults that take effect at once, so that their moment matters most.
+_SUDDEN = ("isolation", "isolation", "frozen_node", "power_loss", "dead_host")
+_SUDDEN += ("killed_daemon", "killed_controller", "failing_agent")
+#: The steps that take a whole host or its vote away. The first of them choose their own victims.
+_UNAIMED = ("loss_of_the_dc", "cut", "inbound_loss", "bad_network", "voter_fault", "remove")
+_HOST_STEPS = (*_UNAIMED, *_LOSSES, "flapping", "frozen_daemon", "killed_daemon", "killed_controller", "orderly_stop")
+_HOST_STEPS += ("restart_node", "fence", "standby", "standby-until-reboot")
+#: The steps that usually lead to an event, and the resource at whose node they aim.
+_CAUSES = {
+    **dict.fromkeys(("start", "stop"), ((*_MOVES, *_LOSSES, "dead_resource", "failing_agent"), "")),
+    **dict.fromkeys(("promote", "demote", "notify"), ((*_MOVES, *_LOSSES, "dead_resource"), REPLICATED)),
+    **dict.fromkeys(("migrate_to", "handover", "migrated"), (_MOVES, GUEST)),
+    **dict.fromkeys(("fence_agent", "fenced"), ((*_LOSSES, "fence"), "")),
+    "membership": ((*_LOSSES, "restart_node", "join", "remove"), ""),
+    "boot": (("restart_node", "power_loss", "fence"), ""),
+    "shutdown": (("restart_node", "orderly_stop"), ""),
+    "missed_write": (("standby", "orderly_stop", "orderly_stop", "broken_replication", "dead_host"), REPLICATED),
+}
+_RISKY_EVENTS = ("migrate_to", "handover", "migrated", "promote", "fence_agent", "missed_write")
+#: What an administrator does about a service that is down.
+_REACTIONS = ("follow_advice", "follow_advice", "load_export", "load_export", "revert", "undo", "repaired_host")
+
+
+class StepGenerator:
+    """Draws and performs the rounds of one seed."""
+
+    def __init__(self, scenario: CombinedScenario, choices: Choices, dice: Random) -> None:
+        self._scenario, self._choices, self._dice = scenario, choices, dice
+        self._cluster, self._site, self._trouble = scenario.cluster, scenario.site, scenario.trouble
+        self._spares = False
+        weights = self._trouble.list_kinds()
+        self._faults = [name for name in leave_some_out(dice, list(weights), least=3) for _ in range(weights[name])]
+        self._faults += [name for name in ("voter_fault", "remote_fault") if name in weights] * 3
+        self._operations = leave_some_out(dice, self._list_operations(), least=3)
+
+    def run_round(self) -> None:
+        dice = self._dice
+        self._spares = dice.random() >= _UNRESTRAINED
+        if dice.random() < 0.25:
+            self._draw_operations()
+        else:
+            if self._trouble.can_race and dice.random() < (0.2 if self._spares else 0.5):
+                self._draw_step("fence_race", PAUSES)
+            self._draw_faults()
+        self._scenario.perform(Step("serve"))
+        self._spares = False
+        self._draw_reactions()
+        self._scenario.perform(Step("recover"))
+
+    def _list_operations(self) -> list[str]:
+        """Return the operations that can apply to this cluster. Procedures, and those that need a workload, repeat."""
+        useless = {"ticket"} if TICKETED not in self._site.single else set()
+        useless |= {"promote", "demote"} if REPLICATED not in self._site.cloned else set()
+        names = [name for name in self._scenario.signatures["operation"] if name not in useless]
+        rare = [name for name in names if name not in DECLARATIONS or name in ("ticket", "promote", "demote")]
+        return names + rare * 2
+
+    def _draw_operations(self) -> None:
+        if GUEST in self._site.single and self._dice.random() < 0.2:
+            self._draw_event("migrated")
+        else:
+            for _ in range(self._dice.choice((1, 1, 2))):
+                self._draw_step(self._dice.choice(self._operations), _MOMENTS)
+
+    def _draw_faults(self) -> None:
+        """Run one to three faults, half of them timed to an event, and some operations between them."""
+        dice = self._dice
+        for left in reversed(range(dice.choice((1, 1, 2, 2, 3)))):
+            if dice.random() < 0.4:
+                self._draw_step(dice.choice(self._operations), PAUSES)
+            fault = dice.choice(self._faults)
+            if dice.random() < 0.5:
+                fault = self._draw_timing(fault)
+            pauses = PAUSES if left else (1.0, 8.0, 20.0, self._trouble.durations[-1])
+            if self._scenario.operator.begun and dice.random() < 0.4:
+                self._draw_step(fault, _MOMENTS)
+                self._draw_step("undo", pauses)
+            else:
+                self._draw_step(fault, pauses)
+            for companion in ("high_load", "failed_restart") if fault == "restart_loop" else ():
+                if dice.random() < 0.7:
+                    self._draw_step(companion, PAUSES)
+            if self._cluster.power.wrecks and dice.random() < 0.3:
+                self._draw_step("confirm", PAUSES)
+            elif dice.random() < 0.2:
+                self._draw_step(dice.choice(self._operations), PAUSES)
+
+    def _draw_timing(self, fault: str) -> str:
+        """Bring an event about, and return the fault that is to follow it, which may be the given one."""
+        dice, resources = self._dice, self._site.single + self._site.cloned
+        names = [name for name, (_, resource) in _CAUSES.items() if resource in ("", *resources)]
+        name = dice.choice(names + [name for name in names if name in _RISKY_EVENTS] * 2)
+        self._draw_event(name)
+        if name == "boot" and dice.random() < 0.7:  # as in a rolling restart that does not wait for the join
+            self._draw_event("shutdown")
+        if name == "missed_write" and dice.random() < 0.7:
+            return dice.choice(("dead_host", "orderly_stop"))
+        return dice.choice(_SUDDEN) if dice.random() < 2 / 3 else fault
+
+    def _draw_event(self, name: str) -> None:
+        """Cause an event and wait for it. The next step usually aims at a node that the event concerns."""
+        causes, resource = _CAUSES[name]
+        resource = resource or self._dice.choice(self._site.single)
+        holders = self._cluster.holders("b" if resource == REPLICATED else resource)
+        if name == "missed_write":
+            holders = [node for node in self._cluster.holders(REPLICATED) if node not in holders]
+        self._choices.focus = [*holders, "database" if resource == REPLICATED else resource, resource]
+        self._draw_step(self._dice.choice(causes), (0.0,))
+        self._draw_step("wait_for", _MOMENTS, event=[name])
+        if event := self._trouble.event:
+            self._choices.focus = self._dice.choice((event.nodes[:1], event.nodes))
+
+    def _draw_reactions(self) -> None:
+        """Repair hosts until there is quorum, and sometimes react to an outage or tidy up. The rest stay off."""
+        scenario, dice, cluster = self._scenario, self._dice, self._cluster
+        count = len(scenario.script.steps)
+        for _ in cluster.hosts:
+            if scenario.explain_missing_quorum():
+                self._draw_step("repaired_host", PAUSES)
+        down = list(list_outages(cluster, self._site))
+        for _ in range(dice.choice((0, 1, 2, 3) if down else (0, 0, 0, 1))):
+            self._choices.focus = down
+            self._draw_step(dice.choice(_REACTIONS if down else _REACTIONS[:-2]), (1.0, 4.0, 12.0))
+        if any(each.action == "migrate_to" for each in cluster.judge.disruptions) and dice.random() < 0.4:
+            self._choices.focus = [GUEST, *cluster.holders(GUEST)]
+            self._draw_step(dice.choice(("cleanup", "refresh")), PAUSES)
+        if len(scenario.script.steps) > count:
+            scenario.perform(Step("serve"))
+
+    def _draw_step(self, name: str, pauses: tuple[float, ...], **arguments: list[object]) -> None:
+        scenario = self._scenario
+        if name in ("dead_resource", "failing_agent") and not self._choices.focus:
+            tuned = filter(None, [scenario.script.settings.tuned] * 6)
+            resource = self._dice.choice([*self._site.single, *self._site.cloned, *tuned])
+            self._choices.focus = [resource, *self._cluster.holders(resource)]
+        kind = "fault" if name in scenario.signatures["fault"] else "operation"
+        self._choices.spared = self._list_spared() if self._spares and name in _HOST_STEPS else ()
+        if not self._is_unable_to_spare(name):
+            scenario.perform(Step(kind, name, arguments), self._dice, pauses)
+        self._choices.focus = self._choices.spared = ()
+
+    def _list_spared(self) -> list[str]:
+        """Return the healthy nodes, if they cannot lose another and still be a majority that runs something."""
+        cluster, judge = self._cluster, self._cluster.judge
+        healthy = [node for n, node in cluster.nodes.items() if n not in judge.hit]
+        busy = [
+            node
+            for node in healthy
+            if judge.waivers.count_checked(Check.KEEPS_RUNNING, [(node.name, name) for name in node.machine.active])
+        ]
+        if judge.hit and 2 * (len(judge.hit) + 1) >= len(cluster.hosts):
+            return [node.name for node in healthy]
+        return [node.name for node in busy] if len(busy) == 1 else []
+
+    def _is_unable_to_spare(self, name: str) -> bool:
+        """Return whether a step could only hit a spared node. It first waits a while for another one to return."""
+        spared, nodes = self._choices.spared, self._cluster.nodes.values()
+        if spared and name in _UNAIMED:
+            return True
+        if spared and all(node.name in spared for node in nodes if node.up):
+            self._scenario.perform(Step("fault", "wait_for", {"event": ["boot"]}), self._dice, PAUSES)
+        return bool(spared) and all(node.name in spared for node in nodes if node.up)

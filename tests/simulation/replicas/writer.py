@@ -1,0 +1,65 @@
+"""The client of the replicated database, and the rule that every new primary has all acknowledged writes."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from tests.simulation.judge import KnownFault
+from tests.simulation.replicas.plain import Replica
+from tests.simulation.sites import REPLICATED
+
+if TYPE_CHECKING:
+    from tests.simulation.cluster import Cluster
+
+_INTERVAL = 0.25
+
+
+class Writer:
+    """Writes to every primary, whatever the cluster thinks of its node."""
+
+    def __init__(self, world: Cluster) -> None:
+        self._world = world
+        self._acknowledged = 0  #: one bit for each write
+        self._count = 0
+        self._copies = 0  #: of the last write, besides the primary's
+        self.is_served = False  #: the last write was acknowledged
+
+    def write_forever(self) -> None:
+        world = self._world
+        replicas = [node.machine.replica for node in world.nodes.values() if world.now >= node.frozen_until]
+        for replica in replicas:
+            replica.replicate()
+        self.is_served = False
+        for replica in replicas:
+            if replica.is_writable and (copies := replica.list_copies()) is not None:
+                self._acknowledge(replica, copies)
+        world.at(_INTERVAL, self.write_forever)
+
+    def _acknowledge(self, primary: Replica, copies: list[Replica]) -> None:
+        world, write = self._world, 1 << self._count
+        for replica in (primary, *copies):
+            replica.data |= write
+        if len(copies) != self._copies:
+            world.note(f"{primary.node.name} acknowledges writes with {[each.node.name for each in copies]}")
+        if len(copies) < self._copies:
+            world.report_event("missed_write", primary.node.name)
+        self._acknowledged |= write
+        self._count += 1
+        self._copies, self.is_served = len(copies), True
+        world.judge.coverage["writes"] += 1
+
+    def is_current(self, replica: Replica) -> bool:
+        return not self._acknowledged & ~replica.data
+
+    def check_promotion(self, replica: Replica) -> None:
+        """Raise Violation if a replica that becomes the primary lacks an acknowledged write."""
+        judge, lost = self._world.judge, (self._acknowledged & ~replica.data).bit_count()
+        self._acknowledged &= replica.data
+        if REPLICATED in judge.unprotected:  # There may have been two primaries.
+            return
+        judge.coverage["promotions"] += 1
+        text = f"{replica.node.name} is promoted without {lost} acknowledged writes"
+        if lost and replica.is_outdated_start:
+            judge.record_known_fault(KnownFault.OUTDATED_START, text)
+        elif lost:
+            self._world.violated(text)

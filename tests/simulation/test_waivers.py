@@ -1,0 +1,54 @@
+"""A waiver exempts only its node or resource, only for its period, and counts against the coverage."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+
+import pytest
+
+from tests.simulation.combined_scenario import CombinedScenario
+from tests.simulation.scenario_files import parse_text
+from tests.simulation.waivers import Check, Coverage, Waivers
+
+
+@pytest.fixture
+def world():
+    return SimpleNamespace(now=0.0, note=lambda _: None)
+
+
+def test_a_waiver_needs_a_node_or_a_resource(world):
+    with pytest.raises(AssertionError):
+        Waivers(world).grant(Check.KEEPS_RUNNING, "anything may stop")
+
+
+def test_an_ended_waiver_excuses_nothing_but_still_reduces_the_coverage(world):
+    waivers, coverage = Waivers(world), Coverage()
+    waivers.grant(Check.NOT_FENCED, "it is frozen", nodes=["n1"])
+    assert waivers.covers(Check.NOT_FENCED, "n1")
+    waivers.end(Check.NOT_FENCED, ["n1"])
+    world.now = 1.0
+    assert not waivers.covers(Check.NOT_FENCED, "n1")
+    coverage.add_round(waivers, {Check.NOT_FENCED: [("n1", "")]})
+    coverage.add_round(waivers, {Check.NOT_FENCED: [("n1", ""), ("n2", "")]})
+    assert coverage.compute_share(Check.NOT_FENCED) == 0.5
+
+
+@pytest.mark.parametrize(
+    ("step", "may_stop", "may_be_fenced"),
+    [
+        ("fault power_loss node=n1", {("n1", "")}, {"n1"}),
+        ("fault isolation node=n1 seconds=0.2", set(), set()),
+        ("fault failed_restart resource=a", {("n1", "a")}, set()),
+        ("operation stop subject=web", {("", "vip"), ("", "web")}, set()),
+        ("operation refresh subject=a node=n1", set(), set()),
+        ("operation load_export method=replace", set(), set()),
+    ],
+)
+def test_a_step_in_a_pair_waives_only_what_it_affects(step, may_stop, may_be_fenced):
+    script = parse_text(f"set nodes=2 site=combined workload=free_ip\n{step} wait=20", "")
+    scenario = CombinedScenario(script.settings)
+    scenario.begin()
+    scenario.perform(script.steps[0])
+    granted = scenario.cluster.judge.waivers.granted
+    assert {(each.node, each.resource) for each in granted if each.check is Check.KEEPS_RUNNING} == may_stop
+    assert {each.node for each in granted if each.check is Check.NOT_FENCED} == may_be_fenced

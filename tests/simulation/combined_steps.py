@@ -18,8 +18,9 @@ if TYPE_CHECKING:
     from tests.simulation.combined_scenario import CombinedScenario
 
 _MOMENTS = (0.0, 0.0, 0.005, 0.05, 0.3, 1.0)
+_INSTANTS = (0.002, 0.005, 0.005, 0.01)
 #: The share of the rounds whose faults may hit every node. In the others, some nodes stay healthy and can be checked.
-_UNRESTRAINED = 0.3
+_UNRESTRAINED = 0.25
 _MOVES = ("standby", "restart_node", "move", "ban")
 _LOSSES = ("power_loss", "dead_host", "isolation", "crash_loop", "frozen_node")
 #: The faults that take effect at once, so that their moment matters most.
@@ -36,11 +37,11 @@ _CAUSES = {
     **dict.fromkeys(("migrate_to", "handover", "migrated"), (_MOVES, GUEST)),
     **dict.fromkeys(("fence_agent", "fenced"), ((*_LOSSES, "fence"), "")),
     "membership": ((*_LOSSES, "restart_node", "join", "remove"), ""),
-    "boot": (("restart_node", "power_loss", "fence"), ""),
+    **dict.fromkeys(("boot", "joining"), (("restart_node", "power_loss", "fence"), "")),
     "shutdown": (("restart_node", "orderly_stop"), ""),
-    "missed_write": (("standby", "orderly_stop", "orderly_stop", "broken_replication", "dead_host"), REPLICATED),
+    "missed_write": (("ban", "standby", "dead_host", *("orderly_stop", "broken_replication") * 3), REPLICATED),
 }
-_RISKY_EVENTS = ("migrate_to", "handover", "migrated", "promote", "fence_agent", "missed_write")
+_RISKY_EVENTS = ("migrate_to", "handover", "migrated", "promote", "fence_agent")
 #: What an administrator does about a service that is down.
 _REACTIONS = ("follow_advice", "follow_advice", "load_export", "load_export", "revert", "undo", "repaired_host")
 
@@ -62,6 +63,10 @@ class StepGenerator:
         self._spares = dice.random() >= _UNRESTRAINED
         if dice.random() < 0.25:
             self._draw_operations()
+        elif REPLICATED in self._site.cloned and dice.random() < 0.2:
+            self._draw_loss_of_data_holder()
+        elif not self._spares and dice.random() < 0.3:
+            self._draw_join_race()
         else:
             if self._trouble.can_race and dice.random() < (0.2 if self._spares else 0.5):
                 self._draw_step("fence_race", PAUSES)
@@ -109,19 +114,33 @@ class StepGenerator:
             elif dice.random() < 0.2:
                 self._draw_step(dice.choice(self._operations), PAUSES)
 
+    def _draw_loss_of_data_holder(self) -> None:
+        """Let a replica miss a write, and then take the primary away."""
+        self._spares = False
+        self._draw_event("missed_write")
+        self._choices.focus = [*self._choices.focus, "database", REPLICATED]
+        self._draw_step(
+            self._dice.choice((*_LOSSES, "ban", "dead_resource", *("dead_host", "orderly_stop") * 4)), PAUSES
+        )
+
+    def _draw_join_race(self) -> None:
+        """Give the DC an order and then a fault while a node joins, which takes only milliseconds."""
+        self._draw_event("joining", _INSTANTS)
+        dcs = [core.ctx.name for core in self._cluster.controllers(self._cluster.up()) if core.ctx.is_dc]
+        self._choices.focus = dcs
+        self._draw_step(self._dice.choice(("orderly_stop", "restart_node") * 2 + _MOVES), _INSTANTS)
+        self._choices.focus = dcs
+        self._draw_step(self._dice.choice(("isolation", "frozen_node") * 2 + _SUDDEN), (self._trouble.durations[-1],))
+
     def _draw_timing(self, fault: str) -> str:
         """Bring an event about, and return the fault that is to follow it, which may be the given one."""
         dice, resources = self._dice, self._site.single + self._site.cloned
         names = [name for name, (_, resource) in _CAUSES.items() if resource in ("", *resources)]
         name = dice.choice(names + [name for name in names if name in _RISKY_EVENTS] * 2)
         self._draw_event(name)
-        if name == "boot" and dice.random() < 0.7:  # as in a rolling restart that does not wait for the join
-            self._draw_event("shutdown")
-        if name == "missed_write" and dice.random() < 0.7:
-            return dice.choice(("dead_host", "orderly_stop"))
         return dice.choice(_SUDDEN) if dice.random() < 2 / 3 else fault
 
-    def _draw_event(self, name: str) -> None:
+    def _draw_event(self, name: str, pauses: tuple[float, ...] = _MOMENTS) -> None:
         """Cause an event and wait for it. The next step usually aims at a node that the event concerns."""
         causes, resource = _CAUSES[name]
         resource = resource or self._dice.choice(self._site.single)
@@ -130,7 +149,7 @@ class StepGenerator:
             holders = [node for node in self._cluster.holders(REPLICATED) if node not in holders]
         self._choices.focus = [*holders, "database" if resource == REPLICATED else resource, resource]
         self._draw_step(self._dice.choice(causes), (0.0,))
-        self._draw_step("wait_for", _MOMENTS, event=[name])
+        self._draw_step("wait_for", pauses, event=[name])
         if event := self._trouble.event:
             self._choices.focus = self._dice.choice((event.nodes[:1], event.nodes))
 

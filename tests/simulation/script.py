@@ -38,7 +38,7 @@ DEVICE_FLAWS = ("slow", "stateless", "hung_status", "one_session", "cycle", "res
 #: What the simulation reports as it happens, so that a fault can be timed to it.
 EVENTS = (
     *("start", "stop", "promote", "demote", "notify", "migrate_to", "handover", "migrated"),
-    *("fence_agent", "fenced", "membership", "boot", "shutdown", "missed_write"),
+    *("fence_agent", "fenced", "membership", "boot", "joining", "shutdown", "missed_write"),
 )
 
 

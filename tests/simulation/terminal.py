@@ -26,6 +26,7 @@ from hashell.client.sources import FileSource
 from hashell.client.undo.history_file import Record
 from hashell.grammar.agent_metadata import AgentInfo
 from hashell.grammar.tokenizer import logical_lines, split_words
+from hashell.model.agent_metadata import Action
 from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
 from hashell.operations import wait
@@ -42,6 +43,8 @@ from tests.simulation.session import Session, Waits, is_outdated
 _POLL_SECONDS = 0.25
 _PATIENCE = 120.0  #: seconds after which the user gives up waiting
 _PATH = Path("simulated")
+_ACTIONS = ("start", "stop", "monitor", "promote", "demote", "notify", "migrate_to", "migrate_from")
+_AGENT = AgentInfo(actions=tuple(Action(name=name) for name in _ACTIONS))
 OnCommit = Callable[[etree._Element, etree._Element], None]
 
 
@@ -123,7 +126,7 @@ class Terminal(Connection):
         """Run a line of the shell, and return its output. Raises HashellError."""
         text = io.StringIO()
         session = shell.Session(shell.Options(yes=True), Output("plain", stdout=text, stderr=text))
-        session.preferences.values = {"core.check_mode": "relaxed"}  # The simulated agents have no metadata.
+        session.preferences.values = {"core.check_mode": "relaxed"}  # The simulated agents declare no parameters.
         session.apply_preferences()
         session.connection = self
         session.confirm_risks = lambda risks, **_: self._heed(risks)
@@ -171,6 +174,6 @@ class Terminal(Connection):
     def _resume(self) -> None:
         """Let the command run until it waits or ends, with the node's clock, and without the real host's agents."""
         clock = SimpleNamespace(time=lambda: self._node.epoch, monotonic=lambda: self._node.monotonic)
-        with patch.object(wait, "time", clock), patch.object(ClusterAgents, "info", lambda *_: AgentInfo(partial=True)):
+        with patch.object(wait, "time", clock), patch.object(ClusterAgents, "info", lambda *_: _AGENT):
             self._may_run.release()
             self._has_paused.acquire()

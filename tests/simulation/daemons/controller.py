@@ -131,6 +131,7 @@ class ControllerProcess(Process):
         self.fencer.connect()
         self.link.follow_quorum()
         self.link.join()
+        self.world.report_event("joining", self.node.name)
         await delay(self, "group")
 
     async def _list_registered(self) -> dict[str, AgentId]:

@@ -62,6 +62,7 @@ from hashell.stack.cib.digest_survey import SURVEY_TIMER, DigestSurvey
 from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, WriteDisk
 from hashell.stack.cib.legacy_resyncs import LegacyResyncs
 from hashell.stack.cib.peer_versions import PeerVersions
+from hashell.stack.cib.restarts import Restart, must_yield
 from hashell.stack.cib.subscribers import LocalClient, group_subscribers
 from hashell.stack.cib.transfers import Transfers
 from hashell.stack.effects import AckClient, CancelTimer, Effect, Exit, LogLine, ReplyClient, SendPeer, SetTimer
@@ -122,6 +123,7 @@ class CibCore:
         self.clients: dict[str, LocalClient] = {}
         self.members: list[str] = []
         self.meetings = PeerVersions()
+        self._restart = Restart(CibVersion.of(document))
         self._renewals = LegacyResyncs()
         self._history_filter = HistoryFilter()
         self._transfers = Transfers(node)
@@ -272,7 +274,7 @@ class CibCore:
         new = self.meetings.members([name for name in names if name and not self._is_us(name)], version)
         for name in new:
             self._renewals.forget(name)
-        effects: list[Effect] = [SendPeer(messages.greeting(version), name) for name in new]
+        effects: list[Effect] = [SendPeer(self._restart.build_greeting(version, self.document), name) for name in new]
         effects += self._survey.retain_members(names)
         curious = tuple(name for name, client in self.clients.items() if client.notify.get(messages.LEFT))
         if fallen and curious:
@@ -320,8 +322,7 @@ class CibCore:
         if op == "ping" and for_us:
             return self._ping_reply(sender, element)
         if op == "ping" and element.get("cib_ping_id") == messages.GREETING:
-            self._knows_terms |= {sender} if element.get(messages.KNOWS_TERMS) else set()
-            return self._compare(sender, element, CibVersion.of(element), self.meetings.get_version_at_join(sender))
+            return self._handle_greeting(sender, element)
         if op == "cib_upgrade":
             return self._upgrade_message(sender, kind, element, for_us, now)
         if element.get("cib_update") == "true":
@@ -582,6 +583,7 @@ class CibCore:
         """
         if after.admin_epoch == before.admin_epoch:
             return []
+        self._restart.finish()
         if admin_epoch.is_increment(element):
             self.meetings.taken(after, before)  # otherwise a late greeting would set the version back
             return [
@@ -602,6 +604,8 @@ class CibCore:
         If the sync overwrote configuration changes made in a partition without a majority, also back up the old CIB,
         `previous`.
         """
+        if not self.meetings.behind and (self._commits.partition.is_quorate or not self._is_us(sender)):
+            self._restart.finish()
         effects: list[Effect] = [KeepDiscarded(previous)] if is_replaced and self._is_provisional else []
         if self._is_provisional and not is_replaced and self._is_us(sender):  # the peers may have rejected it
             self._adoption_digests = {}
@@ -661,6 +665,20 @@ class CibCore:
             SendPeer(messages.resync_request(self.node), None),
         ]
 
+    def _handle_greeting(self, sender: str, greeting: etree._Element) -> list[Effect]:
+        """Rank the local CIB against that of a new peer."""
+        if greeting.get(messages.KNOWS_TERMS):
+            self._knows_terms.add(sender)
+        theirs, ours = CibVersion.of(greeting), self.meetings.get_version_at_join(sender)
+        if ours is None:
+            return []
+        own_greeting = self._restart.build_greeting(ours, self.document)
+        if must_yield(greeting, own_greeting):
+            return []
+        if must_yield(own_greeting, greeting):
+            ours = min(ours, theirs._replace(epoch=theirs.epoch - 1))
+        return self._compare(sender, greeting, theirs, ours)
+
     def _compare(
         self, sender: str, message: etree._Element, theirs: CibVersion, ours: CibVersion | None
     ) -> list[Effect]:
@@ -673,7 +691,7 @@ class CibCore:
             LogLine("info", f"the CIB of {sender} is newer (version {theirs}) than the local CIB (version {ours})")
         ]
         now = CibVersion.of(self.document)
-        if now[:2] >= theirs[:2]:  # by changes that came before this message
+        if now[:2] >= theirs[:2]:  # by changes that came before this message, or after a restart
             self.document = messages.with_version(self.snapshot(), ours)
             effects += self._notify(message, Rc.OK, messages.reload_patch(now))
         return effects

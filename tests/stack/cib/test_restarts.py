@@ -1,0 +1,127 @@
+"""A node restarts without its tickets, and returns before the others have raised the term."""
+
+from __future__ import annotations
+
+import pytest
+
+from hashell.model.cib import patchset
+from hashell.model.cib.document import Rc
+from hashell.model.cib.version import CibVersion
+from hashell.model.text.xml_format import compact
+from hashell.stack.cib.restarts import Restart
+from hashell.stack.wire.cib import messages
+from tests.stack.cib.network import Node
+from tests.stack.cib.test_commits import TICKET, Cluster, has, make_legacy, result_of, version_of
+
+
+def start(size: int = 3) -> Cluster:
+    net = Cluster(size)
+    net.join(*net.all)
+    update_status(net["n2"], TICKET)
+    return net
+
+
+def update_status(node: Node, status: str) -> None:
+    assert node.call(node.client(), "cib_modify", status, cib_section="status")[0] == Rc.OK
+
+
+def restart_n1(net: Cluster, *, is_quorate: bool = False) -> Node:
+    stored = net["n1"].core.snapshot()
+    stored.find("status").clear()
+    stored.set("num_updates", "0")
+    net.all["n1"] = Node(net, "n1", stored, 0)
+    net.form("n1", is_quorate=is_quorate)
+    return net["n1"]
+
+
+def is_granted(net: Cluster) -> bool:
+    assert len(net.digests()) == 1
+    return net["n1"].core.document.find("status/tickets/*[@granted='true']") is not None
+
+
+@pytest.mark.parametrize("size", [2, 3])
+@pytest.mark.parametrize("precedes_greetings", [True, False])
+def test_patch_that_fits_only_the_restarted_node_fails(size, precedes_greetings):
+    net = start(size)
+    node = restart_n1(net)
+    edited = messages.with_version(node.core.snapshot(), CibVersion(0, version_of(node).epoch + 1, 0))
+    edited.find("configuration/resources/primitive").set("type", "z")
+    node.ask(node.client(), "cib_apply_diff", compact(patchset.create(node.core.snapshot(), edited)))
+    net.nodes = dict(net.all)
+    net.members()
+    node.run(node.core.quorum(size, size, is_quorate=True))
+    if not precedes_greetings:
+        net.queue.rotate(-1)
+    net.settle()
+    net.join(*net.all)
+    assert is_granted(net)
+    assert result_of(node)[0] == (Rc.OLD_DATA if precedes_greetings else Rc.DIFF_RESYNC)
+
+
+@pytest.mark.parametrize("size", [2, 3])
+def test_change_without_quorum_loses_and_is_saved(size):
+    net = start(size)
+    node = restart_n1(net)
+    net.join("n1")
+    net.create(node, "alone")
+    net.join(*net.all)
+    assert is_granted(net)
+    assert [has(cib, "alone") for cib in node.discarded] == [True]
+    assert not any(each.core.meetings.behind for each in net.all.values())
+
+
+def test_status_updates_do_not_outrank_tickets():
+    net = start()
+    node = restart_n1(net)
+    for number in range(5):
+        update_status(node, f'<status><node_state id="{number}"/></status>')
+    net.join(*net.all)
+    assert is_granted(net)
+
+
+def test_revoked_ticket_does_not_return_from_an_isolated_node():
+    net = start()
+    net.form("n1", "n2")
+    update_status(net["n1"], TICKET.replace("true", "false"))
+    restart_n1(net)
+    net.join("n3", "n1")
+    assert not is_granted(net)
+
+
+def test_revocation_by_the_lone_node_of_two_wins():
+    net = start(2)
+    node = restart_n1(net, is_quorate=True)
+    net.wait(2)
+    update_status(node, TICKET.replace("true", "false"))
+    net.join("n2", "n1")
+    assert not is_granted(net)
+
+
+def test_stored_commit_wins_although_a_legacy_node_held_back_the_term():
+    net = start()
+    make_legacy(net["n2"])
+    net.form("n1", "n2")
+    net.create(net["n1"], "db")
+    restart_n1(net)
+    net.join("n3", "n1")
+    assert has(net["n3"].core.document, "db")
+
+
+class PlainGreetings(Restart):
+    """Greets and ranks like a release that compares only versions."""
+
+    def build_greeting(self, version, cib):
+        return messages.greeting(version)
+
+
+def test_older_release_that_expected_the_discarded_epoch_catches_up():
+    net = start()
+    net["n3"].core._restart = PlainGreetings(version_of(net["n3"]))
+    node = restart_n1(net)
+    for name in ("x", "y", "z"):
+        net.create(node, name)
+    net.join(*net.all)
+    net.create(net["n2"], "db")
+    net.wait(10)
+    assert is_granted(net) and result_of(net["n2"]) == (0, "")
+    assert not net["n3"].core.meetings.behind

@@ -10,6 +10,7 @@ import pytest
 from hashell.model.cib.document import CallOption
 from hashell.stack.crmd.remote.connection import Connection, Phase
 from hashell.stack.crmd.state_tables import State
+from hashell.stack.crmd.transition.graph import Completion
 from hashell.stack.wire.cib import messages
 from tests.simulation.cluster import Cluster
 from tests.simulation.cluster_scenario import WITH_REMOTE, ClusterScenario
@@ -257,3 +258,62 @@ def fail_during_probe(scenario: ClusterScenario) -> None:
 )
 def test_race_violates_no_invariant(calm: ClusterScenario, race: Callable[[ClusterScenario], None]) -> None:
     assert Fork(lambda: race(calm)).result()[1] == ""
+
+
+def interrupt_migration(cluster: Cluster, *, has_arrived: bool) -> Node:
+    """Migrate the connection up to the source's stop or the target's attempt, and return the target."""
+    source = find_host(cluster)
+    target = next(n for n in cluster.nodes.values() if n is not source and not n.processes["crmd"].core.ctx.is_dc)
+    dc = next(n.processes["crmd"].core for n in cluster.nodes.values() if n.processes["crmd"].core.ctx.is_dc)
+    cluster.judge.touch(source.id, target.id)
+    cluster.net.run(2.0)
+    cluster.remote.is_reachable_from = lambda node: has_arrived or node is not target
+    cluster.configure(
+        source.id, "constraints", f'<rsc_location id="move" rsc="{REMOTE}" node="{target.name}" score="INFINITY"/>'
+    )
+    assert cluster.net.run_until(lambda: find_connection(target).phase is Phase.CONNECTING, 5.0)
+    # A slow action would likewise keep the aborted transition from being followed by the next.
+    dc.te.graph.abort(1_000_000, Completion.RESTART, "Test")
+    dc.te.backoff.wait = lambda _now: 0.5
+    cluster.net.run(2.0)
+    del dc.te.backoff.wait
+    assert find_connection(source).phase is (Phase.MOVED if has_arrived else Phase.UP)
+    return target
+
+
+def erase_connection_history(cluster: Cluster, node: Node) -> None:
+    path = f"//node_state[@uname='{node.name}']//lrm_resource[@id='{REMOTE}']"
+    cluster.ask_cib(node.id, messages.command("cib_delete", section=path, options=CallOption.XPATH))
+
+
+TARGET_FAULTS: dict[str, Callable[[Cluster, Node], None]] = {
+    "controller_crash": lambda _cluster, node: node.kill("crmd"),
+    "power_loss": lambda _cluster, node: node.power_off(),
+    "isolation": lambda cluster, node: cluster.net.partition(tuple(id for id in cluster.nodes if id != node.id)),
+    "erased_history": erase_connection_history,
+}
+
+
+@pytest.mark.parametrize("has_arrived", [True, False], ids=["connected", "connecting"])
+@pytest.mark.parametrize("fault", TARGET_FAULTS)
+def test_fault_of_migration_target_spares_remote_node(calm: ClusterScenario, fault: str, has_arrived: bool) -> None:
+    def race() -> None:
+        target = interrupt_migration(calm.cluster, has_arrived=has_arrived)
+        TARGET_FAULTS[fault](calm.cluster, target)
+        calm.cluster.net.run(0.01)
+        del calm.cluster.remote.is_reachable_from
+        assert_remote_is_unharmed(calm, 15.0)
+
+    assert Fork(race).result()[1] == ""
+
+
+def test_unreachable_remote_node_is_fenced_after_abandoned_migration(calm: ClusterScenario) -> None:
+    def race() -> None:
+        cluster = calm.cluster
+        target = interrupt_migration(cluster, has_arrived=True)
+        cluster.judge.touch(*cluster.nodes)
+        cluster.remote.is_reachable_from = lambda _node: False
+        target.kill("crmd")
+        assert cluster.net.run_until(lambda: not cluster.remote.up, 120.0), "the remote node is not fenced"
+
+    assert Fork(race).result()[1] == ""

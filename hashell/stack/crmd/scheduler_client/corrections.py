@@ -10,10 +10,10 @@ from collections.abc import Iterator
 
 from lxml import etree
 
-from hashell.model.cib.document import CallOption
+from hashell.model.cib.document import CallOption, shallow_copy
 from hashell.model.fencing_lease_policy.early_failover import starting_histories
 from hashell.model.fencing_lease_policy.unclean_nodes import has_lost_controller, is_member
-from hashell.model.operation.history import drop_resolved_failure, has_failed, was_active
+from hashell.model.operation.history import drop_resolved_failure, has_failed, needs_cleanup, was_active
 from hashell.model.query import CibQuery
 from hashell.model.result_codes import ExecStatus
 from hashell.model.text.xml_format import xpath_literal
@@ -98,6 +98,60 @@ def _find_healthy_primitives(ctx: Context, cib: etree._Element) -> set[str]:
 
 def _is_healthy(history: etree._Element) -> bool:
     return was_active(history) and not has_failed(history) and not any(map(_is_unanswered_probe, history))
+
+
+def end_abandoned_migrations(ctx: Context, cib: etree._Element) -> None:
+    """Show a remote connection's migration as dangling if its target is lost or has forgotten it.
+
+    The scheduler would take the connection for failed and fence the remote node, or keep using a source that the target
+    has displaced. Instead, it stops the connection on the source and starts it again, and fences only if it cannot.
+    Guest nodes are left out, because their connections are recovered with the guest.
+    """
+    for history in cib.findall("status/node_state/lrm/lrm_resources/lrm_resource[@type='remote']"):
+        if agent_of(history) != CONNECTION or history.get("container"):
+            continue
+        departure = _find_departure(history)
+        if departure is None or not _is_abandoned(ctx, cib, history.get("id", ""), departure):
+            continue
+        # A dangling migration needs a successful `migrate_from`. On the target, that entry would replace the probe and
+        # count as an active connection. The source stands in for it, with an entry that precedes all its others.
+        departure.set("migrate_target", departure.get("migrate_source", ""))
+        key = f"{history.get('id')}_migrate_from_0"
+        arrival = shallow_copy(departure)
+        arrival.attrib.update({"id": f"{key}_abandoned", "operation_key": key, "operation": "migrate_from"})
+        arrival.set("call-id", "0")
+        history.append(arrival)
+
+
+def _find_departure(history: etree._Element) -> etree._Element | None:
+    """Return the last non-recurring entry of an `<lrm_resource>` if it is a successful `migrate_to`."""
+    entries = [entry for entry in history if not integer_of(entry, "interval")]
+    if not entries or any(map(_is_pending, entries)):
+        return None
+    last = max(entries, key=lambda entry: integer_of(entry, "call-id"))
+    return last if last.get("operation") == "migrate_to" and not needs_cleanup(last) else None
+
+
+def _is_abandoned(ctx: Context, cib: etree._Element, resource: str, departure: etree._Element) -> bool:
+    """Return whether a migration has no result on its target, and the scheduler cannot continue it there.
+
+    The scheduler continues a migration only on an online target whose state is known and has not changed since.
+    """
+    source, target = departure.get("migrate_source"), departure.get("migrate_target", "")
+    state = f"status/node_state[@uname={xpath_literal(target)}]"
+    entries = cib.findall(f"{state}/lrm/lrm_resources/lrm_resource[@id={xpath_literal(resource)}]/lrm_rsc_op")
+    peer = ctx.peers.get(target)
+    is_lost = peer is None or not peer.active
+    for entry in entries:
+        if entry.get("operation") == "migrate_from" and entry.get("migrate_source") == source:
+            return is_lost and _is_pending(entry)
+    departed_at = integer_of(departure, "last-rc-change")
+    has_changed = any(_is_pending(entry) or integer_of(entry, "last-rc-change") > departed_at for entry in entries)
+    return is_lost or not entries or has_changed
+
+
+def _is_pending(entry: etree._Element) -> bool:
+    return integer_of(entry, "op-status") == ExecStatus.PENDING
 
 
 def drop_unrequested_shutdowns(ctx: Context, cib: etree._Element) -> None:
@@ -209,6 +263,7 @@ STATUS_PASSES = (
     drop_false_remotes,
     hide_removed_remotes,
     hide_unanswered_probes,
+    end_abandoned_migrations,
     clear_orphan_failures,
     drop_unrequested_shutdowns,
     correct_unproven_departures,

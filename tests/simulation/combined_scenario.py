@@ -89,6 +89,8 @@ def choose_combination(seed: int) -> Settings:
     tuned = REPLICATED if options.get("op.on-fail") == "demote" else dice.choice(site.single + site.cloned)
     if is_tuned and tuned == REPLICATED and "database" not in workload:
         workload += ("database",)
+    # Two primaries would leave the agents' records in a state that only an administrator can resolve.
+    has_one_primary = "database" in workload and not (tuned == REPLICATED and "meta.requires" in options)
     return Settings(
         nodes=nodes,
         voters=voters,
@@ -102,7 +104,7 @@ def choose_combination(seed: int) -> Settings:
         boot_jitter=seed,
         jitter=seed,
         workload=workload,
-        replication=dice.choice(("", *REPLICATIONS * 2)) * ("database" in workload),
+        replication=dice.choice(("", *REPLICATIONS * 2)) * has_one_primary,
         libvirt="guest" in workload,
         slow_agents=dice.random() < 0.25,
         slow_boots=dice.random() < 0.4,
@@ -267,6 +269,7 @@ class CombinedScenario(ClusterScenario):
 
         def find_reason() -> str:
             cluster, services = self.cluster, list_services(self.cluster, self.site)
+            self._admit_barred_peer()
             if excuse := self._find_excuse():
                 self._excused = dict.fromkeys(services, excuse)
                 return ""
@@ -290,6 +293,14 @@ class CombinedScenario(ClusterScenario):
         if not self._excused and not self.find_instability():
             for check in (Check.KEEPS_RUNNING, Check.NOT_FENCED):
                 waivers.end(check, [node.name for node in self.cluster.nodes.values()])
+
+    def _admit_barred_peer(self) -> None:
+        """Repair the hung disk of a survivor, which must remove its record before its running peer may rejoin."""
+        hosts = self.cluster.hosts.values()
+        if "start-alone" in self._options and len(hosts) == len(self.cluster.up()) == 2:
+            for host in hosts:
+                if host.ring_is_up and self.net.node(host.id).quorate and len(self.net.node(host.id).members) == 1:
+                    host.machine.disk.resume()
 
     def _find_excuse(self) -> str:
         """Return why the manual lets the running hosts wait for the others or for an operator, or ''."""

@@ -23,3 +23,10 @@ def test_every_known_fault_has_a_scenario():
 def test_the_scenario_shows_its_fault_and_no_other(path, replay):
     with pytest.raises(ExpectedFailure, match=f"^{name_fault(path)}: [^;]*$"):
         replay(path.read_text())
+
+
+def test_a_refresh_on_all_nodes_keeps_a_migrated_guest_running(replay):
+    """The manual gives this as the workaround."""
+    text = next(path for path in SCENARIOS if name_fault(path) is KnownFault.CLEANUP_AFTER_MIGRATION).read_text()
+    scenario = replay(text.replace(" node=n1", ""))
+    assert scenario.cluster.judge.is_migration_erased and not scenario.cluster.judge.known_faults

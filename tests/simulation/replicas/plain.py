@@ -135,6 +135,10 @@ class PairedReplica(Replica):
         self._agent: asyncio.Task | None = None
 
     @property
+    def is_running(self) -> bool:
+        return super().is_running and self.node.name in PAIRED_NODES
+
+    @property
     def peer(self):
         return next(each for each in self.list_peers() if each.node.name in PAIRED_NODES)
 
@@ -142,7 +146,10 @@ class PairedReplica(Replica):
         async def run() -> None:
             result: int | None = code
             try:
-                if code == OcfCode.OK and (self.is_running or job.action == "stop"):
+                if job.action == "start" and self.node.name not in PAIRED_NODES:
+                    result = OcfCode.NOT_INSTALLED
+                    self.node.machine.ends(REPLICATED)
+                elif code == OcfCode.OK and (self.is_running or job.action == "stop"):
                     async with asyncio.timeout(seconds):
                         result = await self._act(job)
             except TimeoutError:

@@ -4,6 +4,7 @@ Rules (docs/reference/daemons.md 6.1):
 
 - Each resource has one queue in order of arrival and one active operation at most; resources do not wait for each
   other. An operation with a start delay holds the head of its queue until the delay is over.
+- A resource that is registered again, as after a cleanup, waits for the agent of its former registration.
 - A `stop` first cancels all recurring operations of the resource.
 - Asking for a recurring operation that exists gives that one the new call id and runs it at once.
 - A recurring operation waits its whole interval after each run. Its first result is reported; later ones, with the
@@ -45,6 +46,7 @@ class Queues:
         self._tell = tell
         self._serial = 0
         self._runs: dict[int, tuple[Resource, QueuedOperation]] = {}
+        self._busy: set[str] = set()  # ids of the resources whose agents run, even if they were unregistered since
         self._timed: dict[str, tuple[Resource, QueuedOperation]] = {}  # resource and operation by timer name
 
     def next_serial(self) -> int:
@@ -90,7 +92,7 @@ class Queues:
 
     def advance(self, resource: Resource, now: float) -> list[Effect]:
         """Start a resource's next queued operation, unless another is running or a start delay must pass first."""
-        if resource.active or not resource.queue:
+        if resource.id in self._busy or not resource.queue:
             return []
         op = resource.queue[0]
         if op.phase == Phase.DELAYED:
@@ -101,6 +103,7 @@ class Queues:
         resource.queue.popleft()
         op.phase, op.started_at = Phase.ACTIVE, now
         resource.active = op
+        self._busy.add(resource.id)
         self._runs[op.serial] = resource, op
         job = AgentJob(
             agent=resource.agent,
@@ -121,6 +124,7 @@ class Queues:
         if resource is None or op is None:
             return None
         resource.active = None
+        self._busy.remove(resource.id)
         op.ended(OperationResult(0, ExecStatus.CANCELLED) if op.cancelled else result, now, wall)
         effects = self._report(resource, op)
         if op.recurring and not op.cancelled and self._registered(resource):
@@ -129,7 +133,7 @@ class Queues:
             effects.append(self._arm("again", resource, op, op.interval_ms))
         else:
             op.phase = Phase.GONE
-        return effects + self.advance(resource, now)
+        return effects + self.advance(self.resources.get(resource.id, resource), now)
 
     def _registered(self, resource: Resource) -> bool:
         return self.resources.get(resource.id) is resource
@@ -250,7 +254,7 @@ class Queues:
                 assert op.phase == Phase.QUEUED or (op.phase == Phase.DELAYED and place == 0)
                 assert not op.cancelled
             assert all(op.phase == Phase.WAITING and op.recurring for op in resource.waiting)
-            assert resource.active or not resource.queue or resource.queue[0].phase == Phase.DELAYED
+            assert name in self._busy or not resource.queue or resource.queue[0].phase == Phase.DELAYED
         for name, (_resource, op) in self._timed.items():
             assert name == f"{'delay' if op.phase == Phase.DELAYED else 'again'}:{op.serial}"
             assert op.phase in (Phase.DELAYED, Phase.WAITING), f"a timer runs for an operation that is {op.phase}"

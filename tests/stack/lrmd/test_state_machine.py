@@ -265,8 +265,10 @@ def test_resource_unregistered_during_an_operation_is_reported_as_deleted() -> N
     assert rc(effects) == 0, "what is not there is gone"
     assert [(e.get("lrmd_op"), e.get("lrmd_rsc_id")) for e in events(effects)] == [("lrmd_rsc_unregister", "D")]
     bench.register("D")
-    assert runs(bench.exec("monitor")) == [(3, "monitor")]
-    (event,) = events(bench.finish(1))
+    assert not runs(bench.exec("monitor")), "a probe beside the start could find the resource stopped"
+    effects = bench.finish(1)
+    assert runs(effects) == [(3, "monitor")]
+    (event,) = events(effects)
     assert event.get("lrmd_rsc_deleted") == "1"
 
 

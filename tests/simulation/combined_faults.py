@@ -115,8 +115,10 @@ class CombinedFaults(RandomFaults):
         judge = self._cluster.judge
         self._note("the two nodes race to fence each other")
         judge.endanger(1, 2)
+        judge.favourite = FAVOURITE
         self._net.partition()
         self._net.run_until(lambda: judge.fencings.total() > 0 and not self._devices.acting, 90 + self.durations[-1])
+        judge.favourite = ""
         if judge.fencings[FAVOURITE] or not judge.fencings.total():
             self._cluster.violated(f"the fence race ends with these nodes fenced: {sorted(judge.fencings)}")
         self._net.heal()

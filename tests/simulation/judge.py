@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from tests.simulation.node import Node
 
 
+_MERGE_SECONDS = 3.0
 _NEEDS = {"web": "vip"}
 _STOPS_AFTER = {"vip": ("web",), "data": ("data-ip",)}
 
@@ -67,7 +68,8 @@ class Judge:
         self.shut_down: set[str] = set()  #: the nodes that were told to stop since all was calm
         self.instances: set[tuple[str, str]] = set()  #: each node and resource that was active since all was calm
         self.disruptions: list[Disruption] = []  #: since all was calm
-        self.is_migration_erased = False
+        self.is_migration_erased = False  #: a user has erased the history of a guest that had migrated
+        self.favourite = ""  #: the node that must win the fence race that is under way
         self.spared: Node | None = None  #: a node in standby, on which nothing may start
         self.leaving: Node | None = None  #: a node that shuts down cleanly, and must not be fenced
         self.fencings: Counter[str] = Counter()  #: by node, since all was calm
@@ -104,10 +106,23 @@ class Judge:
         """Waive the checks for the nodes that a fault has cost their quorum, or their place in a quorate membership."""
         if not is_quorate:
             self.record_quorum_loss(reporter)
-        ignores_quorum = self._world.settings.no_quorum_policy == "ignore"
-        for node in self._world.nodes.values() if is_quorate or ignores_quorum else ():
-            if node.id not in members and (node.id in self.at_risk or (ignores_quorum and self.at_risk)):
-                self.waivers.grant(Check.NOT_FENCED, f"{reporter.name} has lost it", nodes=[node.name])
+        controller = reporter.processes.get("crmd")
+        if is_quorate:
+            self._allow_fencing(reporter, self.at_risk.difference(members))
+        if self._world.settings.no_quorum_policy == "ignore" and self.at_risk:
+            if controller and controller.ready:
+                self._allow_fencing(reporter, self._world.nodes.keys() - members)
+            else:  # Every node begins alone, but fences nobody before `dc-deadtime` has passed.
+                self._world.at(_MERGE_SECONDS, lambda: self._repeat_membership(reporter))
+
+    def _repeat_membership(self, node: Node) -> None:
+        if node.ring_is_up:
+            ring = self._world.net.node(node.id)
+            self.record_membership(node, ring.members, is_quorate=ring.quorate)
+
+    def _allow_fencing(self, reporter: Node, lost: set[int]) -> None:
+        names = [node.name for n, node in self._world.nodes.items() if n in lost and node.name != self.favourite]
+        self.waivers.grant(Check.NOT_FENCED, f"{reporter.name} has lost it", nodes=names)
 
     def record_quorum_loss(self, node: Node) -> None:
         if node.id not in self.at_risk or node.id not in self._world.nodes:
@@ -147,6 +162,7 @@ class Judge:
         self.instances = {(node.name, name) for node in self._world.nodes.values() for name in node.machine.active}
         self.at_risk.clear()
         self.shut_down.clear()
+        self.is_migration_erased = False
         self.hit.clear()
         self.disruptions.clear()
         self.fencings.clear()

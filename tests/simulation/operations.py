@@ -320,6 +320,9 @@ class Operator:
             for node in turn:
                 cluster.remove_node(node)
             yield from self._reload(session)
+        for node in gone:
+            session.forget_node(node.name)
+        yield from session.commit(self._delete_removed)
 
     # -- the end of a round ----------------------------------------------------------------------------------
 
@@ -353,10 +356,13 @@ class Operator:
         names = [node.name for node in self._cluster.nodes.values()]
         return [name for name in cib.member_names() if name not in names]
 
-    def _restore_fully(self, cib: Cib) -> None:
+    def _delete_removed(self, cib: Cib) -> None:
         for name in self._list_removed(cib):
             delete_node_references(cib, name)
             edit_nodes.delete_node(cib, name)
+
+    def _restore_fully(self, cib: Cib) -> None:
+        self._delete_removed(cib)
         self._restore(cib)
 
     def _restore(self, cib: Cib) -> None:

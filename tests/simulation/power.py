@@ -50,8 +50,10 @@ class Power:
         if chance < self.hanging:
             self._hung.append((world.net.now + job.timeout, job.params["plug"]))
             by.after(job.timeout, lambda: done(FenceResult(1, ExecStatus.TIMEOUT, "no answer of the device")))
-        elif chance < self.hanging + self.failing or victim is None:
+        elif chance < self.hanging + self.failing or (victim is None and not world.settings.is_combined):
             by.after(0.3 + self.delay, lambda: done(FenceResult(1, ExecStatus.ERROR, "the device refuses")))
+        elif victim is None:  # A removed host is off, but its node can still be in the CIB.
+            by.after(0.3, lambda: done(_DONE))
         else:
             self.acting += 1
             world.at(self._draw_seconds(), lambda: self._switch(by, victim, job, done))

@@ -54,5 +54,5 @@ def test_a_delay_that_ends_for_a_running_node_is_noticed(replay, monkeypatch, sc
 
 def test_a_fence_race_that_kills_both_nodes_is_noticed(replay, monkeypatch):
     monkeypatch.setattr(Device, "start_delay", lambda *_: DELAY)
-    with pytest.raises(Violation, match=r"fence race .*'n1', 'n2'"):
+    with pytest.raises(Violation, match="n1 is fenced"):
         replay(f"{PAIR} device=slow\nfault fence_race")

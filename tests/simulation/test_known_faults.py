@@ -29,4 +29,4 @@ def test_a_refresh_on_all_nodes_keeps_a_migrated_guest_running(replay):
     """The manual gives this as the workaround."""
     text = next(path for path in SCENARIOS if name_fault(path) is KnownFault.CLEANUP_AFTER_MIGRATION).read_text()
     scenario = replay(text.replace(" node=n1", ""))
-    assert scenario.cluster.judge.is_migration_erased and not scenario.cluster.judge.known_faults
+    assert "operation:refresh" in scenario.labels and not scenario.cluster.judge.known_faults

@@ -19,8 +19,8 @@ from hashell.stack.corosyncconf.timing import FAST_TOKEN_MS, SAFE_TOKEN_MS, TOLE
 
 T = TypeVar("T")
 
-#: Declared actions that are drawn as another operation, which makes the same kind of request. A real deletion would
-#: remove the workload that the checks observe, so only its stop is drawn.
+#: Declared actions that are drawn as another operation, which makes the same kind of request. The simulation also
+#: runs the commands for a deletion and a rollback, in tests/simulation/administration.py.
 DRAWN_AS = {"grant": "ticket", "revoke": "ticket", "delete": "stop", "rollback": "apply"}
 DRAWN_ACTIONS = tuple(verb for verb in DECLARATIONS if verb not in DRAWN_AS)
 

@@ -58,7 +58,8 @@ class Writer:
         if REPLICATED in judge.unprotected:  # There may have been two primaries.
             return
         judge.coverage["promotions"] += 1
-        text = f"{replica.node.name} is promoted without {lost} acknowledged writes"
+        agent = self._world.settings.replication or "plain"
+        text = f"{replica.node.name} is promoted without {lost} acknowledged writes ({agent})"
         if lost and replica.is_outdated_start:
             judge.record_known_fault(KnownFault.OUTDATED_START, text)
         elif lost:

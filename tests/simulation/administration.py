@@ -74,6 +74,8 @@ class Administrator(Operator):
         why = yield from terminal.type(f"why {subject} --output-as=json")
         suggested = dict.fromkeys([*re.findall(r'"remedy": ?"([^"]+)"', why), *commands_in(status)])
         lines = [line for line in suggested if parse_remedy(line)[0] != Remedy()]  # The others only show something.
+        # The model of the remote node runs only its job.
+        lines = [line for line in lines if line != "configure delete only-job"]
         self._cluster.note(f"ADVICE {lines}")
         if lines:
             yield from self._follow(lines[number % len(lines)], terminal, session)

@@ -134,7 +134,7 @@ class Operator:
         mark = f"configuration/crm_config//nvpair[@name='{MARK}']/@value"
         if before.xpath(mark) != after.xpath(mark):
             cluster.kept = 0
-        if REPLICATED in changed and after.find(".//clone[@id='database']") is None:
+        if REPLICATED in changed and not after.xpath("//constraints/*[@id='beside' or @id='after']"):
             cluster.judge.covered |= {"b"}  # Without its database, it is a free virtual IP.
 
     # -- declared actions ------------------------------------------------------------------------------------

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.model.fencing_lease_policy.agent_traits import Trait, trait_of
+from hashell.model.fencing_lease_policy.overrides import Overrides
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member, select_elements
 from hashell.model.operation import TransitionKey
 from hashell.model.query import CibQuery
@@ -19,6 +20,7 @@ from hashell.model.query import CibQuery
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
+_UNCLONED = ("resources/primitive", "resources/group/primitive")
 _RUNNING = etree.XPath(
     "lrm/lrm_resources/lrm_resource/lrm_rsc_op[@rc-code='0' and @op-status='0']"
     "[@operation='start' or @operation='migrate_from' or @operation='monitor']"
@@ -30,17 +32,28 @@ _STARTING = etree.XPath("lrm/lrm_resources/lrm_resource/lrm_rsc_op[@operation='s
 def find_early_failover_candidates(cib: _Element) -> Iterator[str]:
     """Yield the ids of the primitives that may have been started elsewhere before their lost node was fenced.
 
-    Clones, fence devices and resources known to be stateful are excluded. A stateful resource always waits for fencing,
-    so finding one active on two nodes is a real error.
+    Clones, fence devices and resources known to be stateful are excluded. Finding a stateful resource active on two
+    nodes is a real error.
     """
     configuration = cib.find("configuration")
     if configuration is None:
         return
     query = CibQuery(configuration)
-    for path in ("resources/primitive", "resources/group/primitive"):
+    for path in _UNCLONED:
         for primitive in configuration.iterfind(path):
             if not query.is_fence_device(primitive) and trait_of(query.agent(primitive)) is not Trait.DATA:
                 yield primitive.get("id", "")
+
+
+def find_fencing_exempt(cib: _Element) -> Iterator[str]:
+    """Yield the ids of the uncloned primitives whose explicit `requires` lets them start before a fencing."""
+    for configuration in cib.iterfind("configuration"):
+        query, overrides = CibQuery(configuration), Overrides(configuration)
+        for path in _UNCLONED:
+            for primitive in configuration.iterfind(path):
+                requires = overrides.requires(primitive)
+                if requires and requires <= {"quorum", "nothing"} and not query.is_fence_device(primitive):
+                    yield primitive.get("id", "")
 
 
 def running_histories(state: _Element) -> list[_Element]:

@@ -13,6 +13,7 @@ from lxml import etree
 from hashell.model.fencing_lease_policy.early_failover import (
     active_histories,
     find_early_failover_candidates,
+    find_fencing_exempt,
     rewrite_as_succeeded,
 )
 from hashell.model.fencing_lease_policy.eligibility import coverage_of
@@ -50,6 +51,7 @@ class SchedulerInputPreparer:
         self._chains: list[frozenset[str]] = []
         self._uses_unfencing = False
         self._movable: frozenset[str] = frozenset()
+        self._exempt: frozenset[str] = frozenset()  # by their `requires`, even if they are stateful
         self._strict = False  # any failure can cause fencing
 
     def prepare(self, cib: _Element, silent: Collection[int], returning: Collection[int] = ()) -> list[tuple[str, str]]:
@@ -59,17 +61,17 @@ class SchedulerInputPreparer:
         have rejoined but have not reported their resources yet.
 
         A resource that has already failed over is recorded as stopped on its lost node. Return (node id, resource id)
-        for each such resource.
+        for each such resource, unless it is stateful: the CIB must still show that one if its node returns unfenced.
         """
         self.ease(cib, silent)
-        found = self.taken_over(cib, returning)
+        found = self.taken_over(cib, returning, with_stateful=True)
         named = [(next(each.iterancestors("node_state")).get("id", ""), each.get("id", "")) for each in found]
         for history in found:
             # Deleting the history would make its state there unknown, and its next start would wait for fencing.
             rewrite_as_succeeded(history, "stop")
         avoid_stopping_instances(cib)
         count_promoted_in_maintenance(cib)
-        return named
+        return [(node, resource) for node, resource in named if resource in self._movable]
 
     def ease(self, cib: _Element, silent: Collection[int]) -> bool:
         """Let eligible resources fail over before fencing, by setting requires=quorum in the scheduler's input.
@@ -96,7 +98,9 @@ class SchedulerInputPreparer:
             etree.SubElement(block, "nvpair", id=f"{word}-requires", name="requires", value="quorum")
         return bool(chains)
 
-    def taken_over(self, cib: _Element, returning: Collection[int] = ()) -> list[_Element]:
+    def taken_over(
+        self, cib: _Element, returning: Collection[int] = (), *, with_stateful: bool = False
+    ) -> list[_Element]:
         """Return the lost nodes' operation histories for resources that have already failed over to another node.
 
         These histories still show the resources as active, so the caller rewrites them as stopped. Otherwise the
@@ -105,6 +109,9 @@ class SchedulerInputPreparer:
 
         `returning` holds the ids of lost nodes that are members again but have no controller yet. They still count as
         lost. Do not include a node where only the controller died, because its resources really are running.
+
+        `with_stateful` adds the stateful resources whose `requires` waives fencing. They may really be active twice,
+        but the scheduler would only ignore their stickiness, and move them again.
         """
         states, back = cib.findall("status/node_state"), set(map(str, returning))
         if all(map(is_member, states)) and not back:
@@ -117,7 +124,8 @@ class SchedulerInputPreparer:
         lost = [state for state in away if state.get("id") in doubtful]
         gone = [each for state in lost for each in active_histories(state)]
         sound = [state for state in states if gone and state.get("id") not in doubtful]
-        here = {each.get("id") for state in sound for each in active_histories(state)} & self._movable
+        here = {each.get("id") for state in sound for each in active_histories(state)}
+        here &= (self._movable | self._exempt) if with_stateful else self._movable
         return [each for each in gone if each.get("id") in here]
 
     def analyse_configuration(self, cib: _Element) -> None:
@@ -134,7 +142,9 @@ class SchedulerInputPreparer:
         self._chains, self._eased = coverage.chains, _select_eased(cib, coverage.chains)
         self._uses_unfencing = uses_unfencing(cib)
         # Without fencing, the scheduler already ignores the resources of a lost node.
-        self._movable = frozenset(find_early_failover_candidates(cib) if is_fencing_enabled(CibQuery(cib)) else ())
+        has_fencing = is_fencing_enabled(CibQuery(cib))
+        self._movable = frozenset(find_early_failover_candidates(cib) if has_fencing else ())
+        self._exempt = frozenset(find_fencing_exempt(cib) if has_fencing else ())
         self._strict = any_failure_fences(cib)
         self._stamp = stamp if None not in stamp[:2] else ()
 

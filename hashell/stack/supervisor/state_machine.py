@@ -304,9 +304,10 @@ class Supervisor:
                 return []
             return [Kill(c.spec.name) for c in self._on_ring() if c.pid]
         child = self.children[rest]
-        if verb == "respawn" and self.phase is Phase.RUNNING and not child.pid and child.waiting:
+        if verb == "respawn" and not child.pid and child.waiting:
             child.waiting = False
-            return [Spawn(rest)]
+            is_needed = self.phase is Phase.RUNNING or (self._controller_works() and self._may_help(child))
+            return [Spawn(rest)] if is_needed else []
         if verb == "connected" and child.connecting:
             child.connecting = False
             return self._stop_next() if self.phase is Phase.STOPPING else []
@@ -365,7 +366,7 @@ class Supervisor:
     def _exited_in_stop(self, child: _Child, code: int, now: float) -> list[Effect]:
         name = child.spec.name
         if self._should_restart_during_shutdown(child, now):
-            return [Spawn(name)]
+            return self._respawn(child)
         effects: list[Effect] = [CancelTimer(f"kill {name}")]
         if name != CONTROLLER:
             return effects + self._stop_next()
@@ -406,7 +407,7 @@ class Supervisor:
         if not self._may_help(child):
             return False
         child.quick_deaths = child.quick_deaths + 1 if now - child.started < QUICK_DEATH_SECONDS else 0
-        return self._runs(CONTROLLER) and not self._delay(child)
+        return self._runs(CONTROLLER) and child.quick_deaths <= RESPAWN_LIMIT
 
     def _may_help(self, child: _Child) -> bool:
         if child.terminating or child.spec.name in (MEMBERSHIP, CONTROLLER):
@@ -478,7 +479,7 @@ class Supervisor:
         for child in self.children.values():
             assert not (child.pid and child.waiting), "a running daemon waits for its start"
             assert child.quick_deaths <= RESPAWN_LIMIT + 1
-            if self.phase in (Phase.STOPPING, Phase.STOPPED):
+            if self.phase in (Phase.STOPPING, Phase.STOPPED) and child.spec.name in (MEMBERSHIP, CONTROLLER):
                 assert not child.waiting
         if self.phase is Phase.STOPPED:
             assert not any(child.pid for child in self.children.values())

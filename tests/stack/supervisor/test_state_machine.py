@@ -164,6 +164,16 @@ def test_daemon_that_dies_while_the_controller_shuts_down_is_restarted(name):
     assert node.log[-1] == "term schedulerd"
 
 
+@pytest.mark.parametrize("is_controller_running", [True, False])
+def test_daemon_that_keeps_dying_during_a_stop_is_restarted_while_the_controller_needs_it(is_controller_running):
+    node = Node()
+    node.apply(node.core.stop())
+    assert [node.exit("schedulerd", -9) for _ in range(3)] == [["+schedulerd"], ["+schedulerd"], []]
+    if not is_controller_running:
+        node.exit("crmd", 0)
+    assert node.run_timers(5.0) == ["+schedulerd"] * is_controller_running
+
+
 def test_no_daemon_is_restarted_during_a_stop_once_membership_is_gone():
     node = Node()
     node.apply(node.core.stop())

@@ -8,6 +8,7 @@ Rules (docs/reference/daemons.md 5.3):
 - Choice: a peer that is not the target with a verified device; after all answers one with an unverified device; at
   last the target itself (not for `on`). Among equals the one with more devices, then the one that answered first.
 - A peer that fails, does not answer in time or leaves is not asked again for that device.
+- Each wait for a peer's result allows for one membership change, during which the ring delivers no message.
 - With levels, all devices of a level must succeed in order; otherwise the next level is tried at once, so that a
   device that hangs leaves it its time. Only when all have failed other peers are asked for what failed.
 - A reboot by a level with several devices is `off` for all, then `on` for all, whose failures do not count. `on` is
@@ -335,6 +336,7 @@ def _delegate(drive: OwnedOperation, chosen: PeerAnswer, device: str) -> list[Ef
         command.set(messages.CONTINUES, "true")
     # A peer that chooses its devices waits for the requested delay before each of them.
     limit = TIMEOUT_SHARE * sum(max(delay, 0) + _device_time(drive, offer, drive.phase) for offer in offers)
+    limit += drive.stall
     effects: list[Effect] = [LogLine("notice", f"requesting that {chosen.host} perform {_describe_action(drive)}")]
     if not drive.levels:
         drive.tell = round(limit)
@@ -360,4 +362,4 @@ def _compute_total_timeout(drive: OwnedOperation) -> float:
         max((_device_time(drive, offer, phase) for offer in offers if offer.id == device), default=drive.base_timeout)
         for device, phase in calls
     )
-    return TIMEOUT_SHARE * (max(drive.delay, 0) + seconds)
+    return TIMEOUT_SHARE * (max(drive.delay, 0) + seconds) + len(calls) * drive.stall

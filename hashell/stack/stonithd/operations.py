@@ -141,6 +141,7 @@ class Operations:
         member = self._execution.is_member(op.target)
         drive.fences_itself, drive.last = self._self_fencing.check_watchdog(op.target, member=member)
         drive.reset_seconds = self._self_fencing.compute_remaining_wait(op.target, op.heard_at)
+        drive.stall = self._self_fencing.detection
         drive.mark = self._ring.get_fencer(op.target).mark
         drive.awaits_all = op.action != "on" and self._power_ons.is_outstanding(op.target) and needless() is None
         self._owned[op.id] = drive
@@ -164,7 +165,10 @@ class Operations:
         drive.life = self._ring.life(drive.op)
         seconds, drive.tell = drive.tell, None
         effects = effects + self._extend_timeout(drive.op.id, seconds)
-        if seconds > round(TIMEOUT_SHARE * drive.base_timeout):  # longer than clients on other nodes expect
+        usual = TIMEOUT_SHARE * drive.base_timeout
+        if not drive.resetting:
+            usual += drive.stall
+        if seconds > round(usual):  # the devices or the watchdog need longer than clients on other nodes expect
             effects.append(SendPeer(messages.timeout_update(drive.op, drive.call["st_callid"], seconds)))
         return effects
 

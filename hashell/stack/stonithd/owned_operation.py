@@ -60,6 +60,7 @@ class OwnedOperation:
     executors: dict[str, str] = field(default_factory=dict)  #: by device: the peer on which it worked
     again: bool = False  #: all levels have failed once
     last: Outcome | None = None
+    stall: float = 0.0  # how long a membership change can hold back a message
     limited: bool = False  # the total timeout is running
     tell: int | None = None  # a new timeout for the caller to send to the client
     fences_itself: bool = False  # the target is known to self-fence

@@ -88,6 +88,11 @@ class SelfFencing:
         former = {seconds: min(end, now + seconds) for seconds, end in self._detections.items() if end > now}
         self._detections = {**former, ring.detection: inf}
 
+    @property
+    def detection(self) -> float:
+        """The longest failure detection time that a node may still be using, in seconds."""
+        return max(self._detections, default=0.0)
+
     def greeting(self) -> etree._Element:
         """Build the message that introduces this fencer to its peers and shares the nodes' watchdog timeouts."""
         poke = etree.Element("stonith_command", t=messages.TYPE, st_op="poke")
@@ -124,7 +129,7 @@ class SelfFencing:
         """Return the seconds after which the target has certainly self-fenced, or 0 if self-fencing is disabled."""
         # Pacemaker announces no timeout. Assume ours, as Pacemaker does for a negative option.
         told = self._known.get(target.lower()) or self.resets_in
-        detection = max(self._detections, default=0.0)
+        detection = self.detection
         return compute_self_fencing_wait(self.waiting_ms / 1000, told / 1000, detection) if self.waiting_ms else 0.0
 
     def record_exclusions(self, is_excluded: Callable[[str], bool], now: float | None) -> None:

@@ -286,7 +286,7 @@ class Fencer(Operations):
         return self._quorate and node not in self._ring
 
     def set_timing(self, ring: RingTiming, at: InputContext) -> None:
-        """Update the membership timeouts, which determine how long to wait for a lost node's watchdog reset."""
+        """Update the membership timeouts, which determine how long to wait for a peer's result or a watchdog."""
         self._self_fencing.set_timing(ring, at.now)
 
     def members(

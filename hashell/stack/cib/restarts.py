@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from lxml import etree
 
+from hashell.model.cib.document import copy_tree
 from hashell.model.cib.version import CibVersion, counter
 from hashell.stack.wire.cib import messages
 
@@ -26,13 +27,18 @@ class Restart:
         """Record that the local CIB now ranks by its version alone."""
         self._loaded = None
 
-    def build_greeting(self, version: CibVersion, cib: etree._Element) -> etree._Element:
-        """Build a greeting that also states whether the CIB has tickets, or may have lost them."""
+    def build_greeting(self, version: CibVersion, cib: etree._Element, nodes: int) -> etree._Element:
+        """Build a greeting that also states whether the CIB has tickets, or may have lost them.
+
+        In a cluster of two `nodes`, it includes the tickets.
+        """
         greeting = messages.greeting(version)
         if self._loaded is not None:
             greeting.set(_LOADED_EPOCH, str(self._loaded.epoch))
         elif cib.find("status/tickets/*") is not None:
             greeting.set(_HAS_TICKETS, "true")
+            if nodes == 2:
+                greeting.extend(map(copy_tree, cib.iterfind("status/tickets")))
         return greeting
 
 
@@ -47,3 +53,13 @@ def must_yield(greeting: etree._Element, other: etree._Element) -> bool:
     restarted, holder = CibVersion.of(greeting), CibVersion.of(other)
     least_epoch = max(counter(greeting, _LOADED_EPOCH), 1)  # yielding takes a lower epoch than the holder's
     return restarted.admin_epoch == holder.admin_epoch and least_epoch <= holder.epoch
+
+
+def find_lost_tickets(greeting: etree._Element, other: etree._Element) -> etree._Element | None:
+    """Return the tickets in `other` if the sender of `greeting` has restarted within the same term.
+
+    Two nodes that are cut apart both advance the term by one. The one that is fenced can thus return with the newer
+    configuration, which may hold an agent's record about data and must not be discarded.
+    """
+    is_same_term = CibVersion.of(greeting).admin_epoch == CibVersion.of(other).admin_epoch
+    return other.find("tickets") if is_same_term and _LOADED_EPOCH in greeting.attrib else None

@@ -62,7 +62,7 @@ from hashell.stack.cib.digest_survey import SURVEY_TIMER, DigestSurvey
 from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, WriteDisk
 from hashell.stack.cib.legacy_resyncs import LegacyResyncs
 from hashell.stack.cib.peer_versions import PeerVersions
-from hashell.stack.cib.restarts import Restart, must_yield
+from hashell.stack.cib.restarts import Restart, find_lost_tickets, must_yield
 from hashell.stack.cib.subscribers import LocalClient, group_subscribers
 from hashell.stack.cib.transfers import Transfers
 from hashell.stack.effects import AckClient, CancelTimer, Effect, Exit, LogLine, ReplyClient, SendPeer, SetTimer
@@ -274,7 +274,7 @@ class CibCore:
         new = self.meetings.members([name for name in names if name and not self._is_us(name)], version)
         for name in new:
             self._renewals.forget(name)
-        effects: list[Effect] = [SendPeer(self._restart.build_greeting(version, self.document), name) for name in new]
+        effects: list[Effect] = [SendPeer(self._build_greeting(version), name) for name in new]
         effects += self._survey.retain_members(names)
         curious = tuple(name for name, client in self.clients.items() if client.notify.get(messages.LEFT))
         if fallen and curious:
@@ -672,12 +672,27 @@ class CibCore:
         theirs, ours = CibVersion.of(greeting), self.meetings.get_version_at_join(sender)
         if ours is None:
             return []
-        own_greeting = self._restart.build_greeting(ours, self.document)
+        own_greeting = self._build_greeting(ours)
         if must_yield(greeting, own_greeting):
             return []
         if must_yield(own_greeting, greeting):
             ours = min(ours, theirs._replace(epoch=theirs.epoch - 1))
+        elif (tickets := find_lost_tickets(own_greeting, greeting)) is not None:
+            return self._adopt_tickets(greeting, tickets)
         return self._compare(sender, greeting, theirs, ours)
+
+    def _build_greeting(self, version: CibVersion) -> etree._Element:
+        return self._restart.build_greeting(version, self.document, self._commits.partition.configured)
+
+    def _adopt_tickets(self, greeting: etree._Element, tickets: etree._Element) -> list[Effect]:
+        """Add a peer's tickets to the local CIB, which is newer and will replace the peer's, unless it has its own."""
+        document = self.snapshot()
+        status = document.find("status")
+        if status is None or status.find("tickets") is not None:
+            return []
+        status.append(copy_tree(tickets))
+        self.document = document
+        return self._notify(greeting, Rc.OK, messages.reload_patch(CibVersion.of(document)))
 
     def _compare(
         self, sender: str, message: etree._Element, theirs: CibVersion, ours: CibVersion | None

@@ -70,6 +70,15 @@ def test_change_without_quorum_loses_and_is_saved(size):
     assert not any(each.core.meetings.behind for each in net.all.values())
 
 
+def test_one_of_two_nodes_that_returns_with_a_newer_configuration_keeps_it_and_the_tickets():
+    net = start(2)
+    net.form("n1", is_quorate=False)
+    net.create(net["n1"], "stored")
+    restart_n1(net)
+    net.join("n2", "n1")
+    assert is_granted(net) and has(net["n2"].core.document, "stored")
+
+
 def test_status_updates_do_not_outrank_tickets():
     net = start()
     node = restart_n1(net)
@@ -110,7 +119,7 @@ def test_stored_commit_wins_although_a_legacy_node_held_back_the_term():
 class PlainGreetings(Restart):
     """Greets and ranks like a release that compares only versions."""
 
-    def build_greeting(self, version, cib):
+    def build_greeting(self, version, cib, nodes):
         return messages.greeting(version)
 
 

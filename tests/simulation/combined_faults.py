@@ -15,6 +15,7 @@ from tests.simulation.sites import GUEST, REPLICATED
 
 _AROUND_THE_HOLD = (3.0, 4.5, 7.0)
 _JOB_LIMIT = 4
+_RESTART_SECONDS = 30.0
 
 
 class CombinedFaults(RandomFaults):
@@ -185,13 +186,14 @@ class CombinedFaults(RandomFaults):
 
     @step("resource", site=COMBINED)
     def failed_restart(self) -> None:
-        """Crash one instance of a resource, and make its next start there fail."""
+        """Crash one instance of a resource, and wait until its next start there has failed."""
         name = self._pick.choice("resource", self._resources)
         if node := next((node for node in self._cluster.nodes.values() if name in node.machine.active), None):
             self._note(f"{name} dies on {node.name}, and its next start will fail")
             self._cluster.judge.record_failure(node, name, "monitor")
             node.machine.ends(name)
             node.machine.broken[name, "start"] = 1
+            self._net.run_until(lambda: not node.machine.broken.get((name, "start")), _RESTART_SECONDS)
 
     @step(site=COMBINED)
     def high_load(self) -> None:

@@ -65,7 +65,11 @@ class StepGenerator:
             self._draw_operations()
         elif REPLICATED in self._site.cloned and dice.random() < 0.2:
             self._draw_loss_of_data_holder()
-        elif not self._spares and dice.random() < 0.3:
+        elif GUEST in self._site.single and dice.random() < 0.1:
+            self._draw_loss_during_migration()
+        elif dice.random() < 0.06:
+            self._draw_failure_beside_loop()
+        elif not self._spares and dice.random() < 0.4:
             self._draw_join_race()
         else:
             if self._trouble.can_race and dice.random() < (0.2 if self._spares else 0.5):
@@ -106,9 +110,6 @@ class StepGenerator:
                 self._draw_step("undo", pauses)
             else:
                 self._draw_step(fault, pauses)
-            for companion in ("high_load", "failed_restart") if fault == "restart_loop" else ():
-                if dice.random() < 0.7:
-                    self._draw_step(companion, PAUSES)
             if self._cluster.power.wrecks and dice.random() < 0.3:
                 self._draw_step("confirm", PAUSES)
             elif dice.random() < 0.2:
@@ -122,6 +123,23 @@ class StepGenerator:
         self._draw_step(
             self._dice.choice((*_LOSSES, "ban", "dead_resource", *("dead_host", "orderly_stop") * 4)), PAUSES
         )
+
+    def _draw_loss_during_migration(self) -> None:
+        """Hit the source or the target before the guest has been handed over."""
+        self._spares = False
+        self._draw_event("migrate_to")
+        sources = [node for node in self._cluster.nodes.values() if node.machine.hypervisor.transfer]
+        if sources and self._dice.random() < 0.6:
+            self._choices.focus = [sources[0].machine.hypervisor.target.name]
+        self._draw_step(self._dice.choice(("power_loss", "dead_host", *_LOSSES)), PAUSES)
+
+    def _draw_failure_beside_loop(self) -> None:
+        """Let one resource fail for ever and another once, usually while few actions may run at a time."""
+        if self._dice.random() < 0.8:
+            self._draw_step("high_load", PAUSES)
+        self._draw_step("restart_loop", (12.0,))
+        self._choices.focus = [name for name in self._site.single if name not in self._trouble.doomed]
+        self._draw_step("failed_restart", PAUSES)
 
     def _draw_join_race(self) -> None:
         """Give the DC an order and then a fault while a node joins, which takes only milliseconds."""

@@ -17,7 +17,7 @@ from collections import Counter
 from enum import StrEnum
 from typing import TYPE_CHECKING, NamedTuple
 
-from tests.simulation.sites import GUEST, JOB, REPLICATED, list_related
+from tests.simulation.sites import GUEST, JOB, REMOTE, REPLICATED, list_related
 from tests.simulation.waivers import Check, Coverage, Waivers
 
 if TYPE_CHECKING:
@@ -128,7 +128,10 @@ class Judge:
         if node.id not in self.at_risk or node.id not in self._world.nodes:
             return
         self.waivers.grant(Check.KEEPS_RUNNING, "it has lost quorum", nodes=[node.name])
-        if self._world.settings.no_quorum_policy == "fence":
+        policy = self._world.settings.no_quorum_policy
+        if policy in ("fence", "ignore") and self._world.remote:
+            self.waivers.grant(Check.NOT_FENCED, f"{node.name} may fence without quorum", nodes=[REMOTE])
+        if policy == "fence":
             self.waivers.grant(Check.NOT_FENCED, "no-quorum-policy=fence", nodes=[node.name])
 
     def record_failure(self, node: Node, resource: str, action: str) -> None:

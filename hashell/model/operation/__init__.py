@@ -73,6 +73,7 @@ class Operation:
     start_delay_ms: int = 0
     call_id: int = -1  #: the executor's number for the request
     removed: bool = False  # the resource was deleted while the operation ran
+    recovered_by: int = 0  #: for a demotion, the call id of the promotion that resolved an earlier failure
     lock_time: int = 0  #: when `shutdown-lock` tied the resource to this node, in epoch seconds
 
     @property

@@ -21,6 +21,8 @@ NO_UUID: Final = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx"
 FAILOVER_PLAN_UUID: Final = "standing-xxxx-xxxx-xxxx-xxxxxxxxxxxx"
 # Operations whose result is sent as a message instead of being recorded in the CIB.
 NOT_RECORDED: Final = frozenset({"cancel", "delete", "notify", "meta-data"})
+#: The attribute for `Operation.recovered_by`, which Pacemaker ignores.
+RECOVERED_BY: Final = "recovered-by"
 MIGRATIONS: Final = ("migrate_to", "migrate_from")
 #: Attributes of a failure: an excerpt of the output, and the run that printed it. Updates are merged into a record, so
 #: both outlast that run.
@@ -93,6 +95,8 @@ def record(op: Operation, node: str, origin: str, traits: AgentTraits, *, with_i
         ids = [key if op.interval_ms else last]
     values = {"operation_key": key, "operation": action, "crm-debug-origin": origin}
     values |= _result_attributes(op, node) | _digests(op, traits)
+    if op.recovered_by:
+        values[RECOVERED_BY] = str(op.recovered_by)
     if op.failed and op.result.output:
         values |= {OUTPUT: op.result.output, OUTPUT_RUN: identify_run(values)}
     return [etree.Element("lrm_rsc_op", {"id": entry, **values}) for entry in ids]

@@ -83,6 +83,9 @@ class Resource:
             return
         if op.action == "migrate_to" and self.last is not None and self.last.action != "migrate_to":
             self.before = self.last
+        if op.action == "demote" and self.failed and self.last and self.last.action == "promote":
+            # This entry overwrites the promotion, and a demotion alone resolves no failure.
+            op.recovered_by = self.last.call_id if self.last.call_id > self.failed.call_id else 0
         self.last = op
         if op.action in _TAKE_PARAMETERS:
             self.parameters = op.parameters

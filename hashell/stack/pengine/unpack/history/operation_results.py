@@ -7,8 +7,10 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from hashell.model.operation import effective_rc
+from hashell.model.operation.history import RECOVERED_BY
 from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.model.values.durations import ms_to_s
+from hashell.model.values.scalars import integer
 from hashell.stack.pengine.constructors.fencing_actions import can_fence, fencing_op
 from hashell.stack.pengine.constructors.orderings import new_ordering
 from hashell.stack.pengine.constructors.resource_actions import clear_failcount_op, rsc_op
@@ -269,7 +271,7 @@ def _update_state(history: History, entry: Entry, rc: int) -> None:
         rsc.orig_role = Role.PROMOTED
         clear = True
     elif entry.task == "demote":
-        clear = history.on_fail == OnFail.DEMOTE
+        clear = history.on_fail == OnFail.DEMOTE or _follows_recovery(history, entry)
         rsc.orig_role = Role.UNPROMOTED
     elif entry.task == "migrate_to":
         migrate_to_success(history.ws, rsc, history.node, entry)
@@ -277,6 +279,12 @@ def _update_state(history: History, entry: Entry, rc: int) -> None:
         set_active(rsc)
     if clear:
         _clear_failure(history)
+
+
+def _follows_recovery(history: History, demotion: Entry) -> bool:
+    """Return whether hashell has recorded a successful promotion between the last failure and a demotion."""
+    failure = history.last_failure
+    return failure is not None and 0 <= failure.call_id < integer(demotion.xml.get(RECOVERED_BY)) < demotion.call_id
 
 
 def _clear_failure(history: History) -> None:

@@ -6,6 +6,7 @@ import os
 import shutil
 import signal
 import socket
+import tempfile
 import urllib.request
 from pathlib import Path
 
@@ -52,6 +53,21 @@ async def test_server_serves_reloads_and_stops(settings: NodeSettings, server: s
     assert not Path(f"/proc/{pid}/exe").exists()
     with pytest.raises(OSError):
         page(do.params["port"])
+
+
+@pytest.mark.parametrize("server", SERVERS)
+async def test_public_docroot_of_the_agents_user_is_served(settings: NodeSettings, server: str) -> None:
+    """That user is root on a real node, and Apache refuses to serve as root."""
+    with tempfile.TemporaryDirectory() as docroot:
+        Path(docroot, "index.html").write_text("public")
+        Path(docroot, "index.html").chmod(0o644)
+        Path(docroot).chmod(0o755)
+        do = Bench(settings, "webserver", server=server, docroot=docroot)
+        try:
+            assert (await do("start")).rc == 0
+            assert page(do.params["port"]) == "public"
+        finally:
+            assert (await do("stop")).rc == 0
 
 
 @pytest.mark.parametrize("server", SERVERS)

@@ -12,24 +12,22 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from hashell.stack import cloud
+from tests.support import prerequisites, tiers
 from tests.support.hashellcommand import cib_file, hashell
-from tests.support.prerequisites import pytest_runtest_makereport, pytest_runtest_setup
-from tests.support.tiers import pytest_addoption, pytest_configure
+from tests.support.tiers import pytest_addoption
 
-__all__ = [
-    "cib_file",
-    "hashell",
-    "pytest_addoption",
-    "pytest_configure",
-    "pytest_runtest_makereport",
-    "pytest_runtest_setup",
-]
+__all__ = ["cib_file", "hashell", "pytest_addoption"]
 
 #: These need Chromium, or root and hours, so they run only when named on the command line.
 collect_ignore = ["browser", "lab", "vm"]
 
 settings.register_profile("any machine", deadline=None, derandomize=True, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("any machine")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    tiers.pytest_configure(config)
+    config.pluginmanager.register(prerequisites)
 
 
 @pytest.hookimpl(wrapper=True)

@@ -16,6 +16,7 @@ SCRIPT = Path(__file__).parents[1] / ".ci/run"
 MAKE = """
 echo "$* cases=$HASHELL_SCHEDULER_CASES" >>"$STATE/calls"
 [ -z "$HASHELL_SEED$PYTEST_ADDOPTS" ] || exit 8
+[ -n "$CI" ] || exit 7
 if ! chrt -p $$ | grep -q IDLE; then
     mkdir "$STATE/real-time" || exit 9
     sleep 0.05
@@ -27,7 +28,7 @@ case " $HANG " in *" $1 "*)
     touch "$STATE/$1.started"
     while :; do sleep 0.1; done;;
 esac
-case " $FAIL " in *" $1 "*) exit 2;; esac
+case " $FAIL " in *" $1 "*) exit "${STATUS:-2}";; esac
 """
 pytestmark = pytest.mark.skipif(not shutil.which("git"), reason="git is not installed")
 
@@ -90,6 +91,17 @@ def test_scheduler_cases_are_skipped_only_if_absent(start, tmp_path):
     assert set(finish(start())[1].values()) == {"passed"}
     calls = (tmp_path / "calls").read_text().splitlines()
     assert [call.split()[0] for call in calls if call.endswith("shared/scheduler-cases")] == ["conformance"]
+
+
+def test_summary_gives_the_reason_for_a_skipped_stage(start, tmp_path):
+    summary = start("conformance").communicate(timeout=DEADLINE)[0].rpartition("== Results")[2]
+    (line,) = (line for line in summary.splitlines() if line.startswith("conformance"))
+    assert line.split()[1] == "skipped" and line.endswith(str(tmp_path / "shared/scheduler-cases"))
+
+
+def test_stage_cannot_skip_itself_with_an_exit_status(start):
+    status, results = finish(start("test", FAIL="test", STATUS="77"))
+    assert (status, results["test"]) == (1, "FAILED")
 
 
 def test_interrupted_run_lets_its_stages_clean_up_and_starts_no_more(start, tmp_path):

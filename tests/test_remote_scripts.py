@@ -47,6 +47,7 @@ def test_a_script_uses_nothing_newer_than_python_3_6(name: str) -> None:
     assert [ast.unparse(each) for each in evaluated if isinstance(each, ast.Subscript | ast.BinOp)] == []
 
 
+@pytest.mark.full  # Debian has no Python 3.6, and only `.ci/run --full` installs other interpreters.
 def test_python_3_6_collects_logs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PYENV_VERSION", "3.6")
     if not shutil.which("python3.6") or subprocess.run(["python3.6", "-V"], capture_output=True).returncode:

@@ -1,4 +1,4 @@
-"""A lab that cannot run fails and names the remedy."""
+"""A lab that cannot run fails and names the remedy, and CI accepts only the listed skips."""
 
 from __future__ import annotations
 
@@ -9,14 +9,49 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.prerequisites import describe_missing
+from tests.support.prerequisites import ALLOWED_SKIPS, describe_missing, is_allowed_skip
 
 REPO = Path(__file__).resolve().parents[2]
+#: Seven unlisted skips, a listed one, two expected failures and a test that passes.
+SKIPPING_SUITE = {
+    "pytest.ini": "",
+    "directory/conftest.py": "import pytest; pytest.importorskip('missing')",
+    "directory/test_hidden.py": "def test_hidden(): pass",
+    "test_import.py": "import pytest; pytest.importorskip('absent')",
+    "test_module.py": "import pytest; pytest.skip('no program', allow_module_level=True)",
+    "tests/simulation/test_cluster.py": """
+import pytest
+
+@pytest.fixture
+def image(): pytest.skip("no image")
+
+def test_fixture(image): pass
+
+@pytest.mark.skipif(True, reason="no root")
+def test_marker(): pass
+
+@pytest.mark.parametrize("case", [])
+def test_no_cases(case): pass
+
+@pytest.mark.xfail
+def test_skips_before_its_expected_failure(): pytest.skip()
+
+def test_one_seed(): pytest.skip("HASHELL_SEED names no seed")
+
+@pytest.mark.xfail
+def test_marked_failure(): assert False
+
+def test_declared_failure(): pytest.xfail()
+
+def test_passes(): pass
+""",
+}
 
 
 def _run_pytest(*arguments: str, **environment: str) -> subprocess.CompletedProcess[str]:
     command = [sys.executable, "-m", "pytest", "-q", *arguments]
-    return subprocess.run(command, cwd=REPO, env=os.environ | environment, capture_output=True, text=True, check=False)
+    variables = os.environ | {"CI": ""} | environment
+    return subprocess.run(command, cwd=REPO, env=variables, capture_output=True, text=True, check=False)
 
 
 def test_one_command_installs_exactly_the_missing_packages(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -70,3 +105,35 @@ def test_ordinary(image): pass
 def test_scheduler_cases_may_be_skipped_only_if_absent(tmp_path, monkeypatch, directory, status):
     monkeypatch.setenv("HASHELL_SCHEDULER_CASES", str(tmp_path / directory))
     assert _run_pytest("tests/conformance/test_why_claims.py").returncode == status
+
+
+@pytest.mark.parametrize(
+    ("ci", "workers", "counts"),
+    [
+        ("true", 1, "1 failed, 1 passed, 1 skipped, 2 xfailed, 6 errors"),
+        pytest.param("true", 0, "1 failed, 1 passed, 1 skipped, 2 xfailed, 6 errors", marks=pytest.mark.full),
+        pytest.param("", 0, "1 passed, 8 skipped, 2 xfailed", marks=pytest.mark.full),
+    ],
+    ids=["xdist", "one-process", "without-ci"],
+)
+def test_every_kind_of_unlisted_skip_fails_only_in_ci(tmp_path: Path, ci: str, workers: int, counts: str) -> None:
+    for name, text in SKIPPING_SUITE.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text)
+    options = ("-p", "tests.conftest", "-p", "no:schemathesis", "--continue-on-collection-errors", "-Wignore")
+    result = _run_pytest(*options, f"-n{workers}", str(tmp_path), CI=ci)
+    assert result.stdout.splitlines()[-1].startswith(f"{counts} in "), result.stdout
+    assert result.returncode == (pytest.ExitCode.TESTS_FAILED if ci else pytest.ExitCode.OK)
+
+
+def test_listed_skip_needs_both_its_test_and_its_message() -> None:
+    test, message = "tests/simulation/test_cluster.py::test_one_seed", "HASHELL_SEED names no seed"
+    assert is_allowed_skip(test, message)
+    assert not is_allowed_skip(test, "needs root")
+    assert not is_allowed_skip("tests/simulation/test_cluster.py::test_other", message)
+
+
+def test_listed_skips_name_existing_tests_and_a_reason() -> None:
+    for skip in ALLOWED_SKIPS:
+        file, _, name = skip.tests.partition("::")
+        assert name.strip("*") in (REPO / file).read_text() and skip.reason, skip

@@ -55,7 +55,7 @@ def heard(node: Wire, interfaces: str, *words: str) -> list[bytes]:
     for line in interfaces.replace("\n", ";").split(";"):
         made = subprocess.run([*node.inside, "ip", *line.split()], capture_output=True, text=True, check=False)
         if made.returncode:
-            pytest.skip(f"no such card here: {made.stderr.strip()}")
+            pytest.skip(f"cannot create the interface: {made.stderr.strip()}")
     command = [*node.inside, sys.executable, "-m", "tests.stack.fencing_lease.kinds", *words]
     result = subprocess.run(command, cwd=REPO, capture_output=True, text=True, check=False)
     if "Operation not permitted" in result.stderr:

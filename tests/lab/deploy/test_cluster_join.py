@@ -184,6 +184,10 @@ def test_copy_diff_and_run_reach_all_nodes(hosts: list[Host], typist: ExampleRun
     assert all(f"node{n}: done\n  node{n}" in told for n in (1, 2, 3))
 
 
+def test_ssh_user_is_root_by_default(typist: ExampleRunner) -> None:
+    assert typist.type("cluster/ssh-user").split() == ["root"]
+
+
 def test_key_rotation_restore_and_replacement_keep_all_nodes(hosts: list[Host], typist: ExampleRunner) -> None:
     key = hosts[1].read("/etc/corosync/authkey")
     for name in ("rotate-key", "backup", "restore"):

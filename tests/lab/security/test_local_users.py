@@ -9,6 +9,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from hashell.stack.supervisor.state_machine import DAEMONS, TICKLE
 from tests.lab.harness import peerlab
 from tests.lab.harness.peerlab import Host, wait_for
 
@@ -46,9 +47,12 @@ def said(host: Host, daemon: str) -> bool:
 
 
 @pytest.mark.timeout(600)
+@pytest.mark.smoke
+@pytest.mark.full
 def test_deleted_log_is_recreated_for_all_daemons(host: Host) -> None:
     before = daemons(host)
-    assert len(before) == 9
+    # The kernel keeps 15 characters of a process's name.
+    assert set(before) == {"hashelld", *(f"hashelld-{spec.name}"[:15] for spec in (*DAEMONS, TICKLE))}
     host.run("rm", LOG, check=True)
     change(host, "21s")
     wait_for("a line of the ring and one of the controller", lambda: said(host, "membership") or said(host, "crmd"))
@@ -60,6 +64,8 @@ def test_deleted_log_is_recreated_for_all_daemons(host: Host) -> None:
 
 
 @pytest.mark.timeout(600)
+@pytest.mark.smoke
+@pytest.mark.full
 def test_link_in_place_of_the_log_is_not_followed(host: Host) -> None:
     before = daemons(host)
     for words in (("ln", "-sf", "/etc/passwd", LOG), ("rm", "-f", LOG), ("touch", "/var/log/hashell/x")):

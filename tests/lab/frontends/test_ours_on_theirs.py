@@ -207,6 +207,7 @@ def test_no_tool_of_the_cluster_was_started(shell: Shell) -> None:
         "'--', 'node2', 'python3 -I - ",  # also on the other node, when the DC is here
         "['sh', '-c', 'true']",  # the checks that `why` runs on the hosts
         "['sh', '-c', 'sh -s']",
+        'platform-python)" -I -S -',
         "'--', 'node2', 'echo hashell-output-begins; true']",
     )
     assert [one for one in before if not any(words in one for words in own)] == []

@@ -181,6 +181,7 @@ def test_front_end_builds_and_operates_the_web_cluster(cluster: Cluster, command
     run(server, "systemctl disable hashelld")
     run(admin, commands.fence.format(node=server.name))
     wait_for("the failover", lambda: visit(admin) == admin.name)
+    wait_for("the power-on, which the failover does not wait for", cluster.list_fenced)
     assert cluster.list_fenced() == [server.name]
 
 

@@ -9,6 +9,8 @@ import pytest
 
 from tests.writecheck.ext4 import Ext4Store
 
+pytestmark = pytest.mark.smoke
+
 
 def run_debugfs(directory, request):
     subprocess.run(["debugfs", "-w", "-R", request, "disk"], cwd=directory, check=True, capture_output=True)

@@ -15,6 +15,7 @@ CHANGES = {
 }
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("change", CHANGES)
 def test_copies_have_the_same_digest_until_one_changes(tmp_path, change):
     one, other = tmp_path / "one", tmp_path / "other"

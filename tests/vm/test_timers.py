@@ -39,6 +39,7 @@ def discard_timer_signal(lab: Lab, guest: int) -> None:
     trace(PTRACE_DETACH)
 
 
+@pytest.mark.smoke
 @pytest.mark.timeout(1800)  # This may be the case that builds the image.
 @pytest.mark.skipif(os.environ.get("VMLAB_ENGINE", "uml") != "uml", reason="specific to User-Mode Linux")
 def test_timers_expire_after_a_lost_timer_signal(clusters):

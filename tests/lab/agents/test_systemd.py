@@ -91,6 +91,8 @@ def test_failed_starts_show_systemds_reason(host: Host) -> None:
     assert re.search(r"absent start on node1 could not be executed \(Not installed: systemd unit absent", text)
 
 
+@pytest.mark.smoke
+@pytest.mark.full
 def test_a_service_that_dies_is_started_again(host: Host) -> None:
     main = host.run("systemctl", "show", "-p", "MainPID", "--value", "nginx").stdout.strip()
     host.run("kill", "-9", main, check=True)

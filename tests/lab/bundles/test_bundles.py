@@ -119,6 +119,8 @@ def test_a_failed_service_in_a_container_is_recovered_there(cluster: BundleLab) 
     assert cluster.fenced() == []
 
 
+@pytest.mark.smoke
+@pytest.mark.full
 def test_container_of_a_lost_node_is_recovered_elsewhere(cluster: BundleLab) -> None:
     number = cluster.wait_promoted()
     host = cluster.replicas()[number][1]

@@ -46,6 +46,8 @@ def _debian() -> Path:
     return folder
 
 
+@pytest.mark.smoke
+@pytest.mark.full
 def test_documented_return_to_pacemaker_works(lab: None) -> None:
     """Pass: each command succeeds, and the resource keeps running."""
     hosts = _cluster()

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 
+import pytest
+
 from tests.lab.frontends.theirs import CONFIG, cluster
 from tests.lab.harness.peerlab import HOST_LIB
 
@@ -19,6 +21,8 @@ with api.connect(user="reader", local=True) as cluster:
 """
 
 
+@pytest.mark.smoke
+@pytest.mark.full
 def test_apply_keeps_the_settings_of_pacemakers_tools(lab: None) -> None:
     with cluster("3.0.0") as (shell, _):
 

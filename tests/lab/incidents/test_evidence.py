@@ -55,6 +55,8 @@ def _cluster(lab: None) -> None:
     ],
     ids=["journal", "file", "agent"],
 )
+@pytest.mark.smoke
+@pytest.mark.full
 def test_cause_is_quoted_on_one_screen(resource: str, fault: str, cause: str) -> None:
     NODE2.run("sh", "-c", fault, check=True)
     assert len(expect(cause, lambda: ask("why", resource), 60).splitlines()) <= SCREEN

@@ -25,7 +25,7 @@ def site(lab: None) -> Iterator[MigratedLab]:
         yield site
 
 
-@pytest.mark.parametrize("to", ["hashell", "pacemaker"])
+@pytest.mark.parametrize("to", [pytest.param("hashell", marks=[pytest.mark.smoke, pytest.mark.full]), "pacemaker"])
 def test_website_stays_available_during_the_migration(site: MigratedLab, to: str) -> None:
     """Pass: the address is unreachable only while it moves, for under 2 s each time, and no node is fenced."""
     site.wait_until_idle()

@@ -67,6 +67,8 @@ def site(lab: None) -> Iterator[Website]:
             switch.close()
 
 
+@pytest.mark.smoke
+@pytest.mark.full
 def test_commands_work_on_each_node_through_sudo_and_as_root(site: Website) -> None:
     assert "Permission denied" in run(ONE, "ssh -o BatchMode=yes node2 true", user="root", code=255)
     run(TWO, "sudo hashell cluster health")

@@ -85,6 +85,8 @@ def test_power_loss_of_the_connection_host_leaves_the_job_running(cluster: Remot
     assert 'value="round"' in cluster.ask("attrd_updater", "-n", "shape", "-A")
 
 
+@pytest.mark.smoke
+@pytest.mark.full
 def test_isolated_remote_node_is_fenced_before_recovery(cluster: RemoteLab) -> None:
     """Pass: it is fenced before the job is started anew, which is there again once the node can be reached."""
     peerlab("cut", "4")

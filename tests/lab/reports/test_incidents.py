@@ -8,6 +8,8 @@ import pytest
 
 from tests.analysis.reports import EXPECTED, RELEASES, check_healthy_run, check_incident
 
+pytestmark = [pytest.mark.smoke, pytest.mark.full]
+
 
 @pytest.mark.parametrize("release", RELEASES)
 @pytest.mark.parametrize("name", EXPECTED)

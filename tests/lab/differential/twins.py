@@ -22,6 +22,7 @@ from lxml import etree
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit.statements import Mode, apply_statements
 from hashell.grammar.parse.parser import CrmParser
+from hashell.model.cib.feature_set import VERSION_ATTRIBUTE
 from tests.lab.harness import peerlab
 from tests.lab.harness.peerlab import HOME, NET, Host, wait_for
 
@@ -217,6 +218,7 @@ def seen_status(status: etree._Element) -> dict[str, list[str]]:
             what = " ".join(f"{k}={v}" for k, v in sorted(resource.items()))
             parts[f"{node} history {resource.get('id')}"] = [what, *map(_seen_record, ops)]
         pairs = sorted((p.get("name", ""), p.get("value", "")) for p in state.iter("nvpair"))
+        pairs = [(name, value) for name, value in pairs if name != VERSION_ATTRIBUTE]  # Only hashell sets it.
         parts[f"{node} attributes"] = [f"{name}={_timeless(name, value)}" for name, value in pairs]
     return parts
 

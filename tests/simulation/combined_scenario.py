@@ -277,6 +277,7 @@ class CombinedScenario(ClusterScenario):
                 return "an operation has not ended"
             if (cib := self._read_cib()) is None:
                 return "there is no DC"
+            self._confirm_unguarded(cib)
             outages = list_outages(cluster, self.site)
             self._excused = {name: why for name in services if (why := explain_outage(cluster, self.site, cib, name))}
             outage = next((text for name, text in outages.items() if name not in self._excused), "")
@@ -301,6 +302,15 @@ class CombinedScenario(ClusterScenario):
             for host in hosts:
                 if host.ring_is_up and self.net.node(host.id).quorate and len(self.net.node(host.id).members) == 1:
                     host.machine.disk.resume()
+
+    def _confirm_unguarded(self, cib: etree._Element) -> None:
+        """Confirm the loss of each node that died before its watchdog was armed, which no node can fence."""
+        cluster = self.cluster
+        for node, watchdog in (self._watchdogs or {}).items():
+            is_down = cib.xpath(f"status/node_state[@uname='{node.name}'][@expected='down']")
+            is_unguarded = node.id in cluster.nodes and not node.up and watchdog.armed_boot != node.started
+            if is_unguarded and not is_down and cluster.is_idle():
+                self.operator.confirm_loss(cluster.nodes[cluster.up()[0]], node)
 
     def _find_excuse(self) -> str:
         """Return why the manual lets the running hosts wait for the others or for an operator, or ''."""

@@ -352,6 +352,9 @@ class Operator:
         """Have a resource probed again, which ends what its `on-fail` has blocked."""
         self._begin(f"refresh {resource}", partial(self._act, Action("refresh", resource)), node)
 
+    def confirm_loss(self, node: Node, lost: Node) -> None:
+        self._begin(f"confirm {lost.name}", partial(self._act, Action("confirm", lost.name)), node)
+
     def _list_removed(self, cib: Cib) -> list[str]:
         names = [node.name for node in self._cluster.nodes.values()]
         return [name for name in cib.member_names() if name not in names]

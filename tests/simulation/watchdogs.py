@@ -23,6 +23,7 @@ class Watchdog:
     def __init__(self, node: Node, lag: float) -> None:
         self._node, self._world, self._lag = node, node.world, lag
         self._keeper, self._fed, self._booted = FeedPolicy(SECONDS), 0.0, node.started
+        self.armed_boot = -1.0  #: when the last boot began in which it was armed
         self._turn()
 
     def _turn(self) -> None:
@@ -35,6 +36,8 @@ class Watchdog:
             well = controller is not None and controller.ready and self._has_majority()
             if self._keeper.record_check(well=well, asked=node.monotonic, now=node.monotonic):
                 self._fed = now
+            if self._keeper.armed:
+                self.armed_boot = node.started
             self._tell()
         if self._keeper.armed and now >= self._fed + self._lag + SECONDS:
             self._world.note(f"the watchdog resets {node.name}")

@@ -96,17 +96,21 @@ def _run_batch(given: argparse.Namespace) -> int:
     kinds: dict[str, int] = {}
     coverage = Coverage()
     end = time.monotonic() + 60 * given.minutes
-    remaining = given.count
+    remaining, lowest = given.count, max(record.next_seed, given.first_seed)
     while remaining > 0 and time.monotonic() < end:
         first = max(record.next_seed, given.first_seed)
         seeds = range(first, first + min(remaining, block * given.jobs))
         remaining -= len(seeds)
-        found = dict(failures(action, seeds, given.jobs, coverage))
-        failed = tuple(seed for seed in seeds if found[seed])
-        for seed in failed:
-            print(f"seed {seed}: {found[seed]}", flush=True)
-            kinds.setdefault(classify(found[seed]), seed)
-        record.add(Batch(first, seeds[-1], code, date.today().isoformat(), failed))
+        failed = []
+        for seed, failure in failures(action, seeds, given.jobs, coverage):
+            if failure:
+                print(f"seed {seed}: {failure}", flush=True)
+                kinds.setdefault(classify(failure), seed)
+                failed.append(seed)
+            if sys.stderr.isatty():
+                print(f"seed {seed}", end="\r", file=sys.stderr, flush=True)
+        record.add(Batch(first, seeds[-1], code, date.today().isoformat(), tuple(sorted(failed))))
+    print(f"Ran seeds {lowest} to {record.next_seed - 1}.")
     print(record.sum(what), flush=True)
     if name == "combinations":
         expected = ", ".join(f"{coverage[fault]} {fault}" for fault in KnownFault)

@@ -159,6 +159,7 @@ class CombinedScenario(ClusterScenario):
         self._watchdogs: dict[Node, Watchdog] | None = {} if has_watchdogs else None
         self._excused: dict[str, str] = {}  #: the reason for each service that the last `serve` did not require
         self._faults = 0  #: since all was calm
+        self._has_served = False  #: likewise
         self._longest_token = settings.token
         self._rings: set[object] = set()  #: the membership daemons that ran when all was calm
         cluster.judge.covered = self.site.covered
@@ -210,6 +211,7 @@ class CombinedScenario(ClusterScenario):
         if not step.name:
             getattr(self, step.kind)()
             return
+        logged = len(self.cluster.log)
         with self._choices.supply(step, self.signatures[step.kind][step.name], generator):
             if step.name in DECLARATIONS:
                 self.operator.act(step.name)
@@ -217,7 +219,7 @@ class CombinedScenario(ClusterScenario):
                 getattr(self.trouble if step.kind == "fault" else self.operator, step.name)()
             if step.name == "wait_for":
                 self.labels.update([f"event:{self.trouble.event.name}"] if self.trouble.event else [])
-            elif step.kind == "fault":
+            elif step.kind == "fault" and any(" SCRIPT " not in line for line in self.cluster.log[logged:]):
                 self._count_fault(step.name)
             self._prepare_new_nodes()
             self.net.run(self._choices.choice("wait", pauses))
@@ -286,9 +288,9 @@ class CombinedScenario(ClusterScenario):
         if reason := self._wait_until_quiet(find_reason, self._patience):
             self.cluster.violated(f"the client is not served: {reason}")
         waivers = self.cluster.judge.waivers
-        waivers.withdraw(Check.SERVED)
+        self._has_served = True
         for name, reason in self._excused.items():
-            waivers.grant(Check.SERVED, reason, resources=[name])
+            waivers.grant(Check.SERVED, reason, resources=[name], seconds=0.0)
         if not self._find_excuse() and not self.trouble.doomed:
             self._check_status()
         if not self._excused and not self.find_instability():
@@ -397,9 +399,9 @@ class CombinedScenario(ClusterScenario):
         if reason := self._wait_until_quiet(find_reason, 2 * self._patience):
             cluster.violated(f"it does not calm down: {reason}")
         self._check_disruptions()
-        if self._faults:
+        if self._faults and self._has_served:
             self._count_coverage()
-        self._faults = 0
+        self._faults, self._has_served = 0, False
         self._check_status()
         self._calm(self.net.now - began)
         self.labels.update(f"operation:{name}" for name in self.operator.begun if name in self.signatures["operation"])

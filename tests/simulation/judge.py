@@ -21,6 +21,8 @@ from tests.simulation.sites import GUEST, JOB, REMOTE, REPLICATED, list_related
 from tests.simulation.waivers import Check, Coverage, Waivers
 
 if TYPE_CHECKING:
+    from lxml.etree import _Element
+
     from tests.simulation.cluster import Cluster
     from tests.simulation.node import Node
 
@@ -68,7 +70,7 @@ class Judge:
         self.shut_down: set[str] = set()  #: the nodes that were told to stop since all was calm
         self.instances: set[tuple[str, str]] = set()  #: each node and resource that was active since all was calm
         self.disruptions: list[Disruption] = []  #: since all was calm
-        self.is_migration_erased = False  #: a user has erased the history of a guest that had migrated
+        self.is_migration_erased = False  #: a user has erased a migration on its target, but not on its source
         self.favourite = ""  #: the node that must win the fence race that is under way
         self.spared: Node | None = None  #: a node in standby, on which nothing may start
         self.leaving: Node | None = None  #: a node that shuts down cleanly, and must not be fenced
@@ -147,10 +149,12 @@ class Judge:
         nodes = ["" if is_everywhere else node.name]
         self.waivers.grant(Check.KEEPS_RUNNING, reason, nodes=nodes, resources=list_related(resource))
 
-    def record_cleanup(self, resource: str) -> None:
-        """Note that a user erases the history of a resource, which must not disrupt it."""
-        has_migrated = any(node.machine.hypervisor.target for node in self._world.nodes.values())
-        self.is_migration_erased |= resource == GUEST and has_migrated
+    def record_cleanup(self, cib: _Element, nodes: set[str]) -> None:
+        """Note that a user erases the guest's history on these nodes, which must not disrupt it."""
+        for entry in cib.iterfind(f".//lrm_resource[@id='{GUEST}']/*[@operation='migrate_to']"):
+            self.is_migration_erased |= (
+                entry.get("migrate_target") in nodes and entry.get("migrate_source") not in nodes
+            )
 
     def record_known_fault(self, fault: KnownFault, text: str) -> None:
         """Note a violation that is expected. The run continues, so that it hides no other."""
@@ -267,7 +271,11 @@ class Judge:
 
     def monitoring_paused_copy(self, node: Node) -> None:
         """Note that the cluster takes the paused copy of an unfinished migration for the running guest."""
-        self.record_known_fault(KnownFault.PAUSED_COPY, f"the paused copy on {node.name} counts as started")
+        text = f"the paused copy on {node.name} counts as started"
+        source = node.machine.hypervisor.paused.params["CRM_meta_migrate_source"]
+        if not self.waivers.covers(Check.NOT_FENCED, source):
+            self._world.violated(text)
+        self.record_known_fault(KnownFault.PAUSED_COPY, text)
         self.record_failure(node, GUEST, "monitor")
 
     def fencing(self, node: Node) -> None:

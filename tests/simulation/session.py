@@ -22,6 +22,7 @@ from hashell.stack.wire.stonithd import messages as fencer_messages
 from tests.simulation.cluster import User
 from tests.simulation.daemons.process import Process
 from tests.simulation.node import Node
+from tests.simulation.sites import GUEST
 
 #: A procedure in virtual time. It yields each condition that it waits for, and for how many seconds at most.
 Waits = Iterator[tuple[Callable[[], object], float]]
@@ -113,9 +114,9 @@ class Session:
         self._ask_attrd(attrd_messages.request("update", "user", attr_host=node, **values))
 
     def _forget(self, places: list[HistoryPlace]) -> None:
+        self._world.judge.record_cleanup(self.read(), {place.node for place in places if place.agent.id == GUEST})
         for place in places:
             agent, is_remote = place.agent, "1" if place.router else "0"
-            self._world.judge.record_cleanup(agent.id)
             values = {"attr_host": place.node, "attr_resource": agent.id, "attr_is_remote": is_remote}
             self._ask_attrd(attrd_messages.request("clear-failure", "user", **values))
             operation = etree.Element("rsc_op", on_node=place.node)

@@ -70,7 +70,8 @@ def test_one_seed() -> None:
         pytest.xfail(str(failure))
     finally:
         print("\n".join(scenario.cluster.log))
-        print(scenario.cluster.judge.coverage.describe())
+        if scenario.script.settings.is_combined:
+            print(scenario.cluster.judge.coverage.describe())
 
 
 def test_same_seed_gives_an_identical_run() -> None:

@@ -52,3 +52,9 @@ def test_a_step_in_a_pair_waives_only_what_it_affects(step, may_stop, may_be_fen
     granted = scenario.cluster.judge.waivers.granted
     assert {(each.node, each.resource) for each in granted if each.check is Check.KEEPS_RUNNING} == may_stop
     assert {each.node for each in granted if each.check is Check.NOT_FENCED} == may_be_fenced
+
+
+@pytest.mark.parametrize(("node", "rounds"), [("n2", 1), ("n5", 0)])
+def test_only_a_fault_that_took_effect_counts_for_the_coverage(replay, node, rounds):
+    scenario = replay(f"set nodes=2 site=combined\nfault dead_host node={node}\nserve")
+    assert scenario.cluster.judge.coverage["rounds"] == rounds

@@ -76,10 +76,6 @@ class Waivers:
                 each.until = self._world.now
                 self._world.note(f"WAIVER of {each}")
 
-    def withdraw(self, check: Check) -> None:
-        """Forget the waivers of a check that has just been made again."""
-        self.granted = [each for each in self.granted if each.check is not check]
-
     def covers(self, check: Check, node: str = "", resource: str = "") -> bool:
         """Return whether a waiver is in force."""
         return any(each.matches(check, node, resource) and self._world.now <= each.until for each in self.granted)
@@ -113,5 +109,5 @@ class Coverage(Counter[str]):
             figures = f"{self.compute_share(check):6.1%} of the rounds (goal {goal:.0%}), to {share:.0%} of the {unit}"
             lines.append(f"  {figures}: {check}")
         if self["promotions"]:
-            lines.append(f"{self['promotions']} promotions were checked for {self['writes']} acknowledged writes.")
+            lines.append(f"Checked for pgsql and DRBD: {self['promotions']} promotions, {self['writes']} writes.")
         return "\n".join(lines)

@@ -85,7 +85,9 @@ class PgsqlReplica(PairedReplica):
 
     @property
     def is_outdated_start(self) -> bool:
-        return bool(self._world.voters) and not self.has_caught_up and not self._has_seen_record
+        net = self._world.net
+        is_alone = self.node.ring_is_up and self.peer.node.id not in net.node(self.node.id).members
+        return bool(self._world.voters) and is_alone and not self.has_caught_up and not self._has_seen_record
 
     # -- the agent -------------------------------------------------------------------------------------------
 

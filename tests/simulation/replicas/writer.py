@@ -46,7 +46,7 @@ class Writer:
         self._acknowledged |= write
         self._count += 1
         self._copies, self.is_served = len(copies), True
-        world.judge.coverage["writes"] += 1
+        world.judge.coverage["writes"] += bool(world.settings.replication)
 
     def is_current(self, replica: Replica) -> bool:
         return not self._acknowledged & ~replica.data
@@ -57,7 +57,7 @@ class Writer:
         self._acknowledged &= replica.data
         if REPLICATED in judge.unprotected:  # There may have been two primaries.
             return
-        judge.coverage["promotions"] += 1
+        judge.coverage["promotions"] += bool(self._world.settings.replication)
         agent = self._world.settings.replication or "plain"
         text = f"{replica.node.name} is promoted without {lost} acknowledged writes ({agent})"
         if lost and replica.is_outdated_start:

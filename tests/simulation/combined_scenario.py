@@ -247,6 +247,7 @@ class CombinedScenario(ClusterScenario):
         deadline, idle_limit = busy_at + seconds, _LONGEST_RETRY + 3 * self._longest_token / 1000
         while True:
             is_waiting = any(node.machine.replica.is_waiting for node in self.cluster.nodes.values())
+            is_waiting |= any(host.boots_at > self.net.now for host in self.cluster.hosts.values())
             if self.operator.running or is_waiting or not self.cluster.is_idle():
                 busy_at = max(busy_at, self.net.now)
             self.cluster.check_invariants()
@@ -273,6 +274,8 @@ class CombinedScenario(ClusterScenario):
             cluster, services = self.cluster, list_services(self.cluster, self.site)
             self._admit_barred_peer()
             if excuse := self._find_excuse():
+                if any(not host.up and host.boots_at > cluster.now for host in cluster.hosts.values()):
+                    return "a host is booting"
                 self._excused = dict.fromkeys(services, excuse)
                 return ""
             if self.operator.running:

@@ -45,6 +45,7 @@ class KnownFault(StrEnum):
 
     OUTDATED_START = "outdated-start"
     PAUSED_COPY = "paused-copy"
+    LOST_MIGRATION_SOURCE = "lost-migration-source"
     CLEANUP_AFTER_MIGRATION = "cleanup-after-migration"
 
 
@@ -70,7 +71,7 @@ class Judge:
         self.shut_down: set[str] = set()  #: the nodes that were told to stop since all was calm
         self.instances: set[tuple[str, str]] = set()  #: each node and resource that was active since all was calm
         self.disruptions: list[Disruption] = []  #: since all was calm
-        self.is_migration_erased = False  #: a user has erased a migration on its target, but not on its source
+        self._guest_fault: KnownFault | None = None  #: whose condition has arisen since all was calm
         self.favourite = ""  #: the node that must win the fence race that is under way
         self.spared: Node | None = None  #: a node in standby, on which nothing may start
         self.leaving: Node | None = None  #: a node that shuts down cleanly, and must not be fenced
@@ -152,9 +153,15 @@ class Judge:
     def record_cleanup(self, cib: _Element, nodes: set[str]) -> None:
         """Note that a user erases the guest's history on these nodes, which must not disrupt it."""
         for entry in cib.iterfind(f".//lrm_resource[@id='{GUEST}']/*[@operation='migrate_to']"):
-            self.is_migration_erased |= (
-                entry.get("migrate_target") in nodes and entry.get("migrate_source") not in nodes
-            )
+            if entry.get("migrate_target") in nodes and entry.get("migrate_source") not in nodes:
+                self._guest_fault = KnownFault.CLEANUP_AFTER_MIGRATION
+
+    def record_absence(self, cib: _Element, target: str) -> None:
+        """Note whether a node that the DC has lost had handed the guest over, but not yet reported its stop."""
+        history = f"status/node_state[@uname='{target}']//lrm_resource[@id='{GUEST}']"
+        is_stopped = "@call-id < ../*[@operation!='monitor'][@rc-code='0']/@call-id"
+        if cib.xpath(f"{history}/*[@operation='migrate_to'][@rc-code='0'][not({is_stopped})]"):
+            self._guest_fault = KnownFault.LOST_MIGRATION_SOURCE
 
     def record_known_fault(self, fault: KnownFault, text: str) -> None:
         """Note a violation that is expected. The run continues, so that it hides no other."""
@@ -169,7 +176,7 @@ class Judge:
         self.instances = {(node.name, name) for node in self._world.nodes.values() for name in node.machine.active}
         self.at_risk.clear()
         self.shut_down.clear()
-        self.is_migration_erased = False
+        self._guest_fault = None
         self.hit.clear()
         self.disruptions.clear()
         self.fencings.clear()
@@ -260,9 +267,9 @@ class Judge:
 
     def reject_disruption(self, resource: str, text: str) -> None:
         """Raise Violation for a needless disruption, unless it is a known fault."""
-        if resource != GUEST or not self.is_migration_erased:
+        if resource != GUEST or self._guest_fault is None:
             self._world.violated(text)
-        self.record_known_fault(KnownFault.CLEANUP_AFTER_MIGRATION, text)
+        self.record_known_fault(self._guest_fault, text)
 
     def _check_stop_order(self, resource: str, node: Node) -> None:
         for dependent in _STOPS_AFTER.get(resource, ()):

@@ -46,6 +46,7 @@ class Node:
         self.up = False
         self.frozen_until = 0.0
         self.started = 0.0  #: when it was booted
+        self.boots_at = 0.0  #: the end of its last delayed boot
         self._losses = 0  #: of its power
         self._died = False  #: a daemon has died, so that others have to look after what runs here
         self._specs = tuple(spec for spec in _SPECS if not is_voter or spec.name == RingProcess.name)
@@ -104,6 +105,7 @@ class Node:
     def boot_later(self, seconds: float) -> None:
         """Boot after a delay, unless the node is powered off again or started manually before then."""
         then = self._losses, self.started
+        self.boots_at = self.world.now + seconds
         self.world.at(seconds, lambda: self.boot() if (self._losses, self.started) == then else None)
 
     def power_off(self) -> None:

@@ -9,6 +9,7 @@ import re
 import shutil
 import stat
 import subprocess
+import tempfile
 import threading
 from collections.abc import Iterator
 from pathlib import Path
@@ -167,17 +168,23 @@ def test_control_characters_cannot_forge_a_log_line(log: Log) -> None:
     assert "\x1b" not in text and text.splitlines()[1].startswith("  2026")
 
 
+@pytest.fixture
+def public_log() -> Iterator[Log]:
+    """A log that its owner can reach, which pytest's private directories would prevent."""
+    with tempfile.TemporaryDirectory() as directory:
+        os.chmod(directory, 0o755)
+        yield Log(Path(directory) / "log")
+
+
 @pytest.mark.skipif(not shutil.which("logrotate"), reason="there is no logrotate here")
-def test_the_shipped_rotation_loses_no_line(log: Log, tmp_path: Path) -> None:
+def test_the_shipped_rotation_loses_no_line(public_log: Log, tmp_path: Path) -> None:
+    log = public_log
     owner = log.path.owner() if log.path.exists() else log.path.parent.owner()
     group = log.path.parent.group()
     text = (REPO / "hashell/deploy/host_setup/hashell.logrotate").read_text()
     text = text.replace("/var/log/hashell", str(log.path.parent)).replace("hacluster haclient", f"{owner} {group}")
     if not ROOT:
         text = text.replace("su ", "# su ")
-    else:
-        for folder in (tmp_path, tmp_path.parent, tmp_path.parent.parent):
-            folder.chmod(0o755)
     conf = tmp_path / "rotation"
     conf.write_text(text)
     conf.chmod(0o644)

@@ -138,7 +138,7 @@ class ControllerInvariants:
             return
         for node in world.nodes.values():
             machine = node.machine
-            blocked = id in world.judge.covered and machine.filter.mute
+            blocked = id in world.judge.covered and machine.is_blocked(id)
             active = id in machine.active and id not in world.judge.copied and not blocked
             if node.name != action.get("on_node") and (machine.replica.primary if task == "promote" else active):
                 yield f"R4: {task} of {id} is sent to {action.get('on_node')} beside the instance on {node.name}"

@@ -206,7 +206,7 @@ class Judge:
             self._allow_duplicate(resource)
         if resource in self.covered:
             # A blocked instance is unreachable, even if it starts only now: it was ordered before the exclusion.
-            holders = [other for other in holders if not other.machine.filter.mute]
+            holders = [other for other in holders if not other.machine.is_blocked(resource)]
         if len(holders) > 1 and resource not in self.copied | self.unprotected:
             self._world.violated(f"{resource} is active on {[holder.name for holder in holders]}")
 

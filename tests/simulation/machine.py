@@ -20,7 +20,7 @@ from tests.simulation.programs import VirtualLoop
 from tests.simulation.replicas.drbd import DrbdReplica
 from tests.simulation.replicas.pgsql import PgsqlReplica
 from tests.simulation.replicas.plain import Replica
-from tests.simulation.sites import GUEST, REPLICATED
+from tests.simulation.sites import GUEST, REPLICATED, list_related
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -55,6 +55,7 @@ class Machine:
         self._agents = 0  #: counts up when all that run are ended
         self.changing: dict[str, str] = {}  #: what is being done to a resource
         self._jobs: dict[str, AgentJob] = {}  #: the last job of each resource, unless its agent was killed
+        self._stranded: set[str] = set()  #: the resources whose blocked virtual IP has been stopped
         self.doomed: set[str] = set()  #: the resources that start, but fail every recurring monitor
         self.has_power = True
         self.has_storage = True  #: false from a fabric fencing to the next unfencing
@@ -68,6 +69,7 @@ class Machine:
         self._report(job)
         if job.action == "start" and self.has_storage and not self._is_paused(job.resource):
             again = job.resource in self.active
+            self._stranded.difference_update(list_related(job.resource))
             self.active[job.resource] = None
             self._world.judge.started(job.resource, self._node, again=again)
             if job.agent.type == _ADDRESS:
@@ -129,6 +131,10 @@ class Machine:
         elif resource == REPLICATED:
             self.replica.kill_agent()
 
+    def is_blocked(self, resource: str) -> bool:
+        """Return whether an expired lease keeps clients from reaching a resource through its virtual IP."""
+        return self.filter.mute or resource in self._stranded
+
     def _is_paused(self, resource: str) -> bool:
         return resource == GUEST and self.hypervisor.paused is not None and GUEST not in self.active
 
@@ -171,6 +177,8 @@ class Machine:
         if job.action in MIGRATIONS and (job.resource in self.active) != (job.action == "migrate_from"):
             return OcfCode.UNKNOWN_ERROR
         if job.action == "stop":
+            if job.resource in self.filter.stale:
+                self._stranded.update(list_related(job.resource))
             self.active.pop(job.resource, None)
             self.filter.drop(job.resource)
         return OcfCode.OK

@@ -14,6 +14,7 @@ from tests.simulation.script import COMBINED, EVENTS
 from tests.simulation.sites import GUEST, REPLICATED
 
 _AROUND_THE_HOLD = (3.0, 4.5, 7.0)
+_EVENT_SECONDS = {"missed_write": 110}  #: pgsql waits 100 s for a standby that has lost power
 _JOB_LIMIT = 4
 _RESTART_SECONDS = 30.0
 
@@ -224,7 +225,7 @@ class CombinedFaults(RandomFaults):
     def wait_for(self) -> None:
         """Wait until the event happens, but no longer than so many seconds."""
         name, events = self._pick.choice("event", EVENTS), self._cluster.events
-        limit = self._pick.choice("seconds", (20 + self.durations[-1],))
+        limit = self._pick.choice("seconds", (_EVENT_SECONDS.get(name, 20) + self.durations[-1],))
         events[:] = [event for event in events if event.time == self._net.now]  # The last step may have caused it.
         self.event = None
 

@@ -39,7 +39,7 @@ _CAUSES = {
     "membership": ((*_LOSSES, "restart_node", "join", "remove"), ""),
     **dict.fromkeys(("boot", "joining"), (("restart_node", "power_loss", "fence"), "")),
     "shutdown": (("restart_node", "orderly_stop"), ""),
-    "missed_write": (("ban", "standby", "dead_host", *("orderly_stop", "broken_replication") * 3), REPLICATED),
+    "missed_write": (("ban", "standby", *("dead_host", "orderly_stop") * 2, *("broken_replication",) * 3), REPLICATED),
 }
 _RISKY_EVENTS = ("migrate_to", "handover", "migrated", "promote", "fence_agent")
 #: What an administrator does about a service that is down.
@@ -177,6 +177,8 @@ class StepGenerator:
         count = len(scenario.script.steps)
         for _ in cluster.hosts:
             if scenario.explain_missing_quorum():
+                replicas = [node.machine.replica for node in cluster.nodes.values()]
+                self._choices.focus = [each.node.name for each in replicas if not cluster.writer.is_current(each)]
                 self._draw_step("repaired_host", PAUSES)
         down = list(list_outages(cluster, self._site))
         for _ in range(dice.choice((0, 1, 2, 3) if down else (0, 0, 0, 1))):

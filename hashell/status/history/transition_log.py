@@ -11,6 +11,7 @@ from hashell.status.history.log_parser import LogLine
 
 _CAUSE = 1.0  #: seconds before its input is saved in which the trigger of a transition is logged
 _LONGEST = 3600.0  #: seconds that are searched for its end
+_LATEST_START = 60.0  #: seconds from saving its input to its start, beyond which the name was reused
 _CHANGES = ("start", "stop", "promote", "demote", "migrate_to", "migrate_from")
 
 
@@ -57,6 +58,15 @@ class TransitionLog:
                 return self._lines[first:index], False
             number = number or line.field(EventId.TRANSITION_STARTED, "transition")
         return self._lines[first:], False
+
+
+def find_start(log: list[LogLine], name: str, saved: float) -> float:
+    """Return when a transition started according to its log lines, or else when its input was `saved`.
+
+    Pacemaker may discard a calculation and repeat it with the same input, which it saves only once. The last one runs.
+    """
+    starts = (line.when for line in log if line.match(EventId.TRANSITION_STARTED) and _read_input_name(line) == name)
+    return max((when for when in starts if abs(when - saved) <= _LATEST_START), default=saved)
 
 
 def tags(log: list[LogLine], name: str) -> list[str]:

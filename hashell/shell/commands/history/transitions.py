@@ -13,7 +13,7 @@ from hashell.model.values.dates import format_local_time
 from hashell.shell.commands.history_logs import describe_period, session_records
 from hashell.shell.session import Session
 from hashell.status.history.history_files import PeInput, Records, read_input
-from hashell.status.history.transition_log import TransitionLog, is_step, tags
+from hashell.status.history.transition_log import TransitionLog, find_start, is_step, tags
 
 _WORDS = ("scores", "nograph", "utilization", "actions")
 
@@ -44,11 +44,9 @@ def peinputs(session: Session, words: list[str]) -> None:
             f"{cib.get(f'update-{name}') or '-':<{width}}"
             for name, width in (("client", 12), ("user", 10), ("origin", 10))
         )
+        start = format_local_time(find_start(log, one.name, one.when))
         end = format_local_time(log[-1].when).split()[1] if ended else "--:--:--"
-        session.out(
-            f"{format_local_time(one.when)} {end} {one.name:<14} "
-            f"{' '.join(who)} {' '.join(tags(log, one.name))}".rstrip()
-        )
+        session.out(f"{start} {end} {one.name:<14} {' '.join(who)} {' '.join(tags(log, one.name))}".rstrip())
 
 
 def transitions(session: Session, words: list[str]) -> None:

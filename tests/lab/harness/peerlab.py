@@ -22,6 +22,9 @@ PEERLAB = REPO / "tools" / "peerlab" / "peerlab"
 HOME = Path(os.environ.get("PEERLAB_HOME", "/var/tmp/peerlab"))
 #: Of the names of the hosts' network namespaces and cards.
 PREFIX = os.environ.get("PEERLAB_PREFIX", "pl")
+#: Bridges that some tests add: for a second link, and for the hosts on the other side of a partition.
+SECOND_BRIDGE = f"{PREFIX}link1"
+PARTITION_BRIDGE = f"{PREFIX}split"
 #: The first three numbers of the hosts' addresses, and the bridge that joins them.
 NET = os.environ.get("PEERLAB_NET", "10.78.0")
 BRIDGE = os.environ.get("PEERLAB_BRIDGE", "plbr0")
@@ -329,8 +332,10 @@ def own_table() -> str:
 
 
 def down() -> None:
-    """Remove every host of the lab, and the outer host's routing rules for them."""
+    """Remove every host and bridge of the lab, and the outer host's routing rules for them."""
     one_rule = ["ip", "rule", "del", "lookup", own_table()]
     while own_table() and not subprocess.run(one_rule, capture_output=True, check=False).returncode:
         pass
     subprocess.run([str(PEERLAB), "down"], capture_output=True, timeout=600, check=False)
+    for bridge in (SECOND_BRIDGE, PARTITION_BRIDGE):
+        subprocess.run(["ip", "link", "del", bridge], capture_output=True, check=False)

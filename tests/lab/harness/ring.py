@@ -13,10 +13,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from tests.lab.harness import peerlab
-from tests.lab.harness.peerlab import HOME, NET, PEERLAB, PREFIX, Host, wait_for
+from tests.lab.harness.peerlab import HOME, NET, PEERLAB, PREFIX, SECOND_BRIDGE, Host, wait_for
 
 CLIENT = Path(__file__).with_name("cpg_client.py")
-SECOND_BRIDGE = f"{PREFIX}br1"
 SECOND_NET = "10.79.0"
 PREPARE = """mkdir -p /run/crm /var/log/pacemaker /var/lib/corosync; chmod 750 /run/crm"""
 

@@ -121,7 +121,7 @@ class Stage:
         """Move these hosts to a separate network."""
         cell = [self.ring[int(n)] for n in numbers]
         for host in cell:
-            host.rebridge(f"{peerlab.PREFIX}br2")
+            host.rebridge(peerlab.PARTITION_BRIDGE)
         self.cells = [cell, [h for h in self.running if h not in cell]]
 
     def _heal(self) -> None:

@@ -273,6 +273,8 @@ def twins(kind: type[T]) -> Iterator[list[T]]:
         for twin in made:
             twin.wait_online()
             twin.run("crm_attribute -n stonith-enabled -v false")
+            # All hosts report the outer host's load. A throttled DC runs one action at a time, in more transitions.
+            twin.run("crm_attribute -n load-threshold -v 10000%")
         yield made
     finally:
         peerlab.down()

@@ -103,6 +103,9 @@ rsc_ticket tb T: b loss-policy=freeze"""),
         f"={PROMOTABLE}",
         "fail node1 p monitor 9",
         "fail node2 p monitor 7",
+    ],
+    "demoted": [
+        f"={PROMOTABLE}",
         "crm_attribute --promotion=p -N node2 -v 500",
         "crm_resource -r c --meta -p promoted-max -v 0",
     ],
@@ -149,6 +152,24 @@ def test_only_hashell_passes_parameters_when_demoting_a_removed_resource(both: l
     theirs, ours = together(both, "=")
     assert "score=5" not in _demotes(theirs.parts["node1 p"])
     assert "score=5" in _demotes(ours.parts["node1 p"]) and "score=5" in ours.parts["node1 p"][-1]
+
+
+def test_only_pacemaker_restarts_a_recovered_instance_after_its_demotion(both: list[Twin]) -> None:
+    """The demotion overwrites the record of the recovery, so Pacemaker's next transition handles the failure again."""
+    assert not play(both, [f"={PROMOTABLE}", "fail node1 p monitor 9"])
+    commands = (
+        "crm_attribute --promotion=p -N node2 -v 500",
+        "until crm_resource -r c --locate | grep -q 'node2 Promoted'; do sleep 1; done",
+        "crm_attribute --promotion=p -N node2 -v 600",
+    )
+    theirs, ours = together(both, "; ".join(commands))
+    assert _role_changes(theirs.parts["node1 p"]) == ["demote", "stop", "start"]
+    assert _role_changes(ours.parts["node1 p"]) == ["demote"]
+
+
+def _role_changes(calls: list[str]) -> list[str]:
+    actions = (call.split()[1] for call in calls)
+    return [action for action in actions if action not in ("monitor", "notify")]
 
 
 def _demotes(calls: list[str]) -> str:

@@ -85,6 +85,15 @@ def test_scriptlets_of_other_rpms_leave_the_node_running(node: Host, tmp_path: P
         wait_running(node)
 
 
+def test_restart_of_the_proxies_does_not_cancel_the_next_scriptlets_stop(node: Host) -> None:
+    """A unit that is slow to stop keeps the stop job queued until the timer of the earlier restart has fired."""
+    before = read_pid(node)
+    run(node, "systemd-run -u slow -p After=pacemaker.service -p 'ExecStop=/bin/sleep 4' sleep infinity")
+    run(node, "exec 9>/run/.rpm.lock; systemctl try-restart corosync && systemctl stop slow corosync")
+    wait_running(node)
+    assert read_pid(node) == before
+
+
 def test_the_administrator_can_still_stop_the_node(node: Host) -> None:
     stop_and_start(node, "systemctl stop pacemaker", "systemctl start pacemaker")
 

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.shell.test_live_tools import cluster, run  # noqa: F401
+from tests.support.patience import wait_until
 
 #: p runs on node2 only as long as that node has its attribute.
 BASE = """\
@@ -107,6 +108,7 @@ def test_commands_on_hosts_report_whether_they_changed_anything() -> None:
         result = run(*line.split(), "--output-as", "json")
         document = json.loads(result.out)
         assert (result.code, document["code"], document["changed"]) == (code, code, changed), line
+    wait_until(lambda: "node2" in run("resource", "locate", "p").out, "node2 to rejoin", interval=0.2)
     ring = json.loads(run("--output-as=json", "corosync", "status").out)
     assert (ring["command"], ring["code"]) == ("corosync status", 0) and ring["lines"] and ring["links"]
 

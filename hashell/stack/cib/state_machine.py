@@ -122,9 +122,9 @@ class CibCore:
         self.primary = False
         self.clients: dict[str, LocalClient] = {}
         self.members: list[str] = []
-        self.meetings = PeerVersions()
+        self.peer_versions = PeerVersions()
         self._restart = Restart(CibVersion.of(document))
-        self._renewals = LegacyResyncs()
+        self._legacy_resyncs = LegacyResyncs()
         self._history_filter = HistoryFilter()
         self._transfers = Transfers(node)
         self._survey = DigestSurvey(lambda request, output: self._answer(request, Rc.OK, output))
@@ -271,9 +271,9 @@ class CibCore:
         if self.stopping and len(self.members) < 2:
             return [CancelTimer(EXIT_TIMER), Exit(ExitCode.OK)]
         version = CibVersion.of(self.document)
-        new = self.meetings.members([name for name in names if name and not self._is_us(name)], version)
+        new = self.peer_versions.members([name for name in names if name and not self._is_us(name)], version)
         for name in new:
-            self._renewals.forget(name)
+            self._legacy_resyncs.forget(name)
         effects: list[Effect] = [SendPeer(self._build_greeting(version), name) for name in new]
         effects += self._survey.retain_members(names)
         curious = tuple(name for name, client in self.clients.items() if client.notify.get(messages.LEFT))
@@ -289,7 +289,7 @@ class CibCore:
         catch up with the new value.
         """
         has_tickets = self.document.find("status/tickets/*") is not None
-        return has_tickets and not self.meetings.behind and self._knows_terms.issuperset(self.members)
+        return has_tickets and not self.peer_versions.behind and self._knows_terms.issuperset(self.members)
 
     def quorum(self, reachable: int, configured: int, *, is_quorate: bool) -> list[Effect]:
         """Record whether this partition has quorum, and how many nodes it has.
@@ -316,7 +316,7 @@ class CibCore:
         if op == "cib_replace":
             return self._process_peer(sender, kind, element, answered or element.get("cib_delegated_from"), now)
         if op == "noop" and element.get(messages.COPY_NUMBER) is not None:
-            return self._transfers.handle_announcement(sender, element, self.document, self.meetings.behind)
+            return self._transfers.handle_announcement(sender, element, self.document, self.peer_versions.behind)
         if op == "ping" and "cib_clientid" not in element.attrib and (label := receipts.read_label(element)):
             return self._receipt_message(sender, label, element)
         if op == "ping" and for_us:
@@ -432,7 +432,9 @@ class CibCore:
         if request.op == "cib_apply_diff" and self._diffs_to_ignore and not self.primary:
             self._diffs_to_ignore -= 1
             return self._answer(element, Rc.DIFF_RESYNC, None) if ours else []
-        if request.op == "cib_apply_diff" and self.meetings.behind:  # nodes with a newer CIB would reject the patch
+        if (
+            request.op == "cib_apply_diff" and self.peer_versions.behind
+        ):  # nodes with a newer CIB would reject the patch
             return [*self._request_resync(), *(self._answer(element, Rc.DIFF_RESYNC, None) if ours else [])]
         label = element.get(admin_epoch.ALLOWED_BY)
         if admin_epoch.is_increment(element) and label and (request.source, label) not in self._issuer.answered:
@@ -441,7 +443,7 @@ class CibCore:
             return []
         # A clock that was set back must not suppress digests until it catches up.
         stale = self._patch_digest_at is None or not 0 <= now - self._patch_digest_at < _PATCH_DIGEST_SECONDS
-        with_digest, behind = stale and request.section != "status", self.meetings.behind
+        with_digest, behind = stale and request.section != "status", self.peer_versions.behind
         around = RequestContext(self._clock_text(now), self.primary, with_digest, self._groups, behind)
         self._ping_valid = False
         before = CibVersion.of(self.document)
@@ -454,7 +456,7 @@ class CibCore:
                 versions = f"{CibVersion.of(self.document)} -> {CibVersion.of(outcome.document)}"
                 effects.append(LogLine("info", f"replaced the local CIB with that of {request.source}: {versions}"))
             if request.is_update and request.is_full_replace:
-                self.meetings.taken(CibVersion.of(outcome.document), CibVersion.of(self.document))
+                self.peer_versions.taken(CibVersion.of(outcome.document), CibVersion.of(self.document))
             effects += self._activate(element, request, outcome)
         elif outcome.rc:
             text = f"{request.op} of {element.get('cib_clientname', 'a peer')} at {request.source} failed"
@@ -471,7 +473,7 @@ class CibCore:
         if outcome.rc == Rc.DIFF_RESYNC and not acl.applies_to(self.document, request.user):
             effects += self._request_resync()
         if request.source == self.node:
-            effects += self._renewals.handle_epoch_raised(
+            effects += self._legacy_resyncs.handle_epoch_raised(
                 element.get(messages.LIFTED_FOR, ""), outcome.rc, self.document
             )
         if outcome.rc == Rc.OLD_DATA:
@@ -585,7 +587,7 @@ class CibCore:
             return []
         self._restart.finish()
         if admin_epoch.is_increment(element):
-            self.meetings.taken(after, before)  # otherwise a late greeting would set the version back
+            self.peer_versions.taken(after, before)  # otherwise a late greeting would set the version back
             return [
                 LogLine(
                     "info",
@@ -604,7 +606,7 @@ class CibCore:
         If the sync overwrote configuration changes made in a partition without a majority, also back up the old CIB,
         `previous`.
         """
-        if not self.meetings.behind and (self._commits.partition.is_quorate or not self._is_us(sender)):
+        if not self.peer_versions.behind and (self._commits.partition.is_quorate or not self._is_us(sender)):
             self._restart.finish()
         effects: list[Effect] = [KeepDiscarded(previous)] if is_replaced and self._is_provisional else []
         if self._is_provisional and not is_replaced and self._is_us(sender):  # the peers may have rejected it
@@ -669,7 +671,7 @@ class CibCore:
         """Rank the local CIB against that of a new peer."""
         if greeting.get(messages.KNOWS_TERMS):
             self._knows_terms.add(sender)
-        theirs, ours = CibVersion.of(greeting), self.meetings.get_version_at_join(sender)
+        theirs, ours = CibVersion.of(greeting), self.peer_versions.get_version_at_join(sender)
         if ours is None:
             return []
         own_greeting = self._build_greeting(ours)
@@ -700,7 +702,7 @@ class CibCore:
         """Mark the local CIB as outdated if a peer's configuration was newer at the time the peer joined."""
         if ours is None or theirs[:2] <= ours[:2]:
             return []
-        self.meetings.mark_newer(sender, theirs)
+        self.peer_versions.mark_newer(sender, theirs)
         self._transfers.record_newer_version(theirs)
         effects: list[Effect] = [
             LogLine("info", f"the CIB of {sender} is newer (version {theirs}) than the local CIB (version {ours})")
@@ -745,10 +747,10 @@ class CibCore:
         theirs, ours, then = (
             CibVersion.of(root),
             CibVersion.of(self.document),
-            self.meetings.get_version_at_join(sender),
+            self.peer_versions.get_version_at_join(sender),
         )
-        if sender in self._renewals:
-            return self._renewals.handle_version_reply(sender, theirs, self.document)
+        if sender in self._legacy_resyncs:
+            return self._legacy_resyncs.handle_version_reply(sender, theirs, self.document)
         peer_has_dc, has_dc = "dc-uuid" in root.attrib, "dc-uuid" in self.document.attrib
         if peer_has_dc and not has_dc:  # this node has just started, and requests may since have raised a stale epoch
             return self._compare(sender, answer, theirs, then)
@@ -756,7 +758,7 @@ class CibCore:
             return self._compare(sender, answer, theirs, ours)
         # The peer has just started and had no DC yet. One with its own DC would trust our status section.
         older = then is not None and theirs[:2] <= then[:2] and not equal
-        return self._renewals.begin(sender, self.document) if older and self.primary else []
+        return self._legacy_resyncs.begin(sender, self.document) if older and self.primary else []
 
     def timer(self, name: str, now: float) -> list[Effect]:
         """Handle the expiry of timer `name`."""

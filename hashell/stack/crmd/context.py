@@ -64,8 +64,8 @@ class Context:
         self.node_id = node_id
         self.name = name
         self.feature_set = feature_set
-        self.kept = feature_set  # the cluster's feature set, limited by its oldest node
-        self.led_by = ""  # implementation of the last DC (hashell or Pacemaker)
+        self.cluster_feature_set = feature_set  # limited by the oldest node
+        self.dc_implementation = ""  # of the last DC: hashell or Pacemaker
         self.now = self.epoch = 0.0
         self.mark = ""  # distinguishes this process from the node's earlier controllers
         self.boot = ""  # the id of this node's boot
@@ -81,13 +81,14 @@ class Context:
         self.ring_id = ""
         self.ring = RingTiming()
         self.voters = 0  # number of configured nodes that only vote
-        self.silent: frozenset[int] = frozenset()  # lost nodes whose fencing lease has expired
+        self.expired_leases: frozenset[int] = frozenset()  # ids of the lost nodes whose fencing lease has expired
         self.leases = False  # the membership daemon grants fencing leases
-        self.questions = SchedulerInputPreparer()
+        self.input_preparer = SchedulerInputPreparer()
         self.unwritten = UnwrittenAttributes()
-        self.held = ""  # reference of the message to ourselves that must return before actions resume, or ''
-        self.held_since = 0.0
-        self._put_off: list[Callable[[], None]] = []
+        #: The reference of the message to this node that must return before actions resume, or ''.
+        self.membership_check = ""
+        self.membership_check_since = 0.0
+        self._deferred: list[Callable[[], None]] = []
         self.peers = PeerTable()
         self.remotes = RemoteNodes()
         self.options = Options()
@@ -98,16 +99,16 @@ class Context:
         self._reference = 0
         self._token = 0
 
-    def keep(self, told: str | None) -> None:
+    def set_cluster_feature_set(self, announced: str | None) -> None:
         """Set the CRM feature set (protocol version) that this controller uses, as given by the CIB or the DC."""
-        kept = effective_feature_set(told)
-        if kept != self.kept:
-            self.log("notice", f"cluster feature set is now {kept}")
-            self.kept = kept
+        feature_set = effective_feature_set(announced)
+        if feature_set != self.cluster_feature_set:
+            self.log("notice", f"cluster feature set is now {feature_set}")
+            self.cluster_feature_set = feature_set
 
     def adapt_node_states(self, element: etree._Element) -> None:
         """Convert `<node_state>` elements in place to the older format if the cluster's feature set requires it."""
-        if not is_feature_set_at_least(self.kept, TIMES):
+        if not is_feature_set_at_least(self.cluster_feature_set, TIMES):
             downgrade_node_states(element)
 
     def emit(self, effect: Effect) -> None:
@@ -140,7 +141,7 @@ class Context:
     @property
     def expired_lease_node_ids(self) -> frozenset[int]:
         """The ids of the lost nodes whose fencing lease has expired; empty unless all peers support leases."""
-        return self.silent if self.peers.all_support_plans() else frozenset()
+        return self.expired_leases if self.peers.all_support_plans() else frozenset()
 
     def is_lease_expired(self, name: str) -> bool:
         """Return whether the DC may treat a lost node's fencing lease as expired."""
@@ -164,19 +165,19 @@ class Context:
         If this process was paused, the other nodes may have excluded this one. The callback is then deferred until
         membership is confirmed.
         """
-        if self.held:
-            self._put_off.append(action)
+        if self.membership_check:
+            self._deferred.append(action)
         else:
             action()
 
-    def heard(self) -> None:
+    def confirm_membership(self) -> None:
         """Resume the controller's deferred work, now that this node is confirmed to still be a cluster member.
 
         Work is deferred after the process has been frozen, because the other nodes may have excluded this node
         meanwhile.
         """
-        self.held = ""
-        actions, self._put_off = self._put_off, []
+        self.membership_check = ""
+        actions, self._deferred = self._deferred, []
         for action in actions:
             action()
 

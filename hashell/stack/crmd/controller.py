@@ -222,8 +222,8 @@ class Controller(StateMachine):
             return self._finish()
         if notification.get("cib_op") == "cib_modify":
             self._log_failures(diff)
-        if kept := feature_set_in_patch(diff):
-            self.ctx.keep(kept)
+        if feature_set := feature_set_in_patch(diff):
+            self.ctx.set_cluster_feature_set(feature_set)
         if touches(diff, "configuration"):
             self.startup.read_options()
             self.standing.reconfigured()
@@ -514,7 +514,7 @@ class Controller(StateMachine):
         would be rewritten in an endless loop.
         """
         by_dc = notification.get("src") == self.ctx.dc != self.ctx.name and not is_feature_set_at_least(
-            self.ctx.kept, TRANSACTIONS
+            self.ctx.cluster_feature_set, TRANSACTIONS
         )
         replaced = by_dc or notification.get("cib_op") == HISTORY_REPLACED
         return replaced and touches_history(diff, str(self.ctx.node_id))

@@ -50,14 +50,14 @@ class DcRole:
     def take_over(self, te_uuid: str) -> None:
         """Become DC: make the local CIB primary and set cluster properties such as `dc-version`."""
         self.ctx.log("notice", f"{self.ctx.name} is now the DC", EventId.DC_ELECTED.create(node=self.ctx.name))
-        self.ctx.is_dc, self.ctx.dc, self.ctx.led_by = True, self.ctx.name, OURS
+        self.ctx.is_dc, self.ctx.dc, self.ctx.dc_implementation = True, self.ctx.name, OURS
         self.join.bad_sources.clear()
         for peer in self.ctx.peers.all():
             peer.was_down = False  # another DC may have let it join
         self.ctx.remotes.begin()
         self.te.take_over(te_uuid)
         self.ctx.cib("cib_master")
-        self.ctx.cib("cib_modify", "cib", etree.Element("cib", crm_feature_set=self.ctx.kept))
+        self.ctx.cib("cib_modify", "cib", etree.Element("cib", crm_feature_set=self.ctx.cluster_feature_set))
         self.maintain_properties()
         self.fencing.take_over()
 

@@ -91,7 +91,7 @@ class Membership:
         node_ids = {node_id for node_id, _ in members}
         was_tolerating = self.ctx.quorum_grace.is_tolerating(self.ctx.now)
         self.ctx.quorum_grace.ring(quorate, node_ids, self.ctx.now, self.ctx.options.dropout_tolerance)
-        self.ctx.silent -= node_ids
+        self.ctx.expired_leases -= node_ids
         changed = self.ctx.peers.set_members(members, self.ctx.epoch)
         if quorate:
             self.ctx.peers.mark_excluded()
@@ -144,7 +144,7 @@ class Membership:
     def silence(self, nodes: Collection[int]) -> None:
         """Record which lost nodes have an expired fencing lease; on the DC, rerun the scheduler if any are new."""
         here = {peer.node_id for peer in self.ctx.peers.all() if peer.member}
-        before, self.ctx.silent = self.ctx.expired_lease_node_ids, frozenset(nodes) - here
+        before, self.ctx.expired_leases = self.ctx.expired_lease_node_ids, frozenset(nodes) - here
         if self.ctx.is_dc and self.ctx.expired_lease_node_ids - before:
             self.te.restart("Fencing leases of lost nodes expired")
 
@@ -160,7 +160,7 @@ class Membership:
             self._early.append((sender, message))
             return
         can_win = self.ctx.state not in _NO_VOTE_STATES
-        self.election.feature_set = self.ctx.kept
+        self.election.feature_set = self.ctx.cluster_feature_set
         self.apply_election_effects(
             self.election.message(
                 sender, message, self.ctx.now, self._age(), self.ctx.peers.active_names(), can_win=can_win
@@ -174,13 +174,17 @@ class Membership:
         """
         if self.ctx.state in _NO_VOTE_STATES or (self.ctx.is_dc and self.ctx.state is State.INT):
             return
-        self.election.feature_set = self.ctx.kept
+        self.election.feature_set = self.ctx.cluster_feature_set
         self.apply_election_effects(self.election.start(self.ctx.now, self._age()))
 
     def _age(self) -> Age:
         others = [peer for peer in self.ctx.peers.active() if peer.name != self.ctx.name]
         return election_priority.compute_election_age(
-            self._cpu(), self.ctx.kept, others, self.ctx.led_by, self.ctx.options.dc_preference
+            self._cpu(),
+            self.ctx.cluster_feature_set,
+            others,
+            self.ctx.dc_implementation,
+            self.ctx.options.dc_preference,
         )
 
     def apply_election_effects(self, effects: list[Effect]) -> None:
@@ -280,7 +284,9 @@ class Membership:
         Such a node must not be treated as unclean. It would be refused again after each fencing, and so reboot in a
         loop.
         """
-        return peer.was_down and bool(peer.feature_set) and not can_join_dc(self.ctx.kept, peer.feature_set)
+        return (
+            peer.was_down and bool(peer.feature_set) and not can_join_dc(self.ctx.cluster_feature_set, peer.feature_set)
+        )
 
     def _quorum_changed(self, quorate: bool) -> None:
         if quorate == self.ctx.have_quorum:

@@ -109,7 +109,7 @@ class Router:
             self.ctx.log("warning", f"ignored a {message.tag} from {sender}: not a controller message")
         elif task in ("vote", "no-vote"):
             self._vote(sender, message)
-        elif self.ctx.held and task == "noop" and message.get("reference") == self.ctx.held:
+        elif self.ctx.membership_check and task == "noop" and message.get("reference") == self.ctx.membership_check:
             self._handle_membership_check()
         elif self._is_from_other_dc(sender, message):
             self.ctx.log("warning", f"another node also claims to be the DC: {sender} (it sent {task})")
@@ -272,15 +272,15 @@ class Router:
         The node sends itself a message, which arrives after all queued events, including any exclusion from the
         membership. It is resent until it arrives, because a controller that waits forever would never request fencing.
         """
-        if not self.ctx.held:
-            self.ctx.held_since = self.ctx.now
+        if not self.ctx.membership_check:
+            self.ctx.membership_check_since = self.ctx.now
         self._checks_left = _MEMBERSHIP_CHECKS
         self._send_membership_check(self.ctx.reference("noop", "crmd"))
 
     def _send_membership_check(self, reference: str) -> None:
         message = self.ctx.request("noop", "crmd", "crmd", to=self.ctx.name, origin="hold")
         message.set("reference", reference)
-        self.ctx.held = reference
+        self.ctx.membership_check = reference
         self.ctx.send(message, to=self.ctx.name)
         self.ctx.emit(SetTimer(HOLD_TIMER, _HOLD_AGAIN))
 
@@ -289,13 +289,13 @@ class Router:
 
         The controller makes this check after its process has stalled, and delays its actions until the check succeeds.
         """
-        if self.ctx.held:
+        if self.ctx.membership_check:
             self.ctx.log(
                 "warning",
                 f"this node's membership was not confirmed within {_HOLD_AGAIN:.0f} s after a controller stall; "
                 f"actions stay delayed while the check is repeated",
             )
-            self._send_membership_check(self.ctx.held)  # any copy that comes back will do
+            self._send_membership_check(self.ctx.membership_check)  # any copy that comes back will do
 
     def _handle_membership_check(self) -> None:
         self._checks_left -= 1
@@ -305,7 +305,7 @@ class Router:
             self._release()
 
     def _release(self) -> None:
-        self.ctx.heard()
+        self.ctx.confirm_membership()
         self.ctx.emit(CancelTimer(HOLD_TIMER))
         postponed, self._postponed = self._postponed, []
         for message in postponed:
@@ -314,7 +314,7 @@ class Router:
 
     def _invoke(self, message: etree._Element) -> None:
         self.standing.end()
-        if self.ctx.held:
+        if self.ctx.membership_check:
             self._postponed.append(message)
         else:
             self._pass_to_executor(message)

@@ -114,7 +114,7 @@ class NodeStates:
         path = f"//node_state[@uname={xpath_literal(peer.name)}]/transient_attributes"
         if only:
             path += f"/*/nvpair[@name={xpath_literal(only)}]"
-        late = bool(self.ctx.held)
+        late = bool(self.ctx.membership_check)
 
         def purge() -> None:
             if not (late and (peer.member or peer.online)):

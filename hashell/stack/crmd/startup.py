@@ -45,7 +45,7 @@ class Startup:
 
     def _feature_set_read(self, rc: int, root: etree._Element | None) -> None:
         if rc == 0 and root is not None:
-            self.ctx.keep(root.get("crm_feature_set"))
+            self.ctx.set_cluster_feature_set(root.get("crm_feature_set"))
 
     def _check_active_resources(self, rc: int, lrm: etree._Element | None) -> None:
         if rc == 0 and lrm is not None:

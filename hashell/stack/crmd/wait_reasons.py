@@ -52,8 +52,8 @@ def _make_wait(ctx: Context, reason: WaitReason, expiry: Expiry, period: Period,
 
 def _pipeline_waits(ctx: Context, scheduling: Scheduling) -> Iterator[Wait]:
     """Yield the events that the DC awaits before it can compute a transition, such as node joins."""
-    if ctx.held:
-        period = Period(ctx.held_since, ctx.held_since + _DAEMON_TIMEOUT)
+    if ctx.membership_check:
+        period = Period(ctx.membership_check_since, ctx.membership_check_since + _DAEMON_TIMEOUT)
         yield _make_wait(ctx, WaitReason.MEMBERSHIP, Expiry.ALERT, period)
     for name, expiry in (("integration", Expiry.PROCEED), ("finalization", Expiry.RETRY)):
         if timer := ctx.timers.get(name):

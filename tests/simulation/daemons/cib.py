@@ -82,7 +82,7 @@ class CibManager(Process):
 
     def perform(self, effects: Iterable[Effect]) -> None:
         before, self.version = self.version, CibVersion.of(self.core.document)
-        if self.version < before and not self.core.meetings.behind:
+        if self.version < before and not self.core.peer_versions.behind:
             self.world.violated(f"the CIB of {self.node.name} went back from {before} to {self.version}")
         super().perform(effects)
 

@@ -93,7 +93,7 @@ FAULTS = (
         "orders-without-silence",
         _ORDERS,
         "FailoverRunner.look",
-        "if loss.node_id in self.ctx.silent:",
+        "if loss.node_id in self.ctx.expired_leases:",
         "if True:",
         "loss_without_lease",
     ),

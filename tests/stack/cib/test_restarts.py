@@ -67,7 +67,7 @@ def test_change_without_quorum_loses_and_is_saved(size):
     net.join(*net.all)
     assert is_granted(net)
     assert [has(cib, "alone") for cib in node.discarded] == [True]
-    assert not any(each.core.meetings.behind for each in net.all.values())
+    assert not any(each.core.peer_versions.behind for each in net.all.values())
 
 
 def test_one_of_two_nodes_that_returns_with_a_newer_configuration_keeps_it_and_the_tickets():
@@ -133,4 +133,4 @@ def test_older_release_that_expected_the_discarded_epoch_catches_up():
     net.create(net["n2"], "db")
     net.wait(10)
     assert is_granted(net) and result_of(net["n2"]) == (0, "")
-    assert not net["n3"].core.meetings.behind
+    assert not net["n3"].core.peer_versions.behind

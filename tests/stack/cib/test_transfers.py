@@ -91,19 +91,19 @@ def test_nor_does_it_where_it_is_taken_by_those_who_are_as_old() -> None:
     change(net, "crm_config", ALL, first=True)
     net.settle()
     for name in ("n1", "n2"):
-        assert net[name].core.meetings.behind and version(net, name)[:2] < version(net, "n3")[:2]
+        assert net[name].core.peer_versions.behind and version(net, name)[:2] < version(net, "n3")[:2]
 
 
 def test_nor_where_they_hear_of_the_newer_one_while_it_is_under_way() -> None:
     net = Network("n1", "n2")
     net["n1"].ask(net["n1"].client("crmd"), "cib_sync")
-    net["n1"].core.meetings.members(["n2", "n3"], version(net, "n1"))
+    net["n1"].core.peer_versions.members(["n2", "n3"], version(net, "n1"))
     until_the_copy(net)
     newer = CibVersion.of(configured())
     net["n1"].run(net["n1"].core.peer_message("n3", messages.greeting(newer), net.now))
     change(net, "crm_config", ALL, first=True)
     net.settle()
-    assert net["n1"].core.meetings.behind and version(net, "n1")[:2] < newer[:2]
+    assert net["n1"].core.peer_versions.behind and version(net, "n1")[:2] < newer[:2]
 
 
 def test_news_of_the_senders_own_version_and_of_a_newcomer_spoil_nothing(net) -> None:

@@ -265,9 +265,9 @@ def test_lost_membership_check_after_a_pause_is_repeated() -> None:
     host.do(lambda core: core.stalled(5.0, world.now))
     world.send_peer = sent  # type: ignore[method-assign]
     world.run(4)
-    assert host.core.ctx.held
+    assert host.core.ctx.membership_check
     world.run(2)
-    assert not host.core.ctx.held
+    assert not host.core.ctx.membership_check
 
 
 def test_an_order_from_before_the_pause_is_void_when_the_dc_has_changed() -> None:
@@ -279,7 +279,7 @@ def test_an_order_from_before_the_pause_is_void_when_the_dc_has_changed() -> Non
     world.run_until(world.settled, 60)
     world.run_until(lambda: world.holders("a") != [], 60)
     assert world.dc() != "n3" and len(world.holders("a")) == 1
-    assert not host.core.ctx.held
+    assert not host.core.ctx.membership_check
 
 
 def test_paused_dc_sends_no_action_until_membership_is_confirmed() -> None:

@@ -53,7 +53,7 @@ def test_loss_read_after_a_pause_deletes_no_attributes_of_a_returned_node(is_bac
         host.do(lambda core: core.quorum(True, "13", everybody, world.now))
         host.do(lambda core: core.cpg_members(everybody, world.now))
     world.run(1.0)
-    assert not host.core.ctx.held
+    assert not host.core.ctx.membership_check
     path = "//node_state[@uname='n3']/transient_attributes"
     deleted = [asked for _, asked in world.requests if asked.op == "cib_delete" and asked.section == path]
     assert bool(deleted) != is_back

@@ -155,7 +155,7 @@ def test_a_controller_for_a_stop_stays_until_a_hasty_dc_knows_what_runs(
 
 def test_the_original_hears_of_no_wish_before_the_probes_have_ended(monkeypatch: pytest.MonkeyPatch) -> None:
     world = world_of()
-    monkeypatch.setattr(inherited_resources, "THEIRS", world.hosts[1].core.ctx.led_by)
+    monkeypatch.setattr(inherited_resources, "THEIRS", world.hosts[1].core.ctx.dc_implementation)
     monkeypatch.setattr(world, "operation_time", lambda: 15.0)
     world.crash(1, machine=False)
     world.start(1)
@@ -175,7 +175,7 @@ def test_the_original_is_told_at_the_join_what_the_dead_controller_had_running(
     """It may still have that one's wish to stop, and would send the node away with its probes."""
     world = world_of()
     running = sorted(world.machines[1].active)
-    monkeypatch.setattr(inherited_resources, "THEIRS", world.hosts[1].core.ctx.led_by)
+    monkeypatch.setattr(inherited_resources, "THEIRS", world.hosts[1].core.ctx.dc_implementation)
     if stopping:
         world.hosts[1].do(lambda core: core.shutdown(world.now))
         world.run_until(lambda: any(op.action == "stop" for op in world.hosts[1].core.lrm.state.running.values()), 60)
@@ -209,7 +209,7 @@ def test_only_the_monitor_of_what_was_being_stopped_is_refused() -> None:
 def test_a_node_that_is_lost_while_it_stops_what_it_has_inherited_is_fenced(monkeypatch: pytest.MonkeyPatch) -> None:
     """By the CIB alone, as the original decides it: the node is marked as one that leaves."""
     world = world_of()
-    monkeypatch.setattr(inherited_resources, "THEIRS", world.hosts[1].core.ctx.led_by)
+    monkeypatch.setattr(inherited_resources, "THEIRS", world.hosts[1].core.ctx.dc_implementation)
     world.crash(1, machine=False)
     world.start(1)
     world.hosts[1].core.startup.inherit()
@@ -229,7 +229,7 @@ def test_without_pending_records_nothing_inherited_is_monitored(monkeypatch: pyt
     world = world_of()
     pair = f'<meta_attributes id="d"><nvpair id="r" name="record-pending" value="{recorded}"/></meta_attributes>'
     world.cib.find("configuration").append(etree.fromstring(f"<op_defaults>{pair}</op_defaults>"))
-    monkeypatch.setattr(inherited_resources, "THEIRS", world.hosts[1].core.ctx.led_by)
+    monkeypatch.setattr(inherited_resources, "THEIRS", world.hosts[1].core.ctx.dc_implementation)
     world.crash(1, machine=False)
     world.start(1)
     host = world.hosts[1]

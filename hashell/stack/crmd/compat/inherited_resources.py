@@ -69,7 +69,7 @@ class InheritedResources:
         This must be the last step of the join. Any earlier, the CIB is not synchronized yet; any later, the DC has
         replaced the history.
         """
-        if self.ctx.led_by != THEIRS or not self._executor.list_unprobed():
+        if self.ctx.dc_implementation != THEIRS or not self._executor.list_unprobed():
             confirm()
             return
         offers = self._offers
@@ -104,7 +104,7 @@ class InheritedResources:
         Otherwise, if the node were lost during the probes, the DC would consider it cleanly stopped although resources
         may still run there.
         """
-        may_be_theirs = self.ctx.dc is None or self.ctx.led_by == THEIRS
+        may_be_theirs = self.ctx.dc is None or self.ctx.dc_implementation == THEIRS
         if not may_be_theirs or not self._executor.list_unprobed(but=self._stopped):
             return False
         self._vain += self.ctx.dc is not None and not self._is_probing()

@@ -90,7 +90,7 @@ class StartGuard:
         if address not in self._going and not self._may_be_old(address, start):
             return False
         self._held.append((start, asker))
-        if self.ctx.led_by != THEIRS:
+        if self.ctx.dc_implementation != THEIRS:
             self.answer()
         elif len(self._held) == 1:
             self.ctx.emit(SetTimer(REFUSAL_TIMER, _PAUSE))

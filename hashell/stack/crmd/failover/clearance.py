@@ -93,7 +93,7 @@ class Clearance:
         """Return whether a resource is known to be stopped on this node, and not to move on the lease alone."""
         resource = self._executor.resources.get(id)
         is_stopped = resource is not None and resource.last is not None and not resource.active
-        return is_stopped and not any(self._executor.operations_of(id)) and id not in self._ctx.questions.covered
+        return is_stopped and not any(self._executor.operations_of(id)) and id not in self._ctx.input_preparer.covered
 
     def _list_not_starting(self, request: etree._Element) -> list[str]:
         """Return the requested addresses that neither a DC nor a failover plan is starting on another node."""

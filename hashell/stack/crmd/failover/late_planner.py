@@ -72,7 +72,7 @@ class LatePlanner:
         """
         waits = self.ctx.state is State.TE and not self.te.graph.complete
         lost = self.standing.unserved
-        may = self.ctx.have_quorum and not self.ctx.held and lost in self.ctx.expired_lease_node_ids
+        may = self.ctx.have_quorum and not self.ctx.membership_check and lost in self.ctx.expired_lease_node_ids
         return lost if waits and may else None
 
     def start_planning(self) -> None:
@@ -87,14 +87,14 @@ class LatePlanner:
         lost = self._find_lost_node()
         if rc or root is None or lost is None:
             return
-        self.ctx.questions.analyse_configuration(root)
-        remove_unrelated_resources(root, self.ctx.questions.covered, {lost})
+        self.ctx.input_preparer.analyse_configuration(root)
+        remove_unrelated_resources(root, self.ctx.input_preparer.covered, {lost})
         if count_histories(root) > MAX_HISTORIES:
             return
         cib = move_to_new_document(root)
         running = find_exclusive_resources(cib).get(lost, frozenset())
         question = simulate_node_loss(cib, lost, self.ctx.node_id)
-        self.ctx.questions.ease(question, {lost})
+        self.ctx.input_preparer.ease(question, {lost})
         if running and is_worth_planning(question):
             reference = self.ctx.reference("pe_calc", _ASKER)
             barred = find_unsafe_starts(cib, self.te.in_flight)

@@ -125,8 +125,8 @@ class FailoverPlanner:
         if self._last is not None and self._last[0] == basis and not has_expired(self._last[1], self.ctx.epoch):
             return
         self._charge(count_histories(root) * _READ_COST)
-        self.ctx.questions.analyse_configuration(root)
-        remove_unrelated_resources(root, self.ctx.questions.covered)
+        self.ctx.input_preparer.analyse_configuration(root)
+        remove_unrelated_resources(root, self.ctx.input_preparer.covered)
         if (size := count_histories(root)) > MAX_HISTORIES:
             self.ctx.log(
                 "info",
@@ -139,7 +139,7 @@ class FailoverPlanner:
         running = find_exclusive_resources(cib)
         if depends_on_dc(cib):
             running.pop(self.ctx.node_id, None)
-        covered = self.ctx.questions.covered
+        covered = self.ctx.input_preparer.covered
         left = sorted(basis.controllers & set(running), key=lambda node: (running[node].isdisjoint(covered), node))
         self._round = _Round(cib, basis, running, left)
         self._ask_next()
@@ -157,7 +157,7 @@ class FailoverPlanner:
             lost = current.left[0]
             dc = self.ctx.node_id if lost != self.ctx.node_id else min(current.basis.controllers - {lost})
             question = simulate_node_loss(current.cib, lost, dc)
-            self.ctx.questions.ease(question, {lost})
+            self.ctx.input_preparer.ease(question, {lost})
             if is_worth_planning(question):
                 current.asked_at = self.ctx.now
                 current.reference = self.ctx.reference("pe_calc", _ASKER)

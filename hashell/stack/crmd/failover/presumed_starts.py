@@ -86,7 +86,7 @@ class PresumedStarts:
         """
         members = {peer.node_id for peer in self.ctx.peers.all() if peer.member}
         for resource, start in list(self._starts.items()):
-            start.due |= start.lost in self.ctx.silent
+            start.due |= start.lost in self.ctx.expired_leases
             if not start.due and start.lost in members and self.ctx.now - start.period.since > LOSS_WINDOW:
                 del self._starts[resource]
 

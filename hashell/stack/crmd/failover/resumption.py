@@ -50,7 +50,7 @@ class Resumption:
         """Record the address resources that an exclusion has blocked, and ask all members about them."""
         self._blocked, self._dc_request, self._is_verified = list(addresses), "", True
         self.resumed, self._asked_at, self._answers = {}, {}, {}
-        if self._is_offered and (asked := [id for id in self._blocked if id not in self._ctx.questions.covered]):
+        if self._is_offered and (asked := [id for id in self._blocked if id not in self._ctx.input_preparer.covered]):
             self._send("crmd", asked)
 
     def keep(self, addresses: Iterable[str]) -> None:

@@ -128,7 +128,7 @@ class FailoverRunner:
         self.expected.look()
         if loss is None or plan is None or not self._is_open(loss) or not self._fits(loss, plan):
             return
-        if loss.node_id in self.ctx.silent:  # otherwise the expiry may be reported shortly
+        if loss.node_id in self.ctx.expired_leases:  # otherwise the expiry may be reported shortly
             loss.acted, self.unserved = True, None
             self._carry_out(loss.node_id, plan)
 
@@ -179,7 +179,7 @@ class FailoverRunner:
         own = [order for order in plan.orders if order.node.lower() == self.ctx.name.lower()]
         if not own:
             return
-        if self.ctx.held or self.ctx.shutting_down or self.ctx.state in _BARRED:
+        if self.ctx.membership_check or self.ctx.shutting_down or self.ctx.state in _BARRED:
             self.ctx.log("notice", f"not running the failover plan in controller state {self.ctx.state}")
             return
         peer = self.ctx.peers.by_id(str(node_id))

@@ -117,7 +117,7 @@ class Fencing:
     def fence_if_exhausted(self, node: str) -> None:
         """Fence a flapping node that has returned too late. No transition would, and the node may become the DC."""
         peer = self.ctx.peers.get(node)
-        if peer is not None and peer.away.is_exhausted and self.ctx.has_third_vote and not self.ctx.held:
+        if peer is not None and peer.away.is_exhausted and self.ctx.has_third_vote and not self.ctx.membership_check:
             self.ctx.cib("cib_query", None, None, 0, partial(self._fence_exhausted, peer))
 
     def _fence_exhausted(self, peer: Peer, rc: int, cib: etree._Element | None) -> None:

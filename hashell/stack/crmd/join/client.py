@@ -57,9 +57,9 @@ class Joiner:
         if self.ctx.dc != dc:
             self.ctx.log("info", f"DC is {dc}")
         self.ctx.dc = dc
-        self.ctx.keep(feature_set)
+        self.ctx.set_cluster_feature_set(feature_set)
         leader = self.ctx.peers.get(dc)
-        self.ctx.led_by = leader.make if leader is not None else ""
+        self.ctx.dc_implementation = leader.make if leader is not None else ""
         self.ctx.emit(CancelTimer(ANNOUNCE_TIMER))  # another announcement would restart the join
         join_id = message.get("join_id", "")
         self.offers += 1

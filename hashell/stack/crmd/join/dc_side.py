@@ -135,7 +135,7 @@ class DcJoin:
     def _dc_message(self, task: str, to: str) -> etree._Element:
         extra = {"join_id": str(self.join_id), "dc-leaving": "true" if self.ctx.shutting_down else "false"}
         if task == "join_offer":
-            extra["crm_feature_set"] = self.ctx.kept
+            extra["crm_feature_set"] = self.ctx.cluster_feature_set
         return self.ctx.request(task, "dc", "crmd", to=to, origin="create_dc_message", extra=extra)
 
     def request(self, message: etree._Element) -> None:
@@ -168,8 +168,8 @@ class DcJoin:
         if generation is None:
             return "its join request has no CIB version"
         feature_set = message.get("crm_feature_set")
-        if not can_join_dc(self.ctx.kept, feature_set):
-            return f"feature set {feature_set} is incompatible with {self.ctx.kept}"
+        if not can_join_dc(self.ctx.cluster_feature_set, feature_set):
+            return f"feature set {feature_set} is incompatible with {self.ctx.cluster_feature_set}"
         better = self.best is None or _version(generation) > self.best
         if better and not _schema_known(generation.get("validate-with")):
             return f"schema {generation.get('validate-with')} is not known here"

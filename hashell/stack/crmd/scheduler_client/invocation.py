@@ -210,7 +210,8 @@ class Scheduling:
         if self.ctx.had_quorum and not self.ctx.have_quorum:
             cib.set("no-quorum-panic", "1")
         record_takeovers(
-            self.ctx, self.ctx.questions.prepare(cib, self.ctx.expired_lease_node_ids, self.ctx.peers.list_returning())
+            self.ctx,
+            self.ctx.input_preparer.prepare(cib, self.ctx.expired_lease_node_ids, self.ctx.peers.list_returning()),
         )
         self.te.unreported.read(cib)
         self.te.holds.read(cib)

@@ -131,7 +131,7 @@ class TransitionEngine:
 
     def _get_urgent_resources(self) -> Collection[str]:
         """Return the resources that may start before a lost node is fenced, because its lease has expired."""
-        return self.ctx.questions.covered if self.ctx.expired_lease_node_ids else ()
+        return self.ctx.input_preparer.covered if self.ctx.expired_lease_node_ids else ()
 
     def _release(self, actions: list[Action]) -> None:
         """Fire a fencing that was held back, and its preparations.
@@ -215,7 +215,7 @@ class TransitionEngine:
 
     def advance(self) -> None:
         """Fire all ready actions, then complete the transition if no results are outstanding."""
-        if self._advancing or self.ctx.held:
+        if self._advancing or self.ctx.membership_check:
             return
         if self._has_late_result:
             self._advance_superseded()
@@ -413,7 +413,7 @@ class TransitionEngine:
         """Send `migrate_to` if its target is now recorded in the CIB. Otherwise leave it to the next transition."""
         if not self.owns(action):
             return
-        if rc or self.ctx.held or self.overlap.find_graph(action):
+        if rc or self.ctx.membership_check or self.overlap.find_graph(action):
             self.confirm(action)
             self.get_graph(action).fail(action)
             self.graph.setback = True
@@ -484,7 +484,7 @@ class TransitionEngine:
         sent = next((sent for sent in self.in_flight[SentAction].values() if sent.timer == timer), None)
         if sent is None or not self.owns(sent.action):
             return
-        if self.ctx.held:
+        if self.ctx.membership_check:
             sent.period = self._start_timer(timer, self.graph.cluster_delay)
             return
         action, graph = sent.action, self.get_graph(sent.action)

@@ -99,7 +99,7 @@ class FencingHold:
             else:
                 self._candidates[peer.name] = _find_tied_resources(cib, peer.node_id)
         returned = (peer for peer in self._ctx.peers.active() if peer.has_deferred_join and peer.away.was_harmless)
-        covered = self._ctx.questions.covered
+        covered = self._ctx.input_preparer.covered
         self._deferred = {peer.name: _find_tied_resources(cib, peer.node_id) - covered for peer in returned}
         self._failed = find_failed_resources(cib) if self._candidates or self._deferred else set()
 

@@ -82,7 +82,7 @@ def test_refusals_to_a_pacemaker_dc_are_delayed_by_a_second(monkeypatch: pytest.
     world = slow_to_put_down(monkeypatch)
     world.run(2)
     host = world.hosts[2]
-    host.core.ctx.led_by = THEIRS
+    host.core.ctx.dc_implementation = THEIRS
     monkeypatch.setattr("hashell.stack.crmd.transition.engine._REFUSED_PAUSE", 0.0)
     world.run(20)
     assert 15 < sum("refused web_start_0" in line for line in host.log) < 25

@@ -331,7 +331,7 @@ def with_another(world: PerfectWorld) -> None:
 
 def held(world: PerfectWorld) -> None:
     for host in world.hosts.values():
-        host.core.ctx.held = "a reference"
+        host.core.ctx.membership_check = "a reference"
     lose(world, 3)
 
 

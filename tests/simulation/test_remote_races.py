@@ -17,6 +17,7 @@ from tests.simulation.cluster_scenario import WITH_REMOTE, ClusterScenario
 from tests.simulation.forks import Fork
 from tests.simulation.node import Node
 from tests.simulation.sites import JOB, REMOTE
+from tests.simulation.waivers import Check
 
 
 @pytest.fixture(scope="module")
@@ -314,6 +315,37 @@ def test_unreachable_remote_node_is_fenced_after_abandoned_migration(calm: Clust
         cluster.judge.touch(*cluster.nodes)
         cluster.remote.is_reachable_from = lambda _node: False
         target.kill("crmd")
+        assert cluster.net.run_until(lambda: not cluster.remote.up, 120.0), "the remote node is not fenced"
+
+    assert Fork(race).result()[1] == ""
+
+
+def refresh_connection_and_stop_it(cluster: Cluster) -> None:
+    """Erase the history of the working connection just before the scheduler learns that it is to stop."""
+    host = find_host(cluster)
+    cluster.judge.waivers.grant(Check.KEEPS_RUNNING, "its node is stopped", resources=[JOB])
+    erase_connection_history(cluster, host)
+    role = '<meta_attributes id="stop"><nvpair id="stop-role" name="target-role" value="Stopped"/></meta_attributes>'
+    cluster.configure(host.id, "resources", f'<primitive id="{REMOTE}">{role}</primitive>')
+
+
+def test_refresh_of_stopping_connection_spares_remote_node(calm: ClusterScenario) -> None:
+    def race() -> None:
+        cluster = calm.cluster
+        refresh_connection_and_stop_it(cluster)
+        assert not cluster.net.run_until(lambda: not cluster.remote.up, 10.0)
+        assert not any(socket.is_open for socket in cluster.remote.sockets)
+        assert cluster.holders(JOB) and JOB not in cluster.remote.active
+
+    assert Fork(race).result()[1] == ""
+
+
+def test_unreachable_remote_node_is_fenced_after_refresh_of_stopping_connection(calm: ClusterScenario) -> None:
+    def race() -> None:
+        cluster = calm.cluster
+        cluster.judge.touch(*cluster.nodes)
+        cluster.remote.is_reachable_from = lambda _node: False
+        refresh_connection_and_stop_it(cluster)
         assert cluster.net.run_until(lambda: not cluster.remote.up, 120.0), "the remote node is not fenced"
 
     assert Fork(race).result()[1] == ""

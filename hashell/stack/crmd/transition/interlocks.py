@@ -36,6 +36,7 @@ from hashell.stack.crmd.transition.promotion_guard import (
     fence_first,
     find_pending_nodes,
     find_unsafe_actions,
+    probe_before_remote_fencing,
     probe_before_stops,
     probe_first,
 )
@@ -157,9 +158,10 @@ class Interlocks:
         return own + find_missing_actions(second, find_possible_dependents(self._cib, graph, busy))
 
     def add_orderings(self, graph: Transition) -> None:
-        """Order promotions and stops after the probes and fencing that show whether they are safe and needed."""
+        """Order promotions, stops and fencing after the actions that show whether they are safe and needed."""
         fence_first(graph, self._pending_nodes)
         probe_first(graph)
+        probe_before_remote_fencing(graph)
         if self._configuration is not None:
             probe_before_stops(graph, self._erased, self._configuration)
 

@@ -2,7 +2,8 @@
 
 As in Pacemaker, the scheduler delays only starts, not promotions, while a resource's state on some node is unknown. The
 state is unknown if the node has not joined the DC, or if its controller lost the operation history in a restart.
-Without these checks, a second instance could be promoted. See docs/reference/daemons.md 3.9.
+Without these checks, a second instance could be promoted. For the same reason, some stops and the fencing of a remote
+node wait for probes. See docs/reference/daemons.md 3.9.
 """
 
 from __future__ import annotations
@@ -136,6 +137,24 @@ def fence_first(graph: Transition, waiting: list[PendingNode]) -> None:
         resource = base_name(synapse.actions[0].resource_id)
         wanted = [fencings[node.name] for node in waiting if node.name in fencings and resource not in node.harmless]
         _add_inputs(synapse, wanted, followers)
+
+
+def probe_before_remote_fencing(graph: Transition) -> None:
+    """Order the fencing of a remote node after the probes of its connection, unless the connection is to be stopped.
+
+    After a cleanup of a working connection, the scheduler takes the node for offline with active resources, and fences
+    it unless it plans to reconnect. The probe finds the connection and aborts that transition. A connection that is
+    known to have failed has a stop, so its fencing does not wait.
+    """
+    fencings = [s for s in graph.synapses if s.actions[0].removes_node and s.is_real]
+    probes = [a for a in graph.actions.values() if a.is_probe and a.counted_as == "connection"] if fencings else []
+    if not probes:
+        return
+    keys, followers = {action.key for action in graph.actions.values()}, graph.followers()
+    for synapse in fencings:
+        node = synapse.actions[0].node
+        if f"{node}_stop_0" not in keys:
+            _add_inputs(synapse, [probe.id for probe in probes if probe.resource_id == node], followers)
 
 
 def _add_inputs(synapse: Synapse, wanted: list[int], followers: dict[int, list[int]]) -> None:

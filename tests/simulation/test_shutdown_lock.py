@@ -54,6 +54,10 @@ def test_the_lock_ends_after_its_limit():
     scenario, _ = stop_holder(False, shutdown_lock_limit="40s")
     assert not scenario.net.run_until(lambda: scenario.cluster.holders("a"), 20)
     assert scenario.net.run_until(lambda: scenario.cluster.holders("a"), 40)
+    cluster = scenario.cluster
+    assert scenario.net.run_until(cluster.is_idle, 30)
+    manager = cluster.nodes[cluster.up()[0]].processes["cib"]
+    assert not manager.core.document.xpath("//lrm_resource[@shutdown-lock > 0]")
 
 
 def test_fencing_ends_the_lock():
@@ -62,3 +66,36 @@ def test_fencing_ends_the_lock():
     cluster.power.wrecks.append(holder)
     cluster.fence(holder, cluster.nodes[cluster.up()[0]])
     assert scenario.net.run_until(lambda: cluster.holders("a"), 30)
+
+
+def write_locks(cluster, nodes, age):
+    """Lock the service to these nodes, as a CIB from before their restart does when a merge chooses it."""
+    since = int(cluster.controllers([1])[0].ctx.epoch) - age
+    history = f'<lrm_resources><lrm_resource id="a" shutdown-lock="{since}"/></lrm_resources>'
+    ids = [id for id, node in cluster.nodes.items() if node in nodes]
+    states = "".join(f'<node_state id="{id}"><lrm id="{id}">{history}</lrm></node_state>' for id in ids)
+    cluster.configure(1, "status", f"<status>{states}</status>")
+
+
+@pytest.mark.parametrize("is_everywhere", [False, True], ids=["on-its-node", "on-every-node"])
+@pytest.mark.parametrize("age", [1, 7200], ids=["valid", "expired"])
+def test_a_stale_lock_ends_and_the_running_resource_keeps_its_history(age, is_everywhere):
+    options = (("shutdown-lock", "true"), ("shutdown-lock-limit", "1h"))
+    scenario = CombinedScenario(Settings(site="combined", options=options))
+    scenario.begin()
+    cluster, net = scenario.cluster, scenario.net
+    (name,) = cluster.holders("a")
+    holder = next(node for node in cluster.nodes.values() if node.name == name)
+    manager = holder.processes["cib"].core
+    calls = f"//node_state[@uname='{name}']//lrm_resource[@id='a']/lrm_rsc_op/@call-id"
+    locks = "//lrm_resource[@shutdown-lock > 0]"
+    before = manager.document.xpath(calls)
+
+    write_locks(cluster, list(cluster.nodes.values()) if is_everywhere else [holder], age)
+    assert net.run_until(lambda: manager.document.xpath(locks), 5)
+    cluster.configure(1, "constraints", '<constraints><rsc_location id="l" rsc="a" node="n1" score="0"/></constraints>')
+    net.run(10.0)
+
+    assert cluster.is_idle() and cluster.holders("a") == [name]
+    assert not manager.document.xpath(locks)
+    assert before and manager.document.xpath(calls) == before

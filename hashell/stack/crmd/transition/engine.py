@@ -439,7 +439,7 @@ class TransitionEngine:
         if action.task == "do_shutdown":
             self._dismissed[action.node.lower()] = None
         if action.task == "lrm_delete" and action.element.get("mode") == "cib":
-            self._delete_history(action)
+            self._end_shutdown_lock(action)
             return
         if action.task == "clear_failcount":
             self.counts.expect_deletion(action.node_id, action.resource_id, self.ctx.now)
@@ -456,13 +456,25 @@ class TransitionEngine:
         extra = {TARGET_MARK: peer.joined_mark} if peer and peer.joined_mark and system == "lrmd" else None
         return self.ctx.request(task, "tengine", system, to=action.runs_on, payload=request, origin=origin, extra=extra)
 
-    def _delete_history(self, action: Action) -> None:
+    def _end_shutdown_lock(self, action: Action) -> None:
+        """Execute the scheduler's `lrm_delete` by resetting the resource's shutdown lock, and keep its history.
+
+        The scheduler uses this action only to end a lock. Pacemaker erases the history, but a lock does not prove
+        that the resource is stopped: it can return with an older CIB, or stand beside a start or a probe (R6).
+        """
         resource = action.resource
         if resource is not None:
-            state, name = xpath_literal(action.node), xpath_literal(resource.get("id", ""))
-            path = f"//node_state[@uname={state}]/lrm/lrm_resources/lrm_resource[@id={name}]"
-            self.ctx.cib("cib_delete", path, None, CallOption.XPATH)
+            id = resource.get("id", "")
+            state, name = xpath_literal(action.node), xpath_literal(id)
+            history = f"//node_state[@uname={state}]/lrm/lrm_resources/lrm_resource[@id={name}]"
+            unlocked = etree.Element("lrm_resource", {"id": id, "shutdown-lock": "0"})
+            self.ctx.cib("cib_modify", f"{history}[@shutdown-lock!='0']", unlocked, CallOption.XPATH, self._lock_ended)
         self.confirm(action)
+
+    def _lock_ended(self, rc: int, _output: etree._Element | None) -> None:
+        """Request a new transition after a lock has ended, because the scheduler sees only one lock per resource."""
+        if rc == 0:
+            self.restart("Shutdown lock ended")
 
     def _key(self, action: Action) -> str:
         return str(TransitionKey(action.id, self.get_graph(action).id, action.target_rc, self.uuid))

@@ -60,11 +60,12 @@ from hashell.stack.cib import admin_epoch, modify_epoch, patchset_checks, receip
 from hashell.stack.cib.commits import SETTLE_TIMER, TICK_TIMER, Commits, HeldChange
 from hashell.stack.cib.digest_survey import SURVEY_TIMER, DigestSurvey
 from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, WriteDisk
+from hashell.stack.cib.legacy_copies import REPEAT_TIMER, LegacyCopies
 from hashell.stack.cib.legacy_resyncs import LegacyResyncs
 from hashell.stack.cib.peer_versions import PeerVersions
 from hashell.stack.cib.restarts import Restart, find_lost_tickets, must_yield
 from hashell.stack.cib.subscribers import LocalClient, group_subscribers
-from hashell.stack.cib.transfers import Transfers
+from hashell.stack.cib.transfers import Transfers, read_copy_number
 from hashell.stack.effects import AckClient, CancelTimer, Effect, Exit, LogLine, ReplyClient, SendPeer, SetTimer
 from hashell.stack.wire.cib import messages, storage_report
 from hashell.stack.wire.cib.history_filter import SKIP_HISTORY, HistoryFilter
@@ -125,6 +126,7 @@ class CibCore:
         self.peer_versions = PeerVersions()
         self._restart = Restart(CibVersion.of(document))
         self._legacy_resyncs = LegacyResyncs()
+        self._legacy_copies = LegacyCopies(node)
         self._history_filter = HistoryFilter()
         self._transfers = Transfers(node)
         self._survey = DigestSurvey(lambda request, output: self._answer(request, Rc.OK, output))
@@ -202,7 +204,7 @@ class CibCore:
             element.set("cib_delegated_from", self.node)
             modify_epoch.wrap_in_section(self.document, element)
             admin_epoch.update_saved_term(element, CibVersion.of(self.document), self._user_admin_epoch)
-            return [SendPeer(element, host)]
+            return self._legacy_copies.forward(element, host)
         return self._process_local(client, kind, element, now)
 
     def _commit_split_transaction(self, element: etree._Element) -> list[Effect]:
@@ -218,7 +220,7 @@ class CibCore:
             return self._answer(element, rc, None)
         for part in parts:
             part.set("cib_delegated_from", self.node)
-        return [SendPeer(part, None) for part in parts]
+        return [effect for part in parts for effect in self._legacy_copies.forward(part, None)]
 
     def _subscribe(self, client_id: str, client: LocalClient, request_id: int, element: etree._Element) -> list[Effect]:
         wanted = element.get("cib_notify_type", "")
@@ -276,6 +278,7 @@ class CibCore:
             self._legacy_resyncs.forget(name)
         effects: list[Effect] = [SendPeer(self._build_greeting(version), name) for name in new]
         effects += self._survey.retain_members(names)
+        effects += self._legacy_copies.handle_members(names, has_node_left=bool(fallen))
         curious = tuple(name for name, client in self.clients.items() if client.notify.get(messages.LEFT))
         if fallen and curious:
             effects.append(NotifyClients(curious, messages.nodes_left_notification(fallen, version)))
@@ -313,6 +316,8 @@ class CibCore:
             ]
         answered = element.get("cib_isreplyto")
         for_us = answered is not None and self._is_us(answered)
+        if (label := messages.read_repeat_label(element)) and self._is_us(element.get("cib_delegated_from", "")):
+            return self._repeat_message(label, element, now)
         if op == "cib_replace":
             return self._process_peer(sender, kind, element, answered or element.get("cib_delegated_from"), now)
         if op == "noop" and element.get(messages.COPY_NUMBER) is not None:
@@ -359,6 +364,14 @@ class CibCore:
             answer.set("cib_isreplyto", delegated or sender)
             effects.append(SendPeer(answer, delegated or sender))
         return effects
+
+    def _repeat_message(self, label: str, element: etree._Element, now: float) -> list[Effect]:
+        """Handle the delivery of this node's request to repeat a copy, or of the copy that answers it."""
+        if element.get("cib_op") == "cib_replace":  # Pacemaker leaves its own name in `cib_host`
+            return self._modify(element, False, now) + self._legacy_copies.handle_answer(label)
+        if self._is_us(element.get("src", "")) and not self.peer_versions.behind:
+            self._transfers.expect(element.get("cib_host", ""), label, self.document)
+        return []
 
     def _deliver(self, element: etree._Element) -> list[Effect]:
         """Pass a reply on to the local client that made the request."""
@@ -457,6 +470,7 @@ class CibCore:
                 effects.append(LogLine("info", f"replaced the local CIB with that of {request.source}: {versions}"))
             if request.is_update and request.is_full_replace:
                 self.peer_versions.taken(CibVersion.of(outcome.document), CibVersion.of(self.document))
+                effects += self._repeat_unannounced(element, request)
             effects += self._activate(element, request, outcome)
         elif outcome.rc:
             text = f"{request.op} of {element.get('cib_clientname', 'a peer')} at {request.source} failed"
@@ -481,6 +495,17 @@ class CibCore:
         if ours:
             effects += self._answer_change(element, request, outcome, before)
         return effects
+
+    def _repeat_unannounced(self, element: etree._Element, request: CibRequest) -> list[Effect]:
+        """Request a peer's CIB again if the copy that is about to replace the local CIB may lack changes.
+
+        A hashell DC compares all digests after a join instead. A node that knows of a newer CIB waits for that one.
+        """
+        if read_copy_number(element) is not None or self.primary or self.peer_versions.behind:
+            return []
+        if request.source not in self.members or request.digest == self.digest():
+            return []
+        return self._legacy_copies.request(request.source)
 
     def _activate(self, element: etree._Element, request: CibRequest, outcome: CibOutcome) -> list[Effect]:
         kind = operation_kind(request.op)
@@ -769,6 +794,8 @@ class CibCore:
             ]
         if name == SURVEY_TIMER:
             return self._survey.finish()
+        if name == REPEAT_TIMER:
+            return self._legacy_copies.expire()
         if name == TICK_TIMER:
             return self._commits.tick()
         if name == SETTLE_TIMER:

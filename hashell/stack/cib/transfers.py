@@ -2,7 +2,8 @@
 
 A copy of the CIB lacks the changes that are delivered while it is in transit. The sender therefore first broadcasts an
 announcement, and copies its CIB when that announcement is delivered. The receiver records all changes from the same
-point. It replays them on the copy before adopting it (docs/reference/daemons.md 2.6).
+point. It replays them on the copy before adopting it (docs/reference/daemons.md 2.6). For a sender that makes no
+announcements, the receiver's own request marks that point (`legacy_copies.py`).
 
 No changes are replayed if the sender or the receiver knows that some node has a newer CIB than the copy. Replaying
 raises the copy's version, which could make an outdated CIB look like the newest (`peer_versions.py`).
@@ -41,6 +42,11 @@ class _OutgoingCopy:
     to: str | None
 
 
+def read_copy_number(copy: etree._Element) -> str | None:
+    """Return what links a copy to the point of the message order at which it was made, or None if that is unknown."""
+    return copy.get(messages.COPY_NUMBER) or messages.read_repeat_label(copy)
+
+
 class Transfers:
     """Tracks the complete CIB copies that this node is about to send to peers or to receive from them.
 
@@ -73,8 +79,7 @@ class Transfers:
         """
         to, number = announcement.get(messages.COPY_FOR), announcement.get(messages.COPY_NUMBER, "")
         if to is None or to.lower() == self._node.lower():
-            self._expected[sender, number] = _ExpectedCopy(len(self._changes), CibVersion.of(cib))
-            self._limit()
+            self.expect(sender, number, cib)
         due = self._due.pop(number, None) if sender.lower() == self._node.lower() else None
         if due is None:
             return []
@@ -83,6 +88,11 @@ class Transfers:
         if behind:
             copy.set(messages.COPY_OLD, "true")
         return [SendPeer(copy, due.to)]
+
+    def expect(self, sender: str, number: str, cib: etree._Element) -> None:
+        """Start recording changes for the copy that `sender` makes at this point of the message order."""
+        self._expected[sender, number] = _ExpectedCopy(len(self._changes), CibVersion.of(cib))
+        self._limit()
 
     def retain_senders(self, senders: Collection[str]) -> None:
         """Stop recording changes for the copies of the CIB in transit from nodes that are not in `senders`.
@@ -106,7 +116,7 @@ class Transfers:
         arrives, they are applied to it before the request is returned.
         """
         request = CibRequest.of(element)
-        place = self._expected.pop((request.source, element.get(messages.COPY_NUMBER)), None)
+        place = self._expected.pop((request.source, read_copy_number(element)), None)
         if place is not None and element.get(messages.COPY_OLD) is None:
             request = self._replay_changes(request, place, around)
         if self._expected:

@@ -26,6 +26,8 @@ LIFTED_FOR = "cib_lifted_for"
 COPY_NUMBER, COPY_FOR = "cib_copy", "cib_copy_for"
 #: The attribute of a copy whose sender knows of a newer CIB.
 COPY_OLD = "cib_copy_old"
+# The start of the client id that labels a request to repeat a copy.
+_REPEAT = "repeat-"
 #: The attribute of a reply that gives the reason why an applied change may still be lost.
 CAVEAT = "cib_caveat"
 #: The attribute of a greeting whose sender raises terms.
@@ -232,6 +234,27 @@ def copy_for(peer: str, cib: etree._Element) -> etree._Element:
 def resync_request(node: str) -> etree._Element:
     """Build a request for all peers to send their CIB."""
     return etree.Element("sync-me", t="cib", cib_op="cib_sync_one", cib_delegated_from=node)
+
+
+def repeat_request(node: str, peer: str, number: int) -> etree._Element:
+    """Build the broadcast that asks one peer to send its CIB to `node` again.
+
+    The label takes the place of a client id, because Pacemaker repeats that attribute in its copy.
+    """
+    element = resync_request(node)
+    element.set("cib_host", peer)
+    element.set("cib_clientid", repeat_label(number))
+    return element
+
+
+def repeat_label(number: int) -> str:
+    return f"{_REPEAT}{number}"
+
+
+def read_repeat_label(message: etree._Element) -> str | None:
+    """Return the label of a `repeat_request` or of the copy that answers it, or None for other messages."""
+    label = message.get("cib_clientid", "")
+    return label if label.startswith(_REPEAT) else None
 
 
 def ping(number: int) -> etree._Element:

@@ -1,0 +1,271 @@
+/* A voter that stores the CIB's term, beside two full nodes. The daemons do not implement this design yet.
+ *
+ * Properties: every quorate partition has every acknowledged change. Some node always qualifies for the vote, and so
+ * does the last node that ran alone with the voter. After a power loss of all hosts, either node qualifies if both had
+ * stored the term.
+ *
+ * As in merge.pml, the model follows one change, made by a client of node 0. Other changes may raise the term at any
+ * time, and may make any copy the newest of its term. A node without power is an isolated node that has restarted.
+ * docs/internals/models.md explains the WITHOUT_ switches.
+ */
+
+#define self _pid
+#define PEER(n) (1 - n)
+#define NOBODY 2
+#define NODES 3  /* the bits of both nodes in a membership */
+#define VOTER 4
+
+#ifdef SHORT  /* finds counterexamples sooner */
+#define MAX_TERM 3
+#else
+#define MAX_TERM 4  /* `increments` has two bits for each lower term */
+#endif
+
+#ifdef WITHOUT_SECOND_INCREMENT
+#define LEAD 1
+#else
+#define LEAD 2
+#endif
+
+#ifdef WITHOUT_COVER
+#define COVER 0
+#else
+#define COVER 2
+#endif
+
+mtype = { unsent, held, acknowledged };
+mtype change = unsent;
+byte change_term;
+
+byte memory[2], disk[2];       /* copies: 2 * term + has the change */
+byte base_term;                /* the term of node 0 before the increments of this membership */
+byte increments;               /* bit set: the copies for which an increment is in flight */
+byte members = NODES | VOTER;  /* bit set: the connected CIB managers and the voter; any other host is isolated */
+bool has_silent_node;          /* the other node is in the Totem membership, but its CIB manager is not running */
+
+byte voter_term, voter_disk;   /* they differ during a write */
+bool is_blank;                 /* the voter was reinstalled, and has stored no term since */
+byte unmet;                    /* bit set: the nodes whose term a blank voter has yet to learn */
+bool has_vote;
+byte survivor = NOBODY;        /* the last partition with quorum consisted of this node and the voter */
+
+#define TERM(n) (memory[n] / 2)
+#define DISK_TERM(n) (disk[n] / 2)
+#define HAS_CHANGE(n) (memory[n] % 2)
+#define IS_STORED(n) (disk[n] == memory[n])
+#define IS_MEMBER(n) ((members >> n) & 1)
+#define HAS_VOTER (members & VOTER)
+#define HAS_BOTH_NODES ((members & NODES) == NODES || has_silent_node)
+#define IS_QUORATE (HAS_BOTH_NODES || has_vote)
+
+/* The term that a node reports to the voter. */
+#ifdef WITHOUT_NODE_FIRST
+#define REPORTED TERM(self)
+#else
+#define REPORTED DISK_TERM(self)
+#endif
+
+/* The vote. */
+#if defined(WITHOUT_TERM_CHECK)
+#define QUALIFIES(n) true
+#elif defined(WITHOUT_STORED_VOTE)
+#define QUALIFIES(n) (TERM(n) >= voter_term)
+#elif defined(WITHOUT_PENDING_TERM)
+#define QUALIFIES(n) (DISK_TERM(n) >= voter_disk)
+#else
+#define QUALIFIES(n) (DISK_TERM(n) >= voter_term)
+#endif
+#define MAY_VOTE (HAS_VOTER && !is_blank && ((IS_MEMBER(0) && QUALIFIES(0)) || (IS_MEMBER(1) && QUALIFIES(1))))
+
+/* The voter's receipt. It has no fingerprint, so it would support two different copies of one term alike. */
+#if defined(WITHOUT_STORED_TERM)
+#define VOTER_HAS_TERM(n) (voter_term == TERM(n))
+#elif defined(WITHOUT_EXACT_TERM)
+#define VOTER_HAS_TERM(n) (voter_disk >= TERM(n))
+#else
+#define VOTER_HAS_TERM(n) (voter_disk == TERM(n))
+#endif
+#ifdef WITHOUT_SAME_COPY
+#define IS_UNRIVALLED(n) true
+#else
+#define IS_UNRIVALLED(n) (!IS_MEMBER(PEER(n)) || memory[0] == memory[1])
+#endif
+
+/* The two kinds of majority for a node's copy. */
+#define BOTH_STORE ((members & NODES) == NODES && memory[0] == memory[1] && IS_STORED(0) && IS_STORED(1))
+#define VOTER_SUPPORTS(n) (IS_QUORATE && IS_MEMBER(n) && IS_STORED(n) && HAS_VOTER && !is_blank && \
+                           VOTER_HAS_TERM(n) && IS_UNRIVALLED(n))
+
+#define INCREMENT(n) ((TERM(n) < MAX_TERM && (BOTH_STORE || VOTER_SUPPORTS(n))) << memory[n])
+#define REACHABLE_COPIES(n) (IS_MEMBER(n) * (255 << (2 * TERM(n))))
+#define HAS_LEAD (TERM(0) >= base_term + LEAD)
+
+#ifdef WITHOUT_FINAL_RECEIPT
+#define IS_CONFIRMED (IS_QUORATE && IS_MEMBER(0) && IS_STORED(0))  /* all members that have a CIB */
+#else
+#define IS_CONFIRMED VOTER_SUPPORTS(0)
+#endif
+
+/* The change fails if its node restarts or takes a copy without it, so those runs need not be explored. */
+#define IS_WAITING(n) (n == 0 && change == held)
+#define CAN_TAKE(n) ((members & NODES) == NODES && memory[0] != memory[1] && TERM(PEER(n)) >= TERM(n) && \
+                     (!IS_WAITING(n) || HAS_CHANGE(PEER(n))))
+
+/* Whether a quorate partition can end up with this node's copy. */
+#define CAN_WIN(n) (HAS_BOTH_NODES -> TERM(n) >= TERM(PEER(n)) : has_vote && IS_MEMBER(n))
+#define CAN_START(n) (DISK_TERM(n) >= voter_term)
+
+/* Whether either node must be able to start after a power loss. A shared CIB in memory is not enough. */
+#ifdef WITHOUT_EQUAL_DISKS
+#define ARE_LEVEL (memory[0] == memory[1])
+#else
+#define ARE_LEVEL (memory[0] == memory[1] && DISK_TERM(0) == TERM(0) && DISK_TERM(1) == TERM(1))
+#endif
+
+/* Cast the vote and send every increment as soon as the rules allow. An increment may arrive late or never. */
+inline react() {
+    has_vote = has_vote || MAY_VOTE;
+    survivor = (HAS_BOTH_NODES -> NOBODY : (has_vote -> IS_MEMBER(1) : survivor));
+    increments = (increments & (REACHABLE_COPIES(0) | REACHABLE_COPIES(1))) | INCREMENT(0) | INCREMENT(1)
+}
+
+/* Only the count of node 0 matters, and only while it is a member before the reply. Zero saves states. */
+inline reset_base() {
+    base_term = (IS_MEMBER(0) && change != acknowledged -> TERM(0) : 0)
+}
+
+inline regroup() {
+    increments = 0; reset_base(); react()
+}
+
+inline install_membership(hosts, silent) {
+    members = hosts; has_silent_node = silent;
+#ifdef WITHOUT_VOTE_EXPIRY
+    has_vote = has_vote && HAS_VOTER;
+#else
+    has_vote = false;
+#endif
+    regroup()
+}
+
+inline acknowledge() {
+    change = acknowledged; change_term = 0; base_term = 0
+}
+
+active [2] proctype cib_manager() {
+    do
+    :: d_step { !IS_STORED(self) -> disk[self] = memory[self]; react(); printf("node %d stores\n", self) }
+    :: d_step {
+        IS_MEMBER(self) && ((increments >> memory[self]) & 1) ->
+        memory[self] = memory[self] + 2;
+        react();
+        printf("node %d advances to term %d, change=%d\n", self, TERM(self), HAS_CHANGE(self))
+    }
+    :: d_step {
+        CAN_TAKE(self) ->
+        memory[self] = memory[PEER(self)];
+        base_term = (self == 0 && change != acknowledged -> TERM(0) : base_term);
+        react();
+        printf("node %d copies its peer\n", self)
+    }
+    :: d_step {  /* The Totem membership, and thus the vote, outlives a CIB manager. */
+        !IS_WAITING(self) && !IS_STORED(self) ->
+        memory[self] = disk[self];
+        if
+        :: IS_MEMBER(self) -> regroup()
+        :: else
+        fi;
+        printf("the CIB manager of node %d restarts from its disk\n", self)
+    }
+    :: d_step {
+        IS_MEMBER(self) && HAS_VOTER && (REPORTED != voter_term || ((unmet >> self) & 1)) ->
+#ifdef WITHOUT_HIGHEST_TERM
+        voter_term = (is_blank || REPORTED > voter_term -> REPORTED : voter_term);
+#else
+        voter_term = (REPORTED > voter_term -> REPORTED : voter_term);
+#endif
+        unmet = unmet & ~(1 << self);
+        react();
+        printf("the voter learns term %d from node %d\n", REPORTED, self)
+    }
+    :: d_step { install_membership((1 << self) | VOTER, false); printf("membership of node %d and the voter\n", self) }
+    :: d_step {
+        install_membership((1 << self) | VOTER, true);
+        printf("membership of all hosts, with a CIB manager only on node %d\n", self)
+    }
+    od
+}
+
+active proctype voter() {
+    do
+    :: d_step {
+        (is_blank -> unmet == 0 : voter_disk != voter_term) ->
+        voter_disk = voter_term; is_blank = false;
+        react();
+        printf("the voter stores term %d\n", voter_disk)
+    }
+    :: d_step {
+        !HAS_VOTER ->
+        voter_term = voter_disk; unmet = (is_blank -> NODES : 0);
+        printf("the voter restarts from its disk\n")
+    }
+    :: d_step {
+        !HAS_VOTER ->
+        voter_term = 0; voter_disk = 0; survivor = NOBODY;
+#ifndef WITHOUT_ABSTENTION
+        is_blank = true; unmet = NODES;
+#endif
+        printf("the voter is reinstalled\n")
+    }
+    od
+}
+
+active proctype network() {
+    do
+    :: d_step { install_membership(NODES | VOTER, false); printf("membership of all hosts\n") }
+    :: d_step { install_membership(NODES, false); printf("membership of both nodes\n") }
+    :: d_step { install_membership(0, false); printf("all hosts are isolated\n") }
+    :: d_step {
+        members == (NODES | VOTER) && ARE_LEVEL && change != held ->
+        printf("all hosts lose power\n");
+        memory[0] = disk[0]; memory[1] = disk[1]; voter_term = voter_disk; unmet = (is_blank -> NODES : 0);
+        install_membership(0, false);
+        assert(CAN_START(0) && CAN_START(1))
+    }
+    od
+}
+
+active proctype commit() {
+    atomic {
+        change = held;
+        change_term = TERM(0);
+        memory[0]++;
+        if
+        :: (members & NODES) == NODES -> memory[1]++
+        :: skip  /* the peer is cut off, or the patch does not fit its copy */
+        fi;
+        react();
+        printf("change applied: node 0=1, node 1=%d\n", HAS_CHANGE(1))
+    };
+    if
+    :: d_step { BOTH_STORE -> acknowledge(); printf("acknowledged by both nodes\n") }
+    :: d_step {
+        !IS_MEMBER(1) && IS_CONFIRMED && HAS_LEAD ->
+        acknowledge(); printf("acknowledged by node 0 and the voter\n")
+    }
+    :: d_step {
+        IS_MEMBER(1) && VOTER_SUPPORTS(0) && HAS_LEAD && TERM(0) >= change_term + COVER ->
+        acknowledge(); printf("acknowledged by node 0 and the voter, without the disk of node 1\n")
+    }
+    fi
+}
+
+active proctype observer() {
+    do
+    :: d_step {  /* Spin interleaves this with every state. */
+        assert(change != acknowledged || ((HAS_CHANGE(0) || !CAN_WIN(0)) && (HAS_CHANGE(1) || !CAN_WIN(1))));
+        assert(CAN_START(0) || CAN_START(1));
+        assert(survivor == NOBODY || CAN_START(survivor))
+    }
+    od
+}

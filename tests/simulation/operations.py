@@ -47,6 +47,7 @@ from tests.support.combinations import TOKENS
 
 ACTION_SIGNATURE = Signature(("node", "subject", "through", "ticket_verb", "wait"), {"site": COMBINED})
 _POLL_SECONDS, _PATIENCE = 0.1, 150.0
+_JOIN_SECONDS = 120.0
 #: The agents' actions that each kind of planned change permits on the resource's present node.
 _PERMITTED = {
     **dict.fromkeys(("Stop", "Move", "Restart", "Recover"), ("stop", "demote")),
@@ -280,6 +281,8 @@ class Operator:
             cluster.judge.touch(node.id, reason="it is in the node list before it has started")
             yield from self._reload(session)
             node.boot()
+            # The real command runs on that node, and holds the lock of the node list until the cluster is idle.
+            yield lambda: not node.up or cluster.is_idle(), _JOIN_SECONDS
 
     @step("node other stopped", site=COMBINED)
     def remove(self) -> None:

@@ -55,7 +55,7 @@ _VALIDATORS: Mapping[str, Callable[[Any], bool]] = {
     ),
 }
 # Fields that differ per daemon process and are not saved.
-_PER_PROCESS = frozenset({"refused", "listeners", "resumes", "respawned", "leaves", "boot"})
+_PER_PROCESS = frozenset({"refused", "listeners", "resumes", "respawned", "leaves", "boot", "supervisor_id"})
 
 
 @dataclass(frozen=True)
@@ -89,6 +89,8 @@ class NodeSettings:
     leaves: bool = False
     # Per process: the id of the node's boot, as the supervisor has chosen it.
     boot: str = ""
+    # Per process: an id that differs for each start of the supervisor, even within one boot.
+    supervisor_id: str = ""
 
     def ipc_name(self, service: str) -> str:
         """Return the abstract socket name of an IPC service such as `cib_rw`, without the leading NUL."""

@@ -201,10 +201,10 @@ class Devices(Power):
 
     def _list_reported(self, victim: Node) -> set[str]:
         """Return the ids of the successful fencings in the running fencers' histories that name the node's run."""
-        first = min((process.number for process in victim.processes.values()), default=0)
         fencers = (node.processes.get("stonithd") for node in self._world.nodes.values())
         ops = (op for each in fencers if each and each.ready for op in each.core.history.newest_first(victim.name))
-        return {op.id for op in ops if op.state == State.DONE and op.action != "on" and int(op.mark or 0) >= first}
+        done = (op for op in ops if op.state == State.DONE and op.action != "on")
+        return {op.id for op in done if op.mark.startswith(f"{victim.started}/")}
 
     def list_forgotten(self) -> list[Node]:
         """Return the running nodes without storage that cannot learn of that: a documented limitation."""

@@ -105,7 +105,7 @@ class FencerDaemon(Daemon[Fencer]):
     async def start_core(self) -> Started[Fencer]:
         await self._record.kill_orphans()
         await self.link.connect()
-        mark = f"{uuid.uuid4()}@{read_host_boot(self.settings)}"
+        mark = f"{self.settings.supervisor_id}/{uuid.uuid4()}@{read_host_boot(self.settings)}"
         process = Process(mark, self.settings.respawned, self.settings.boot)
         core = Fencer(self.link.name, self._load_watchdog_timeouts(), process)
         saved = self._load_power_ons()

@@ -254,14 +254,20 @@ class Operations:
         is_own = op.target.lower() == self.local.lower() and op.state == State.DONE and op.delegate != A_HUMAN
         if is_own and op.action == "on":
             self._survived = None
-        elif is_own and (self._targets_this_process(op) or self._targets_this_boot(op)):
+        elif is_own and (self._targets_this_supervisor(op) or self._targets_this_boot(op)):
             # Entries of the history have no boot, because hashelld may have been restarted since.
             self._survived = op if any(device.unfences for device in self.table.devices.values()) else None
         return self._survived is op
 
-    def _targets_this_process(self, op: FenceOp) -> bool:
-        """Return whether a fencing of this node was requested while this fencer process was running."""
-        return bool(op.mark) and op.mark == self._process.mark
+    def _targets_this_supervisor(self, op: FenceOp) -> bool:
+        """Return whether a fencing of this node was requested since hashelld started, and may still be in effect.
+
+        If an earlier fencer was running then, only the history shows whether the node has been unfenced since.
+        """
+        if not self._process.is_successor_of(op.mark):
+            return bool(op.mark) and op.mark == self._process.mark
+        unfencings = (each for each in self.history.newest_first(self.local) if each.action == "on")
+        return not any(each.state == State.DONE and each.completed >= op.completed for each in unfencings)
 
     def _targets_this_boot(self, op: FenceOp) -> bool:
         """Return whether a fencing of this node was requested during its current boot."""

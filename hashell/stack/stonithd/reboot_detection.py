@@ -38,10 +38,18 @@ class Process(NamedTuple):
             greeting.set(BOOT, self.boot)
         return greeting
 
+    def is_successor_of(self, mark: str) -> bool:
+        """Return whether `mark` names an earlier fencer of the same hashelld process.
+
+        An id begins with `SUPERVISOR/`, which changes each time hashelld starts. Older releases omit that part.
+        """
+        supervisor, separator, _ = self.mark.partition("/")
+        return bool(supervisor and separator) and mark != self.mark and mark.startswith(f"{supervisor}/")
+
     def has_rebooted_since(self, mark: str | None) -> bool:
         """Return whether this fencer's node has rebooted since the fencer process with the id `mark` ran on it.
 
-        An id has the form `PROCESS@BOOT`, where BOOT changes each time the host boots. Ids from hashell 1.0.0 and from
+        An id ends with `@BOOT`, where BOOT changes each time the host boots. Ids from hashell 1.0.0 and from
         embedded cluster nodes lack the BOOT part. For those, a different id counts as a reboot, unless only the fencer
         was restarted.
         """

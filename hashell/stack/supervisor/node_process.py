@@ -82,7 +82,7 @@ class NodeProcess:
         on_ready: Callable[[], None],
         lock: NodeLock | None = None,
     ) -> None:
-        self._settings = replace(settings, boot=choose_boot_id(settings))
+        self._settings = replace(settings, boot=choose_boot_id(settings), supervisor_id=os.urandom(8).hex())
         self._lock = lock
         self._core = state_machine.Supervisor(specs)
         self._specs = {spec.name: spec for spec in specs}

@@ -49,7 +49,7 @@ class FencerProcess(Process):
     def __init__(self, node) -> None:  # type: ignore[no-untyped-def]
         super().__init__(node)
         respawned = node.supervisor.children[self.name].ended
-        self._process = reboot_detection.Process(str(self.number), respawned, node.boot_id)
+        self._process = reboot_detection.Process(f"{node.started}/{self.number}", respawned, node.boot_id)
         self.orders: dict[str, Order] = {}  #: the unanswered ones, by operation
         self._jobs: dict[int, AgentJob] = {}  #: the running agents
 

@@ -2,9 +2,15 @@
 
 from __future__ import annotations
 
+import pytest
+
 from hashell.model.agent_metadata import AgentMetadata, parse_metadata
 from hashell.stack.stonithd.configuration import FencingConfiguration
+from hashell.stack.stonithd.history_sync import broadcast_message
+from hashell.stack.stonithd.reboot_detection import Process
+from hashell.stack.stonithd.state_machine import Fencer
 from hashell.stack.stonithd.topology import LevelKey
+from hashell.stack.wire.stonithd.operation import SUCCESS, FenceOp, State
 from tests.stack.stonithd.bus import BAD, GOOD, META, Bus
 
 _SCSI = '<action name="on" on_target="1" automatic="1"/><action name="off"/><action name="status"/>'
@@ -146,3 +152,28 @@ def test_query_reply_marks_actions_disallowed_on_the_target() -> None:
     assert told("reboot", 2) == {"disk": [None, None, None], "power": [None, None, "true"]}
     assert told("off", 0) == {} and told("on", 0) == {"disk": [None]}
     assert told("on", 2) == {"disk": [None], "power": [None]}
+
+
+@pytest.mark.parametrize(
+    ("mark", "actions", "is_reported"),
+    [
+        pytest.param("first/1@boot", ["off"], True, id="fenced"),
+        pytest.param("first/1@boot", ["on", "off"], True, id="fenced-after-unfencing"),
+        pytest.param("first/1@boot", ["off", "on"], False, id="unfenced-since"),
+        pytest.param("earlier/1@boot", ["off"], False, id="hashelld-restarted-since"),
+        pytest.param("1@boot", ["off"], False, id="upgraded-since"),
+    ],
+)
+def test_respawned_fencer_learns_its_fabric_fencing_from_the_history(mark, actions, is_reported) -> None:
+    bus = _bus("n1", "n2")
+    bus.cores["n2"] = Fencer("n2", process=Process("first/2@boot", respawned=True))
+    _everywhere(bus, "disk", "fence_scsi")
+    bus.run()
+    controller = bus.client("n2")
+    entries = [
+        FenceOp(action, "n2", action, "n1", state=State.DONE, completed=100.0 + index, outcome=SUCCESS, mark=mark)
+        for index, action in enumerate(actions)
+    ]
+    bus.apply("n2", bus.cores["n2"].peer_message("n1", broadcast_message(entries), bus.at()))
+    reports = [event for event in bus.events[controller] if event.get("st_op") == "st_notify_fence"]
+    assert len(reports) == is_reported

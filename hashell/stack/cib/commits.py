@@ -39,6 +39,7 @@ class HeldChange:
     patch: etree._Element
     term: int
     needs_disk: bool  #: false for tickets, which are never stored
+    has_tickets: bool
 
 
 @dataclass(slots=True)
@@ -198,9 +199,9 @@ class Commits:
         if (own := poll.answers.get(self._node)) is None:
             return []
         tally, waits_for_all = WriteQuorum(self.partition, own, poll.answers), poll.age < _GRACE_SECONDS
-        if poll.change is not None:
+        if (change := poll.change) is not None:
             verdict = tally.judge_change(
-                poll.change.term, needs_disk=poll.change.needs_disk, waits_for_all=waits_for_all
+                change.term, needs_disk=change.needs_disk, has_tickets=change.has_tickets, waits_for_all=waits_for_all
             )
         elif waits_for_all and len(poll.answers) < len(self.partition.members):
             verdict = Verdict.WAIT

@@ -11,6 +11,7 @@ from lxml import etree
 
 from hashell.model.cib.document import copy_tree
 from hashell.model.cib.version import CibVersion, counter
+from hashell.stack.cib.admin_epoch import LEAD
 from hashell.stack.wire.cib import messages
 
 _LOADED_EPOCH = "loaded-epoch"
@@ -56,10 +57,11 @@ def must_yield(greeting: etree._Element, other: etree._Element) -> bool:
 
 
 def find_lost_tickets(greeting: etree._Element, other: etree._Element) -> etree._Element | None:
-    """Return the tickets in `other` if the sender of `greeting` has restarted within the same term.
+    """Return the tickets in `other` if the sender of `greeting` has restarted, and had not changed them alone.
 
     Two nodes that are cut apart both advance the term by one. The one that is fenced can thus return with the newer
-    configuration, which may hold an agent's record about data and must not be discarded.
+    configuration, which may hold a commit or an agent's record about data and must not be discarded. A commit puts it
+    one term ahead of its peer, and a ticket change two.
     """
-    is_same_term = CibVersion.of(greeting).admin_epoch == CibVersion.of(other).admin_epoch
-    return other.find("tickets") if is_same_term and _LOADED_EPOCH in greeting.attrib else None
+    lead = CibVersion.of(greeting).admin_epoch - CibVersion.of(other).admin_epoch
+    return other.find("tickets") if 0 <= lead < LEAD and _LOADED_EPOCH in greeting.attrib else None

@@ -580,8 +580,10 @@ class CibCore:
         if outcome.patch is not None and not (is_exempt or outcome.rc or request.options & CallOption.DRYRUN):
             version = CibVersion.of(self.document)
             needs_disk = outcome.config_changed or version[:2] != before[:2]
-            if needs_disk or patchset_checks.touches_tickets(outcome.patch):
-                return self._commits.hold(HeldChange(reply, outcome.patch, version.admin_epoch, needs_disk))
+            has_tickets = patchset_checks.touches_tickets(outcome.patch)
+            if needs_disk or has_tickets:
+                change = HeldChange(reply, outcome.patch, version.admin_epoch, needs_disk, has_tickets)
+                return self._commits.hold(change)
         return self._to_client(element, reply)
 
     def _release(self, change: HeldChange) -> list[Effect]:

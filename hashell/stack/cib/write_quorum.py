@@ -115,7 +115,17 @@ class WriteQuorum:
             each.version[:2] > version[:2] for each in self.legacy
         )
 
-    def judge_change(self, term: int, *, needs_disk: bool, waits_for_all: bool) -> Verdict:
+    def _has_lead(self, *, has_tickets: bool) -> bool:
+        """Return whether the term has advanced far enough for a change to outrank the absent nodes.
+
+        A ticket change without a majority needs a further, stored increment. Should this node restart, its term alone
+        then shows that the peer's tickets may be outdated (`restarts.py`).
+        """
+        if has_tickets and not self.partition.has_majority:
+            return self.lead > LEAD and self.own.is_stored
+        return self.lead >= LEAD
+
+    def judge_change(self, term: int, *, needs_disk: bool, has_tickets: bool, waits_for_all: bool) -> Verdict:
         """Decide whether enough nodes hold a CIB change for it to count as committed.
 
         The verdict can also be to wait, to fail, or to raise `admin_epoch` first. A higher `admin_epoch` makes this CIB
@@ -129,12 +139,13 @@ class WriteQuorum:
             return self._judge_without_authority(needs_disk=needs_disk)
         holders = self.stored if needs_disk else len(self.matching)
         required = min(self.needed, self.capable)
-        if holders == self.capable and (partition.is_complete or self.lead >= LEAD) and not self.is_outranked:
+        has_lead = self._has_lead(has_tickets=has_tickets)
+        if holders == self.capable and (partition.is_complete or has_lead) and not self.is_outranked:
             return Verdict.COMMITTED
         if holders >= required and self.capable < self.needed:
             return Verdict.COMMITTED
         # A member that lacks the change may still apply an increment that the change overtook, so two must follow.
-        is_covered = self.lead >= LEAD and self.own.version.admin_epoch >= term + LEAD
+        is_covered = has_lead and self.own.version.admin_epoch >= term + LEAD
         if holders >= required and is_covered and not self.is_outranked:
             return Verdict.COMMITTED
         failed = sum(bool(each.error) for each in self.matching)

@@ -79,6 +79,29 @@ def test_one_of_two_nodes_that_returns_with_a_newer_configuration_keeps_it_and_t
     assert is_granted(net) and has(net["n2"].core.document, "stored")
 
 
+def split_and_restart_n1(net: Cluster, change) -> None:
+    """Cut two nodes apart, let n1 take a change alone, and let it return without its status."""
+    net.form("n2", is_quorate=True)
+    net.wait(3)
+    net.form("n1", is_quorate=True)
+    net.wait(3)
+    change(net["n1"])
+    restart_n1(net)
+    net.join("n2", "n1")
+
+
+def test_loser_of_a_fence_race_keeps_its_commit_and_the_tickets():
+    net = start(2)
+    split_and_restart_n1(net, lambda node: net.create(node, "stored"))
+    assert is_granted(net) and has(net["n2"].core.document, "stored")
+
+
+def test_revocation_by_the_loser_of_a_fence_race_wins():
+    net = start(2)
+    split_and_restart_n1(net, lambda node: update_status(node, TICKET.replace("true", "false")))
+    assert not is_granted(net)
+
+
 def test_status_updates_do_not_outrank_tickets():
     net = start()
     node = restart_n1(net)

@@ -32,6 +32,7 @@ from hashell.stack.supervisor.state_machine import Phase
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.simulation.forecast import forecast_of
 from hashell.status.simulation.outages import predict_stop_outage
+from hashell.status.simulation.resulting_cib import cib_after_transition
 from tests.simulation import intent
 from tests.simulation.choices import Choices, step
 from tests.simulation.cluster import Cluster
@@ -111,11 +112,14 @@ class Operator:
 
         The prediction of a node's loss has settings that are never committed.
         """
-        plan = forecast_of(predicted).plan
-        self._cluster.note(f"PLAN {'; '.join(step.text for step in plan.steps())}")
+        self._announce_transition(predicted)
         self._waive_changed(name, before, before if is_node_loss else predicted)
         self.exports.append(before)
         self.begun.append(name)
+
+    def _announce_transition(self, predicted: etree._Element) -> None:
+        plan = forecast_of(predicted).plan
+        self._cluster.note(f"PLAN {'; '.join(step.text for step in plan.steps())}")
         self.announced.update(Disruption("fence", "", node) for node in plan.fencing)
         for change in plan.changes:
             actions = _PERMITTED.get(change.kind, ())
@@ -184,6 +188,8 @@ class Operator:
             if action.verb == "confirm":
                 victim.power_off()
         if action.verb == "restart":
+            # As in `hashell.api.actions`, the plan has a second transition, which starts from the result of the stop.
+            self._announce_transition(edit_copy(cib_after_transition(after), action.edit))
             yield from session.commit(Action("stop", action.subject).edit)
             yield lambda: False, 1.0
             yield cluster.is_idle, _PATIENCE

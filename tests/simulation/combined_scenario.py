@@ -27,6 +27,7 @@ from tests.simulation.expectations import (
     list_services,
 )
 from tests.simulation.fence_setups import Devices, format_devices, format_topology
+from tests.simulation.intent import list_allowed_nodes
 from tests.simulation.judge import ExpectedFailure
 from tests.simulation.node import Node
 from tests.simulation.operations import ACTION_SIGNATURE
@@ -283,6 +284,7 @@ class CombinedScenario(ClusterScenario):
             if (cib := self._read_cib()) is None:
                 return "there is no DC"
             self._confirm_unguarded(cib)
+            self._release_locks(cib)
             outages = list_outages(cluster, self.site)
             self._excused = {name: why for name in services if (why := explain_outage(cluster, self.site, cib, name))}
             outage = next((text for name, text in outages.items() if name not in self._excused), "")
@@ -316,6 +318,17 @@ class CombinedScenario(ClusterScenario):
             is_unguarded = node.id in cluster.nodes and not node.up and watchdog.armed_boot != node.started
             if is_unguarded and not is_down and cluster.is_idle():
                 self.operator.confirm_loss(cluster.nodes[cluster.up()[0]], node)
+
+    def _release_locks(self, cib: etree._Element) -> None:
+        """Follow the advice of `why` for each resource that is locked to a running node where it may not start.
+
+        By the definition of `shutdown-lock`, a lock lasts until the resource has started on that node again.
+        """
+        for node in self.cluster.nodes.values():
+            locked = cib.xpath(f"status/node_state[@uname='{node.name}']//lrm_resource[@shutdown-lock > 0]/@id")
+            for name in locked if node.up and self.cluster.is_idle() else ():
+                if not list_allowed_nodes(cib, name, self.site.list_hosts(name, [node.name])):
+                    self.operator.refresh(node, name, node.name)
 
     def _find_excuse(self) -> str:
         """Return why the manual lets the running hosts wait for the others or for an operator, or ''."""

@@ -357,9 +357,9 @@ class Operator:
             session.forget_node(name)
         yield from session.commit(self._restore_fully)
 
-    def refresh(self, node: Node, resource: str) -> None:
-        """Have a resource probed again, which ends what its `on-fail` has blocked."""
-        self._begin(f"refresh {resource}", partial(self._act, Action("refresh", resource)), node)
+    def refresh(self, node: Node, resource: str, where: str = "") -> None:
+        """Have a resource probed again, which ends its shutdown lock and what its `on-fail` has blocked."""
+        self._begin(f"refresh {resource}", partial(self._act, Action("refresh", resource, where)), node)
 
     def confirm_loss(self, node: Node, lost: Node) -> None:
         self._begin(f"confirm {lost.name}", partial(self._act, Action("confirm", lost.name)), node)

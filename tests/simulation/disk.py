@@ -15,6 +15,7 @@ _USUAL_SECONDS = 0.005
 class Disk:
     document: etree._Element | None = None
     is_provisional: bool = False
+    has_changed_tickets: bool = False
     discarded: list[etree._Element] = field(default_factory=list)
     seconds: float = _USUAL_SECONDS  #: duration of one write
     error: str = ""  #: why writes fail

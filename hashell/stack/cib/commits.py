@@ -135,6 +135,11 @@ class Commits:
         """Withhold a client's reply while the cluster members are asked to confirm that they stored its CIB change."""
         return self._ask(_Poll(change))
 
+    @property
+    def holds_ticket_change(self) -> bool:
+        """Whether the reply to a ticket change is being withheld."""
+        return any(poll.change is not None and poll.change.has_tickets for poll in self._polls.values())
+
     def recheck(self, cib: etree._Element) -> list[Effect]:
         """Fail the unacknowledged client changes that were lost when a peer's CIB replaced the local one."""
         effects: list[Effect] = []

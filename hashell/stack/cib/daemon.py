@@ -75,6 +75,7 @@ class CibDaemon(Daemon[CibCore]):
             groups=unix_groups,
             unguarded=lambda: "" if self.settings.embedded else self_fencing.find_watchdog_problem(self.settings),
             is_provisional=loaded.is_provisional,
+            has_changed_tickets=loaded.has_changed_tickets,
             list_discarded=self._writer.list_discarded,
             measure_stall=self._writer.measure_stall,
         )
@@ -164,7 +165,12 @@ class CibDaemon(Daemon[CibCore]):
         self.deliver(lambda core: core.quorum(reachable, configured, is_quorate=is_quorate))
 
     def _write(self, effect: WriteDisk) -> None:
-        self._writer.write(effect.document, effect.serial, is_provisional=effect.is_provisional)
+        self._writer.write(
+            effect.document,
+            effect.serial,
+            is_provisional=effect.is_provisional,
+            has_changed_tickets=effect.has_changed_tickets,
+        )
 
     def _disk_written(self, serial: int, error: str) -> None:
         self.deliver(lambda core: core.disk_written(serial, error))

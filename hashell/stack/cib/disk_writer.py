@@ -42,7 +42,8 @@ class DiskWriter:
         on_result: Callable[[int, str], None] = lambda serial, error: None,
     ) -> None:
         self._on_result = on_result
-        self._serial, self._is_provisional = 0, False
+        self._serial = 0
+        self._markers = {"is_provisional": False}
         self._discarded: list[etree._Element] = []
         self._storage = storage
         self._retry = retry
@@ -81,8 +82,16 @@ class DiskWriter:
         """Queue a backup of a configuration that a peer's CIB replaced, to be saved before the next write."""
         self._discarded.append(copy_tree(document))
 
-    def write(self, document: etree._Element, serial: int = 0, *, is_provisional: bool = False) -> None:
-        self._waiting, self._serial, self._is_provisional = document, serial, is_provisional
+    def write(
+        self,
+        document: etree._Element,
+        serial: int = 0,
+        *,
+        is_provisional: bool = False,
+        has_changed_tickets: bool = False,
+    ) -> None:
+        self._waiting, self._serial = document, serial
+        self._markers = {"is_provisional": is_provisional, "has_changed_tickets": has_changed_tickets}
         self._wake.set()
         if self._task is None or self._task.done():
             self._task = asyncio.get_running_loop().create_task(self._work())
@@ -94,9 +103,7 @@ class DiskWriter:
             self._wake.clear()
             serial, discarded = self._serial, tuple(self._discarded)
             self._writing_since = time.monotonic()
-            notes = await asyncio.to_thread(
-                self._storage.store, document, time.ctime(), discarded, is_provisional=self._is_provisional
-            )
+            notes = await asyncio.to_thread(self._storage.store, document, time.ctime(), discarded, **self._markers)
             self._writing_since = None
             error = next((note.reason or "write failed" for note in notes if isinstance(note, CibNotWritten)), "")
             if not error:

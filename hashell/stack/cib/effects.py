@@ -27,6 +27,7 @@ class WriteDisk(Effect):
     document: etree._Element
     serial: int = 0
     is_provisional: bool = False  #: it has changes that no majority of the nodes has seen
+    has_changed_tickets: bool = False  #: this node has changed a ticket without a majority
 
 
 @dataclass(frozen=True, slots=True)

@@ -95,7 +95,8 @@ class CibCore:
     """The CIB manager's state machine.
 
     If the CIB is unusable, `status` is a nonzero error code with which requests are answered. `is_provisional` means
-    that the CIB loaded from disk has changes that a partition merge may still discard.
+    that the CIB loaded from disk has changes that a partition merge may still discard, and `has_changed_tickets` that
+    this node had changed a ticket without a majority.
 
     Callbacks supply information about the host. `clock_text(now)` formats the time for `cib-last-written`.
     `groups(user)` returns a user's UNIX groups. `unguarded()` returns the reason why watchdog fencing must not be
@@ -114,6 +115,7 @@ class CibCore:
         carry_out: Callable[[etree._Element, CibRequest, RequestContext], CibOutcome] = execute_request,
         unguarded: Callable[[], str] = str,
         is_provisional: bool = False,
+        has_changed_tickets: bool = False,
         list_discarded: Callable[[], Sequence[str]] = tuple,
         measure_stall: Callable[[], int] = int,
     ) -> None:
@@ -133,6 +135,7 @@ class CibCore:
         self._commits = Commits(node, self._release)
         self._issuer = receipts.ReceiptIssuer()
         self._is_provisional = is_provisional
+        self._has_changed_tickets = has_changed_tickets
         self._adoption_digests: dict[str, str | None] | None = None  #: by member, while that ping is unanswered
         self._list_discarded = list_discarded
         self._measure_stall = measure_stall
@@ -514,7 +517,7 @@ class CibCore:
             self.status = 0
         # Even without a local change: Pacemaker 2.1.5 counts some no-op changes, which puts its copy ahead.
         compare = SetTimer(DIGEST_TIMER, _DIGEST_SECONDS)
-        previous, was_provisional = self.document, self._is_provisional
+        previous, markers = self.document, (self._is_provisional, self._has_changed_tickets)
         if outcome.patch is not None:
             self.document, self._digest_of = outcome.document, None
         before, after = CibVersion.of(previous), CibVersion.of(self.document)
@@ -523,8 +526,10 @@ class CibCore:
             effects += self._finish_merge(previous, request.source or "", is_replaced=outcome.config_changed)
         elif outcome.config_changed and element.get("cib_clientname") not in CONTROLLER_NAMES:
             self._is_provisional |= not self._commits.partition.has_majority
+        if outcome.patch is not None and not request.is_update and not self._commits.partition.has_majority:
+            self._has_changed_tickets |= patchset_checks.touches_tickets(outcome.patch)
         writes = outcome.patch is not None and (outcome.config_changed or (kind is not None and kind.writes))
-        if writes or before[:2] != after[:2] or was_provisional != self._is_provisional:
+        if writes or before[:2] != after[:2] or markers != (self._is_provisional, self._has_changed_tickets):
             effects.append(self._write())
         return [*effects, compare]
 
@@ -566,7 +571,9 @@ class CibCore:
         return self._issuer.finish_write(serial, error)
 
     def _write(self) -> WriteDisk:
-        return WriteDisk(self.document, self._issuer.start_write(), self._is_provisional)
+        # A ticket change may have been applied before this node noticed that it was cut off.
+        self._has_changed_tickets |= self._commits.holds_ticket_change and not self._commits.partition.has_majority
+        return WriteDisk(self.document, self._issuer.start_write(), self._is_provisional, self._has_changed_tickets)
 
     def _answer_change(
         self, element: etree._Element, request: CibRequest, outcome: CibOutcome, before: CibVersion
@@ -635,6 +642,7 @@ class CibCore:
         """
         if not self.peer_versions.behind and (self._commits.partition.is_quorate or not self._is_us(sender)):
             self._restart.finish()
+            self._has_changed_tickets &= not self._commits.partition.has_majority
         effects: list[Effect] = [KeepDiscarded(previous)] if is_replaced and self._is_provisional else []
         if self._is_provisional and not is_replaced and self._is_us(sender):  # the peers may have rejected it
             self._adoption_digests = {}
@@ -706,7 +714,7 @@ class CibCore:
             return []
         if must_yield(own_greeting, greeting):
             ours = min(ours, theirs._replace(epoch=theirs.epoch - 1))
-        elif (tickets := find_lost_tickets(own_greeting, greeting)) is not None:
+        elif not self._has_changed_tickets and (tickets := find_lost_tickets(own_greeting, greeting)) is not None:
             return self._adopt_tickets(greeting, tickets)
         return self._compare(sender, greeting, theirs, ours)
 

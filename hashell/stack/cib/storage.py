@@ -35,6 +35,8 @@ SERIES = 100
 _LIVE, _SIGNATURE, _SEQUENCE = "cib.xml", "cib.xml.sig", "cib.last"
 #: Exists while cib.xml has changes that no majority of the nodes has seen.
 _PROVISIONAL = "cib.provisional"
+#: Exists while this node may have changed a ticket that no majority of the nodes has seen.
+_CHANGED_TICKETS = "cib.tickets-changed"
 #: Not "cib-": such files are loaded as backups.
 _DISCARDED = "discarded-"
 _DISCARDED_FILE = re.compile(_DISCARDED + r"[0-9.]+-[0-9a-f]+\.xml")
@@ -176,6 +178,7 @@ class LoadedCib:
     status: int = 0
     notes: list[Diagnostic] = field(default_factory=list)
     is_provisional: bool = False
+    has_changed_tickets: bool = False
 
 
 class ReadOnlyCibDirectory:
@@ -239,7 +242,8 @@ class CibStorage:
         wrong = [p for p in find_cib_problems(document) if p.severity is Severity.ERROR]
         if wrong:
             notes.append(CibNotValid(file=self._path(source), reason=wrong[0].text()))
-        return LoadedCib(document, Rc.SCHEMA_VALIDATION if wrong else 0, notes, _PROVISIONAL in self._names())
+        status, names = Rc.SCHEMA_VALIDATION if wrong else 0, self._names()
+        return LoadedCib(document, status, notes, _PROVISIONAL in names, _CHANGED_TICKETS in names)
 
     def _load_live(self, notes: list[Diagnostic]) -> tuple[etree._Element | None, str]:
         try:
@@ -373,22 +377,31 @@ class CibStorage:
         return notes
 
     def store(
-        self, document: etree._Element, now_text: str, discarded: Iterable[etree._Element], *, is_provisional: bool
+        self,
+        document: etree._Element,
+        now_text: str,
+        discarded: Iterable[etree._Element],
+        *,
+        is_provisional: bool,
+        has_changed_tickets: bool = False,
     ) -> list[Diagnostic]:
         """Save the CIB to disk, after backing up the `discarded` configurations that a peer's CIB replaced.
 
         `is_provisional` means that the CIB has changes which a partition merge may still discard. A marker file records
-        this, so that those changes are backed up even if the merge follows a restart. To be safe against power loss,
-        the marker is created before the CIB is saved, and removed only after a successful save.
+        this, so that those changes are backed up even if the merge follows a restart. Another records
+        `has_changed_tickets`. To be safe against power loss, a marker is created before the CIB is saved, and removed
+        only after a successful save.
         """
+        markers = {_PROVISIONAL: is_provisional, _CHANGED_TICKETS: has_changed_tickets}
         try:
             kept = [self._keep_discarded(each) for each in discarded]
-            if is_provisional and _PROVISIONAL not in self._names():
-                self._files.write_new(_PROVISIONAL, b"", 0o600)
+            for name in (name for name, is_set in markers.items() if is_set and name not in self._names()):
+                self._files.write_new(name, b"", 0o600)
                 self._files.sync()
             notes = self.save(document, now_text)
-            if not is_provisional and not any(isinstance(note, CibNotWritten) for note in notes):
-                self._files.remove(_PROVISIONAL)
+            if not any(isinstance(note, CibNotWritten) for note in notes):
+                for name in (name for name, is_set in markers.items() if not is_set):
+                    self._files.remove(name)
         except OSError as error:
             return [CibNotWritten(file=self._path(_LIVE), reason=error.strerror or str(error))]
         return [*kept, *notes]

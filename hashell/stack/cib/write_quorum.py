@@ -118,12 +118,11 @@ class WriteQuorum:
     def _has_lead(self, *, has_tickets: bool) -> bool:
         """Return whether the term has advanced far enough for a change to outrank the absent nodes.
 
-        A ticket change without a majority needs a further, stored increment. Should this node restart, its term alone
-        then shows that the peer's tickets may be outdated (`restarts.py`).
+        Without a majority, a ticket change also waits for the disk. Should this node restart, the marker there keeps
+        it from taking its peer's tickets (`restarts.py`).
         """
-        if has_tickets and not self.partition.has_majority:
-            return self.lead > LEAD and self.own.is_stored
-        return self.lead >= LEAD
+        needs_marker = has_tickets and not self.partition.has_majority
+        return self.lead >= LEAD and (self.own.is_stored or not needs_marker)
 
     def judge_change(self, term: int, *, needs_disk: bool, has_tickets: bool, waits_for_all: bool) -> Verdict:
         """Decide whether enough nodes hold a CIB change for it to count as committed.

@@ -494,7 +494,7 @@ class Fencer(Operations):
             if op.id in self._owned:  # peers wait for the owner's result
                 effects.append(SendPeer(messages.fence_broadcast(op)))
             effects += self._finish(op, op.completed or at.wall, at.now)
-        for op in (op for op in merged.learned if op.action != "on"):  # this fencer has seen its latest unfencing
+        for op in (op for op in merged.learned if op.action != "on"):  # an unfencing may predate the last fencing
             effects += self._report_own_fencing() if self._note_own_fencing(op) else []
         for op in merged.learned:
             effects += self._power_ons.handle_result(op, at.now, is_witnessed=False)

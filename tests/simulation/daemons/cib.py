@@ -33,6 +33,7 @@ class CibManager(Process):
             clock_text=lambda _now: _WRITTEN,
             carry_out=copies.carry_out,
             is_provisional=disk.is_provisional,
+            has_changed_tickets=disk.has_changed_tickets,
         )
         self._queued: WriteDisk | None = None
         self._is_writing = self._is_quorate = False
@@ -123,6 +124,7 @@ class CibManager(Process):
         disk = self.node.machine.disk
         if not disk.error:
             disk.document, disk.is_provisional = asked.document, asked.is_provisional  # never changed in place
+            disk.has_changed_tickets = asked.has_changed_tickets
             disk.discarded += self._discarded
             self._discarded.clear()
         return disk.error

@@ -17,9 +17,11 @@ SYNC = int(CallOption.SYNC_CALL)
 
 
 class Node:
-    def __init__(self, network: Network, name: str, document: etree._Element | None, status: int) -> None:
+    def __init__(
+        self, network: Network, name: str, document: etree._Element | None, status: int, **markers: bool
+    ) -> None:
         self.network, self.name = network, name
-        self.core = CibCore(name, empty_cib() if document is None else document, status=status)
+        self.core = CibCore(name, empty_cib() if document is None else document, status=status, **markers)
         self.timers: dict[str, float] = {}
         self.replies: list[tuple[str, int, etree._Element, bool]] = []
         self.acks: list[tuple[str, int, int]] = []
@@ -30,6 +32,7 @@ class Node:
         self.disk_error = ""
         self.is_disk_stalled = False
         self.unfinished: WriteDisk | None = None
+        self.has_changed_tickets = False  #: the marker of the latest write
         self.log: list[str] = []
         self.exit: int | None = None
 
@@ -47,7 +50,7 @@ class Node:
                     self.notes.append((effect.client_ids, effect.element))
                 case WriteDisk():
                     self.written.append(effect.document)
-                    self.unfinished = effect
+                    self.unfinished, self.has_changed_tickets = effect, effect.has_changed_tickets
                 case KeepDiscarded():
                     self.discarded.append(effect.document)
                 case SetTimer():

@@ -246,7 +246,7 @@ class FullDisk:
         self.failures = failures
         self.saved: list[str | None] = []
 
-    def store(self, document: etree._Element, *_rest: object, is_provisional: bool) -> list[Diagnostic]:
+    def store(self, document: etree._Element, *_rest: object, **_markers: bool) -> list[Diagnostic]:
         if self.failures:
             self.failures -= 1
             return [CibNotWritten(file="cib.xml", reason="No space left on device")]

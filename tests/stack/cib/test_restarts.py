@@ -29,7 +29,7 @@ def restart_n1(net: Cluster, *, is_quorate: bool = False) -> Node:
     stored = net["n1"].core.snapshot()
     stored.find("status").clear()
     stored.set("num_updates", "0")
-    net.all["n1"] = Node(net, "n1", stored, 0)
+    net.all["n1"] = Node(net, "n1", stored, 0, has_changed_tickets=net["n1"].has_changed_tickets)
     net.form("n1", is_quorate=is_quorate)
     return net["n1"]
 
@@ -100,6 +100,35 @@ def test_revocation_by_the_loser_of_a_fence_race_wins():
     net = start(2)
     split_and_restart_n1(net, lambda node: update_status(node, TICKET.replace("true", "false")))
     assert not is_granted(net)
+
+
+def test_revocation_that_began_before_the_split_wins():
+    net = start(2)
+    revoker = net["n1"]
+    net.nodes = {"n1": revoker}  # The peer no longer receives anything, but is still a member.
+    revoker.ask(revoker.client(), "cib_modify", TICKET.replace("true", "false"), cib_section="status")
+    net.settle()
+    split_and_restart_n1(net, lambda node: None)
+    assert result_of(revoker) == (0, "") and not is_granted(net)
+
+
+def test_merge_ends_the_effect_of_a_ticket_change_without_a_majority():
+    net = start(2)
+    split_and_restart_n1(net, lambda node: update_status(node, TICKET.replace("true", "false")))
+    assert not net["n1"].has_changed_tickets
+
+
+def test_ticket_change_by_the_loser_of_a_fence_race_keeps_the_commit_of_the_winner():
+    net = start(2)
+    net.form("n1", is_quorate=True)
+    net.wait(3)
+    update_status(net["n1"], TICKET.replace('"T"', '"U"'))
+    restart_n1(net)
+    net.form("n2", is_quorate=True)
+    net.wait(3)
+    net.create(net["n2"], "db")
+    net.join("n2", "n1")
+    assert has(net["n1"].core.document, "db") and is_granted(net)
 
 
 def test_status_updates_do_not_outrank_tickets():

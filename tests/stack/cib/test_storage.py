@@ -321,3 +321,12 @@ def test_discarded_configuration_is_kept_but_never_loaded(tmp_path):
     for path in tmp_path.glob("cib*"):
         path.unlink()
     assert storage.load().document.get("admin_epoch") == "0"
+
+
+def test_marker_of_a_ticket_change_survives_a_restart_until_a_later_write_ends_it(tmp_path):
+    storage = CibStorage(CibDirectory(tmp_path), str(tmp_path))
+    storage.store(empty_cib(), "", [], is_provisional=False, has_changed_tickets=True)
+    loaded = storage.load()
+    assert loaded.has_changed_tickets and not loaded.is_provisional
+    storage.store(empty_cib(), "", [], is_provisional=False)
+    assert not storage.load().has_changed_tickets

@@ -8,7 +8,7 @@ another way.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from copy import deepcopy
 from typing import TYPE_CHECKING
 
@@ -27,6 +27,9 @@ if TYPE_CHECKING:
 
     from hashell.authoring.workspace import Workspace
     from hashell.model.data_records import RecordKey
+
+#: How long a deletion waits for probes, unless the user has given a limit. A probe's default timeout is 20 s.
+_PROBE_SECONDS = 30.0
 
 
 class Commit:
@@ -89,13 +92,33 @@ class Commit:
         """Stop the running resources that the change deletes. Return an edit that restores their target roles."""
         from hashell.operations.deletions import plan_stops, require_stops
 
-        current = self._context.cib().root  # a prompt may have taken long
+        current = self._wait_for_probes(seconds)
         wanted = Cib(deepcopy(current))
         self._apply(wanted)
         names = require_stops(current, wanted.root) if must_stop else plan_stops(current, wanted.root).stoppable
         if not names:
             return None
         return stack.enter_context(stopped_for_deletion(self._context, names, seconds, may_undo=not must_stop))
+
+    def _wait_for_probes(self, seconds: float | None) -> Element:
+        """Return the current CIB, once it shows whether the resources to delete are running. Warn after a timeout."""
+        from hashell.operations.deletions import list_deleted_services, list_unprobed
+        from hashell.operations.wait import wait_for_goals
+
+        context, deleted = self._context, list_deleted_services(self.before, self.after.root)
+        current = context.cib().root  # a prompt may have taken long
+        if not (names := list_unprobed(current, deleted)):
+            return current
+        context.note(f"waiting for the probes of {' '.join(names)} before the deletion")
+        with suppress(HashellError):
+            wait_for_goals(
+                context, None, seconds or _PROBE_SECONDS, None, until=lambda cib: not list_unprobed(cib, deleted)
+            )
+        current = context.cib().root
+        if names := list_unprobed(current, deleted):
+            message = f"deleting {' '.join(names)} before the cluster has probed it, so it may keep running"
+            context.tell(Warned(message=message, hint="check the nodes, and stop it there by hand if it runs"))
+        return current
 
     def _write(self, end_stops: Edit | None, takes_back: Sequence[str]) -> tuple[Element, Cib]:
         def edit(cib: Cib) -> None:

@@ -46,7 +46,7 @@ def list_stops_before_deletion(board: Board, before: _Element, after: _Element) 
     They must be stopped before the commit, while their order constraints and stop timeouts still exist. Fence devices
     are not stopped early, because a failed stop of another resource may require fencing.
     """
-    deleted = _list_deleted_services(before, after)
+    deleted = list_deleted_services(before, after)
     refuse_deleting_unclean(board, deleted)
     old_nodes, new_nodes = (
         {e.get("uname", "") for e in cib.iterfind("configuration/nodes/node")} for cib in (before, after)
@@ -55,11 +55,31 @@ def list_stops_before_deletion(board: Board, before: _Element, after: _Element) 
     return select_active(board, deleted)
 
 
-def _list_deleted_services(before: _Element, after: _Element) -> list[str]:
+def list_deleted_services(before: _Element, after: _Element) -> list[str]:
     """Return the primitives and bundles that a change deletes, except for fence devices."""
     spared = {each.get("id") for each in (*resources_of(after), *find_fence_primitives(CibQuery(before)))}
     services = (each for each in resources_of(before) if each.tag in ("primitive", "bundle"))
     return [each.get("id", "") for each in services if each.get("id") not in spared]
+
+
+def list_unprobed(cib: _Element, deleted: Sequence[str]) -> list[str]:
+    """Return those of the resources to delete that the cluster is about to probe.
+
+    After a cleanup or refresh, such a resource may be running. Once it is deleted, nothing would probe or stop it.
+    """
+    if not deleted or cib.find("status/node_state[@join='member']") is None:
+        return []
+    from hashell.status.dashboard.inactive_resources import list_lineage
+    from hashell.status.simulation.plan import schedule_cib
+
+    try:
+        actions = schedule_cib(cib).working_set.actions
+    except HashellError:  # the scheduler rejects the configuration, so it probes nothing
+        return []
+    probes = (each for each in actions if each.task == "monitor" and not each.interval_ms)
+    due = (probe.rsc for probe in probes if probe.runnable and not probe.optional and probe.rsc is not None)
+    names = {base_name(each.id) for resource in due for each in list_lineage(resource)}
+    return [name for name in deleted if name in names]
 
 
 def require_stops(before: _Element, after: _Element) -> list[str]:
@@ -88,7 +108,7 @@ def plan_stops(before: _Element, after: _Element) -> Stops:
     Resources that run only on lost nodes are omitted, because fencing ends them. So are all resources if
     `stop-orphan-resources=false` asks that they keep running.
     """
-    deleted = _list_deleted_services(before, after)
+    deleted = list_deleted_services(before, after)
     has_history = before.find("status/node_state/lrm") is not None
     if not deleted or not has_history or not CibQuery(after).is_enabled("stop-orphan-resources"):
         return Stops([], [])

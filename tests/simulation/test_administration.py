@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.authoring import record_keeping
+from hashell.operations import deletions
 from hashell.operations.commit import Commit
 from hashell.status.why import advice
 from tests.simulation.judge import Violation
@@ -37,6 +38,19 @@ def test_a_deletion_that_ignores_the_stop_order_is_noticed(replay, monkeypatch):
     assert len(list_excused(replay(text))) == 2
     monkeypatch.setattr(Commit, "_stop_deleted", lambda *_, **__: None)
     with pytest.raises(Violation, match="before data-ip"):
+        replay(text)
+
+
+@pytest.mark.parametrize("subject", ["store", "a"])
+def test_a_deletion_right_after_a_refresh_stops_the_resource(replay, monkeypatch, subject):
+    """The DC's scheduler hangs, so that the resource has no history when the user deletes it."""
+    hang = "".join(f"fault frozen_daemon node={node} daemon=schedulerd seconds=3 wait=0\n" for node in ("n1", "n2"))
+    text = (
+        f"{PAIR}{hang}operation refresh subject={subject} wait=0.3\noperation delete_running subject={subject}\nserve"
+    )
+    replay(text)
+    monkeypatch.setattr(deletions, "list_unprobed", lambda *_: [])
+    with pytest.raises(Violation):
         replay(text)
 
 

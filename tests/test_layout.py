@@ -10,8 +10,6 @@ from tests.support.labrun import find_parts
 
 TESTS = Path(__file__).parent
 PAGE = TESTS.parent / "docs/internals/testing.md"
-#: Their shortest cases take minutes. The smoke test of `fencing` covers the cluster and the helpers that they use.
-VM_PARTS_WITHOUT_SMOKE_TEST = {"dropouts", "stalls"}
 
 
 def has_smoke_test(path: Path) -> bool:
@@ -31,7 +29,7 @@ def find_parts_without_smoke_test(suite: Path) -> set[str]:
 
 def test_every_part_of_the_labs_has_a_smoke_test() -> None:
     assert find_parts_without_smoke_test(TESTS / "lab") == set(), "give one short test the markers smoke and full"
-    assert find_parts_without_smoke_test(TESTS / "vm") == VM_PARTS_WITHOUT_SMOKE_TEST
+    assert find_parts_without_smoke_test(TESTS / "vm") == set()
 
 
 def test_marker_in_a_comment_is_no_smoke_test(tmp_path: Path) -> None:

@@ -61,8 +61,10 @@ def check_short_dropout(cluster: Cluster, client: Client) -> None:
 @pytest.mark.parametrize(
     "method",
     [
-        pytest.param(each, id=each.name, marks=pytest.mark.xdist_group(each.name))
-        for each in (OWN_WATCHDOG, DISKLESS_SBD)
+        pytest.param(
+            OWN_WATCHDOG, id=OWN_WATCHDOG.name, marks=[pytest.mark.xdist_group(OWN_WATCHDOG.name), pytest.mark.smoke]
+        ),
+        pytest.param(DISKLESS_SBD, id=DISKLESS_SBD.name, marks=pytest.mark.xdist_group(DISKLESS_SBD.name)),
     ],
 )
 def test_a_dropout_and_a_long_cut_keep_all_writes(clusters, record_property, method):

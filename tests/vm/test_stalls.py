@@ -28,6 +28,19 @@ BELOW_LIMIT, ABOVE_LIMIT = TOLERANCE - 1.5, TOLERANCE + 1.5
 REPEATED_SECONDS, MAX_REPETITIONS = 2.5, 5
 #: The vmlab commands that begin and end a stall.
 FAULTS = {"pause": "resume", "cut": "heal"}
+#: It shares its cluster with the smoke tests of dropouts and fencing.
+SMOKE = (OWN_WATCHDOG, "repeated")
+#: The cases of one method share a cluster, so they must be adjacent.
+CASES = [
+    pytest.param(
+        method,
+        fault,
+        id=f"{method.name}-{fault}",
+        marks=[pytest.mark.xdist_group(method.name), *([pytest.mark.smoke] if (method, fault) == SMOKE else [])],
+    )
+    for method in (POWER_SWITCH, OWN_WATCHDOG)
+    for fault in (*FAULTS, "repeated")
+]
 
 
 class StallTrial:
@@ -126,15 +139,7 @@ def count_power_cycles(cluster: Cluster) -> int:
 
 
 @pytest.mark.timeout(1800)  # The first case also builds the image.
-@pytest.mark.parametrize("fault", [*FAULTS, "repeated"])
-@pytest.mark.parametrize(
-    "method",
-    [
-        pytest.param(each, id=each.name, marks=pytest.mark.xdist_group(each.name))
-        for each in (POWER_SWITCH, OWN_WATCHDOG)
-    ],
-    scope="module",  # The cases of one method share a cluster, so they must be adjacent.
-)
+@pytest.mark.parametrize(("method", "fault"), CASES)
 def test_stalls_keep_all_writes(clusters, record_property, method, fault):
     cluster = clusters.acquire(method, TOKEN_MS)
     store, earlier_cycles = Ext4Store(cluster.lab.shared_disk, cluster.connect), count_power_cycles(cluster)

@@ -97,19 +97,24 @@ def _run_batch(given: argparse.Namespace) -> int:
     coverage = Coverage()
     end = time.monotonic() + 60 * given.minutes
     remaining, lowest = given.count, max(record.next_seed, given.first_seed)
-    while remaining > 0 and time.monotonic() < end:
-        first = max(record.next_seed, given.first_seed)
-        seeds = range(first, first + min(remaining, block * given.jobs))
-        remaining -= len(seeds)
-        failed = []
-        for seed, failure in failures(action, seeds, given.jobs, coverage):
-            if failure:
-                print(f"seed {seed}: {failure}", flush=True)
-                kinds.setdefault(classify(failure), seed)
-                failed.append(seed)
-            if sys.stderr.isatty():
-                print(f"seed {seed}", end="\r", file=sys.stderr, flush=True)
-        record.add(Batch(first, seeds[-1], code, date.today().isoformat(), tuple(sorted(failed))))
+    try:
+        while remaining > 0 and time.monotonic() < end:
+            first = max(record.next_seed, given.first_seed)
+            seeds = range(first, first + min(remaining, block * given.jobs))
+            remaining -= len(seeds)
+            failed = []
+            for seed, failure in failures(action, seeds, given.jobs, coverage):
+                if failure:
+                    print(f"seed {seed}: {failure}", flush=True)
+                    kinds.setdefault(classify(failure), seed)
+                    failed.append(seed)
+                if sys.stderr.isatty():
+                    print(f"seed {seed}", end="\r", file=sys.stderr, flush=True)
+            record.add(Batch(first, seeds[-1], code, date.today().isoformat(), tuple(sorted(failed))))
+    except KeyboardInterrupt:
+        resumed = max(record.next_seed, given.first_seed)
+        print(f"Interrupted. The next batch repeats the seeds from {resumed}, which are not recorded yet.", flush=True)
+        raise
     print(f"Ran seeds {lowest} to {record.next_seed - 1}.")
     print(record.sum(what), flush=True)
     if name == "combinations":

@@ -125,7 +125,7 @@ class Judge:
 
     def _allow_fencing(self, reporter: Node, lost: set[int]) -> None:
         names = [node.name for n, node in self._world.nodes.items() if n in lost and node.name != self.favourite]
-        self.waivers.grant(Check.NOT_FENCED, f"{reporter.name} has lost it", nodes=names)
+        self.waivers.grant(Check.NOT_FENCED, f"it has left the membership of {reporter.name}", nodes=names)
 
     def record_quorum_loss(self, node: Node) -> None:
         if node.id not in self.at_risk or node.id not in self._world.nodes:

@@ -63,7 +63,9 @@ def test_the_fixed_seeds_cover_every_layout() -> None:
 
 @pytest.mark.skipif(ONE is None, reason="HASHELL_SEED names no seed")
 def test_one_seed() -> None:
-    scenario = build_scenario(int(ONE or 0), verbose=True)
+    if not ONE.isdecimal():
+        pytest.fail(f"HASHELL_SEED={ONE}: give a seed, which is a number such as 15", pytrace=False)
+    scenario = build_scenario(int(ONE), verbose=True)
     try:
         scenario.run()
     except ExpectedFailure as failure:

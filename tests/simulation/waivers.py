@@ -42,7 +42,8 @@ class Waiver:
     def __str__(self) -> str:
         subject = " on ".join(filter(None, (self.resource, self.node)))
         end = "the recovery" if math.isinf(self.until) else f"{self.until:.3f}"
-        return f'"{self.check}" for {subject}, from {self.since:.3f} to {end}: {self.reason}'
+        period = f"at {end}" if self.until == self.since else f"from {self.since:.3f} to {end}"
+        return f'"{self.check}" for {subject}, {period}: {self.reason}'
 
 
 class Waivers:

@@ -349,3 +349,18 @@ def test_unreachable_remote_node_is_fenced_after_refresh_of_stopping_connection(
         assert cluster.net.run_until(lambda: not cluster.remote.up, 120.0), "the remote node is not fenced"
 
     assert Fork(race).result()[1] == ""
+
+
+def test_fencing_of_a_running_host_spares_remote_node(calm: ClusterScenario) -> None:
+    def race() -> None:
+        cluster, host = calm.cluster, find_host(calm.cluster)
+        cluster.judge.touch(host.id)
+        pair = '<nvpair id="fence-it" name="terminate" value="true"/>'
+        attributes = f'<instance_attributes id="fence">{pair}</instance_attributes>'
+        transient = f'<transient_attributes id="{host.id}">{attributes}</transient_attributes>'
+        cluster.configure(host.id, "status", f'<status><node_state id="{host.id}">{transient}</node_state></status>')
+        assert cluster.net.run_until(lambda: not host.up or find_host(cluster) is not host, 10.0)
+        assert not host.up, "another node has taken the connection from the running host"
+        assert_remote_is_unharmed(calm)
+
+    assert Fork(race).result()[1] == ""

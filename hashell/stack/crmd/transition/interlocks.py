@@ -36,11 +36,15 @@ from hashell.stack.crmd.transition.promotion_guard import (
     fence_first,
     find_pending_nodes,
     find_unsafe_actions,
-    probe_before_remote_fencing,
     probe_before_stops,
     probe_first,
 )
 from hashell.stack.crmd.transition.quorum_hold import find_postponable_actions
+from hashell.stack.crmd.transition.remote_guard import (
+    fence_host_before_reconnecting,
+    find_connection_hosts,
+    probe_before_remote_fencing,
+)
 
 
 class Hold(NamedTuple):
@@ -70,6 +74,7 @@ class Interlocks:
         self._cib: etree._Element | None = None  # that input, if it has inherited operations
         self._pending_nodes: list[PendingNode] = []
         self._node_count = 0
+        self._connection_hosts: set[tuple[str, str]] = set()
         self._erased: set[tuple[str, str]] = set()  # (node, resource) pairs that a restarted controller has forgotten
         self._configuration: etree._Element | None = None
         self._failed: set[tuple[str, str]] = set()
@@ -95,6 +100,7 @@ class Interlocks:
         self.quorate = self._ctx.have_quorum
         self._cib = copy_tree(cib) if found else None
         self._pending_nodes = find_pending_nodes(cib, has_fencing=self._ctx.options.stonith_enabled)
+        self._connection_hosts = find_connection_hosts(cib, self._ctx.peers.active_names())
         self._node_count = len(cib.findall("status/node_state"))
         states = (state for state in cib.iterfind("status/node_state") if state.get("remote_node") is None)
         self._erased = {(state.get("uname", ""), id) for state in states for id in list_erased(state)}
@@ -158,10 +164,11 @@ class Interlocks:
         return own + find_missing_actions(second, find_possible_dependents(self._cib, graph, busy))
 
     def add_orderings(self, graph: Transition) -> None:
-        """Order promotions, stops and fencing after the actions that show whether they are safe and needed."""
+        """Order actions after the probes and fencing that show whether they are safe and needed."""
         fence_first(graph, self._pending_nodes)
         probe_first(graph)
         probe_before_remote_fencing(graph)
+        fence_host_before_reconnecting(graph, self._connection_hosts)
         if self._configuration is not None:
             probe_before_stops(graph, self._erased, self._configuration)
 

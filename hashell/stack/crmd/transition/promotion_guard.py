@@ -2,8 +2,7 @@
 
 As in Pacemaker, the scheduler delays only starts, not promotions, while a resource's state on some node is unknown. The
 state is unknown if the node has not joined the DC, or if its controller lost the operation history in a restart.
-Without these checks, a second instance could be promoted. For the same reason, some stops and the fencing of a remote
-node wait for probes. See docs/reference/daemons.md 3.9.
+Without these checks, a second instance could be promoted. See docs/reference/daemons.md 3.9.
 """
 
 from __future__ import annotations
@@ -93,7 +92,7 @@ def probe_first(graph: Transition) -> None:
     for synapse in promotions:
         promotion = synapse.actions[0]
         wanted = [probe.id for probe in probes if probe.resource_id in carriers or _may_find(probe, promotion)]
-        _add_inputs(synapse, wanted, followers)
+        add_inputs(synapse, wanted, followers)
 
 
 def probe_before_stops(graph: Transition, erased: Collection[tuple[str, str]], configuration: etree._Element) -> None:
@@ -121,7 +120,7 @@ def probe_before_stops(graph: Transition, erased: Collection[tuple[str, str]], c
             if name not in tied:
                 connected = chains.find_connected([name])
                 tied |= dict.fromkeys(connected, connected)
-            _add_inputs(synapse, [a.id for a in suspects if base_name(a.resource_id) in tied[name]], followers)
+            add_inputs(synapse, [a.id for a in suspects if base_name(a.resource_id) in tied[name]], followers)
 
 
 def fence_first(graph: Transition, waiting: list[PendingNode]) -> None:
@@ -136,28 +135,10 @@ def fence_first(graph: Transition, waiting: list[PendingNode]) -> None:
     for synapse in (s for s in graph.synapses if any(map(_promotes, s.actions))):
         resource = base_name(synapse.actions[0].resource_id)
         wanted = [fencings[node.name] for node in waiting if node.name in fencings and resource not in node.harmless]
-        _add_inputs(synapse, wanted, followers)
+        add_inputs(synapse, wanted, followers)
 
 
-def probe_before_remote_fencing(graph: Transition) -> None:
-    """Order the fencing of a remote node after the probes of its connection, unless the connection is to be stopped.
-
-    After a cleanup of a working connection, the scheduler takes the node for offline with active resources, and fences
-    it unless it plans to reconnect. The probe finds the connection and aborts that transition. A connection that is
-    known to have failed has a stop, so its fencing does not wait.
-    """
-    fencings = [s for s in graph.synapses if s.actions[0].removes_node and s.is_real]
-    probes = [a for a in graph.actions.values() if a.is_probe and a.counted_as == "connection"] if fencings else []
-    if not probes:
-        return
-    keys, followers = {action.key for action in graph.actions.values()}, graph.followers()
-    for synapse in fencings:
-        node = synapse.actions[0].node
-        if f"{node}_stop_0" not in keys:
-            _add_inputs(synapse, [probe.id for probe in probes if probe.resource_id == node], followers)
-
-
-def _add_inputs(synapse: Synapse, wanted: list[int], followers: dict[int, list[int]]) -> None:
+def add_inputs(synapse: Synapse, wanted: list[int], followers: dict[int, list[int]]) -> None:
     """Make an action of the transition graph wait for the actions with the ids in `wanted`.
 
     Dependencies that would create a cycle are skipped. `followers` maps each action id to the actions that wait for it,

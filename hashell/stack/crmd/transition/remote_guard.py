@@ -1,0 +1,56 @@
+"""Orderings that keep a healthy remote node from being fenced because its connection only seems to have failed."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from lxml import etree
+
+from hashell.model.operation.history import was_active
+from hashell.stack.crmd.executor.history import CONNECTION, agent_of
+from hashell.stack.crmd.transition.graph import Transition
+from hashell.stack.crmd.transition.promotion_guard import add_inputs
+
+
+def find_connection_hosts(cib: etree._Element, members: Collection[str]) -> set[tuple[str, str]]:
+    """Return a (node, connection) pair for each remote connection that is active on one of the `members`."""
+    return {
+        (state.get("uname", ""), history.get("id", ""))
+        for state in cib.iterfind("status/node_state")
+        if state.get("uname") in members
+        for history in state.iterfind("lrm/lrm_resources/lrm_resource[@type='remote']")
+        if agent_of(history) == CONNECTION and was_active(history)
+    }
+
+
+def fence_host_before_reconnecting(graph: Transition, hosts: Collection[tuple[str, str]]) -> None:
+    """Order the start of a remote connection after the fencing of its present host, if that is still a member.
+
+    The scheduler reconnects at once, which suits a lost host. A member that is fenced for a failed stop would report
+    the takeover as a failure of the connection. `hosts` is the result of `find_connection_hosts`.
+    """
+    fencings = [action for action in graph.actions.values() if action.removes_node] if hosts else []
+    if not fencings:
+        return
+    followers = graph.followers()
+    for synapse in (each for each in graph.synapses if each.actions[0].connects):
+        connection = synapse.actions[0].resource_id
+        add_inputs(synapse, [each.id for each in fencings if (each.node, connection) in hosts], followers)
+
+
+def probe_before_remote_fencing(graph: Transition) -> None:
+    """Order the fencing of a remote node after the probes of its connection, unless the connection is to be stopped.
+
+    After a cleanup of a working connection, the scheduler takes the node for offline with active resources, and fences
+    it unless it plans to reconnect. The probe finds the connection and aborts that transition. A connection that is
+    known to have failed has a stop, so its fencing does not wait.
+    """
+    fencings = [s for s in graph.synapses if s.actions[0].removes_node and s.is_real]
+    probes = [a for a in graph.actions.values() if a.is_probe and a.counted_as == "connection"] if fencings else []
+    if not probes:
+        return
+    keys, followers = {action.key for action in graph.actions.values()}, graph.followers()
+    for synapse in fencings:
+        node = synapse.actions[0].node
+        if f"{node}_stop_0" not in keys:
+            add_inputs(synapse, [probe.id for probe in probes if probe.resource_id == node], followers)

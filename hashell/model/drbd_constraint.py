@@ -10,7 +10,7 @@ from lxml import etree
 
 from hashell.lightclass import dataclass
 from hashell.model.fencing_lease_policy.required_settings import has_unmanaged_setting
-from hashell.model.fencing_lease_policy.unclean_nodes import is_member, is_safely_down
+from hashell.model.fencing_lease_policy.unclean_nodes import has_controller, is_member, is_safely_down
 from hashell.model.operation.possibly_active import may_be_active
 from hashell.model.query import CibQuery
 from hashell.model.query.agent import read_agent
@@ -77,6 +77,7 @@ def classify_peers(cib: etree._Element, node: str) -> tuple[list[str], list[str]
     """Return the other cluster nodes that are members, and those that are lost. Nodes that are safely down are omitted.
 
     All cluster nodes count, because DRBD's host names need not match theirs, and any of them may become the DC.
+    A node that has just returned counts as a member, because its join may be waiting for the caller's promotion.
     """
     states = {state.get("id"): state for state in cib.iterfind("status/node_state")}
     members, lost = [], []
@@ -84,7 +85,7 @@ def classify_peers(cib: etree._Element, node: str) -> tuple[list[str], list[str]
         name, state = entry.get("uname", ""), states.get(entry.get("id"))
         if name == node or entry.get("type") == "remote" or (state is not None and _has_stopped_drbd(cib, state)):
             continue
-        if state is not None and is_member(state):
+        if state is not None and (is_member(state) or has_controller(state)):
             members.append(name)
         else:
             lost.append(name)

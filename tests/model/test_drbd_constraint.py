@@ -24,3 +24,11 @@ def test_a_down_node_is_lost_if_it_must_be_fenced_for_its_replica(task, meta, lo
             </lrm_resource></lrm_resources></lrm>
         </node_state></status></cib>""")
     assert classify_peers(cib, "n1") == ([], lost)
+
+
+def test_a_node_whose_join_has_not_finished_is_asked_like_a_member():
+    cib = etree.fromstring("""
+        <cib><configuration><nodes><node id="1" uname="n1"/><node id="2" uname="n2"/></nodes></configuration>
+          <status><node_state id="2" uname="n2" in_ccm="0" crmd="1700000000" join="down" expected="down"/></status>
+        </cib>""")
+    assert classify_peers(cib, "n1") == (["n2"], [])

@@ -63,6 +63,11 @@ def is_member(state: _Element) -> bool:
     return _is_flag_set(state, "in_ccm")
 
 
+def has_controller(state: _Element) -> bool:
+    """Return whether a `<node_state>` shows a running controller. The DC records that before the node's membership."""
+    return _is_flag_set(state, "crmd")
+
+
 def is_joining(state: _Element) -> bool:
     """Return whether a `<node_state>` describes a cluster member that has yet to finish joining the DC.
 

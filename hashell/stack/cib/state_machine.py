@@ -642,9 +642,10 @@ class CibCore:
         """
         if not self.peer_versions.behind and (self._commits.partition.is_quorate or not self._is_us(sender)):
             self._restart.finish()
-            self._has_changed_tickets &= not self._commits.partition.has_majority
+            self._has_changed_tickets &= self._is_us(sender)
         effects: list[Effect] = [KeepDiscarded(previous)] if is_replaced and self._is_provisional else []
-        if self._is_provisional and not is_replaced and self._is_us(sender):  # the peers may have rejected it
+        is_marked = self._is_provisional or self._has_changed_tickets
+        if is_marked and not is_replaced and self._is_us(sender):  # the peers may have rejected it
             self._adoption_digests = {}
             effects.append(SendPeer(messages.ping(_ADOPTION_PING), None))
         elif is_replaced or self._commits.partition.has_majority:
@@ -660,7 +661,7 @@ class CibCore:
         """Record a member's CIB digest, to confirm that all members have adopted the CIB that this node sent.
 
         Adoption is confirmed when all digests match and the partition has a majority. The local CIB is then saved
-        without the "provisional" mark, which flags changes that a partition merge could discard.
+        without the markers of changes that a partition merge could undo.
         """
         digests = self._adoption_digests
         if digests is None:
@@ -668,7 +669,8 @@ class CibCore:
         digests[sender] = digest
         if not self._commits.partition.has_majority or any(digests.get(name, "") != digest for name in self.members):
             return []
-        self._is_provisional, self._adoption_digests = False, None
+        self._is_provisional = self._has_changed_tickets = False
+        self._adoption_digests = None
         return [self._write()]
 
     def _correct_stale_sender(self, request: CibRequest) -> list[Effect]:

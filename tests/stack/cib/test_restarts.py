@@ -112,6 +112,23 @@ def test_revocation_that_began_before_the_split_wins():
     assert result_of(revoker) == (0, "") and not is_granted(net)
 
 
+def test_revocation_wins_although_the_peer_missed_a_merge():
+    net = start(2)
+    net.form("n2", is_quorate=True)
+    net.wait(3)
+    net.form("n1", is_quorate=True)
+    net.wait(3)
+    revoker = net["n1"]
+    update_status(revoker, TICKET.replace("true", "false"))
+    net.form("n1", "n2")
+    net.nodes = {"n1": revoker}  # The link fails again, but the peer is still a member.
+    revoker.ask(revoker.client("crmd"), "cib_sync", call=9)
+    net.settle()
+    restart_n1(net)
+    net.join("n2", "n1")
+    assert not is_granted(net)
+
+
 def test_merge_ends_the_effect_of_a_ticket_change_without_a_majority():
     net = start(2)
     split_and_restart_n1(net, lambda node: update_status(node, TICKET.replace("true", "false")))

@@ -180,7 +180,13 @@ def find_action_risks(
 def _find_deletion_risks(before: _Element, after: _Element, source: Source | None) -> list[Risk]:
     """Return the risks of stopping resources and of then deleting them. Raises HashellError."""
     from hashell.authoring.deletion_checks import deleted_resources
-    from hashell.operations.deletions import build_stopping_cib, require_stops, select_active
+    from hashell.operations.deletions import (
+        build_stopping_cib,
+        list_deleted_services,
+        list_unprobed,
+        require_stops,
+        select_active,
+    )
     from hashell.operations.harm import Harm, Risk
     from hashell.operations.risks import find_risks
     from hashell.status.dashboard.board_builder import build_board
@@ -190,4 +196,8 @@ def _find_deletion_risks(before: _Element, after: _Element, source: Source | Non
     risks = [risk for cib in (stopping, after) for risk in find_risks(before, cib, source, named=running)]
     if running:
         risks.append(Risk(Harm.OUTAGE, f"{', '.join(running)} will be stopped and then deleted"))
+    if unprobed := [
+        name for name in list_unprobed(before, list_deleted_services(before, after)) if name not in running
+    ]:
+        risks.append(Risk(Harm.OUTAGE, f"{', '.join(unprobed)} may be running, and will be stopped and then deleted"))
     return list(dict.fromkeys(risks))

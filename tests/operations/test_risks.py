@@ -194,3 +194,11 @@ def test_stop_warns_of_a_reset_only_if_the_peer_may_start_alone(
     membership = Membership(survivor=None if record is None else ("a", SurvivorState(1, 2, record, 0.0)))
     warnings = find_start_alone_resets(build_pair("last-survivor", options=options), membership, [node])
     assert bool(list(warnings)) == warns
+
+
+@pytest.mark.parametrize("is_refreshed", [False, True])
+def test_the_deletion_of_a_running_resource_is_announced_also_without_its_history(is_refreshed: bool) -> None:
+    cib = build_cib(cibs.primitive("db"), "", "db")
+    if is_refreshed:
+        etree.strip_elements(cib, "lrm_resource")
+    assert [risk.harm for risk in risks_of(Action("delete", "db"), cib)] == [Harm.OUTAGE]

@@ -109,8 +109,11 @@ class Stage:
         return next(r.nodes[0] for r in board.resources if r.id == "web")
 
     def pids(self, node: str, daemon: str) -> list[int]:
+        """Return a daemon's process ids, without the children that have its name until they execute an agent."""
         comm = f"hashelld-{daemon}"[:15]
-        return [pid for pid in self.marked(node) if _read(f"/proc/{pid}/comm").strip() == comm]
+        stats = {pid: _read(f"/proc/{pid}/stat").rpartition(") ") for pid in self.marked(node)}
+        parents = {pid: int(rest.split()[1]) for pid, (start, _, rest) in stats.items() if start == f"{pid} ({comm}"}
+        return [pid for pid, parent in parents.items() if parent not in parents]
 
     def marked(self, node: str) -> list[int]:
         return marked_processes(self.nodes.node_settings(node).env["HASHELL_NODE"])

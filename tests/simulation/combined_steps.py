@@ -63,7 +63,7 @@ class StepGenerator:
         self._spares = dice.random() >= _UNRESTRAINED
         if dice.random() < 0.25:
             self._draw_operations()
-        elif REPLICATED in self._site.cloned and dice.random() < 0.2:
+        elif REPLICATED in self._site.cloned and dice.random() < (0.4 if self._cluster.settings.replication else 0.1):
             self._draw_loss_of_data_holder()
         elif GUEST in self._site.single and dice.random() < 0.1:
             self._draw_loss_during_migration()
@@ -142,11 +142,15 @@ class StepGenerator:
         self._draw_step("failed_restart", PAUSES)
 
     def _draw_join_race(self) -> None:
-        """Give the DC an order and then a fault while a node joins, which takes only milliseconds."""
+        """Give the DC an order and then a fault during a join, which takes milliseconds unless a daemon stalls."""
         self._draw_event("joining", _INSTANTS)
         dcs = [core.ctx.name for core in self._cluster.controllers(self._cluster.up()) if core.ctx.is_dc]
+        if is_stalled := self._dice.random() < 0.5:
+            self._choices.focus = [*dcs, "cib", *self._trouble.durations[-3:]]
+            self._draw_step("frozen_daemon", _INSTANTS)
         self._choices.focus = dcs
-        self._draw_step(self._dice.choice(("orderly_stop", "restart_node") * 2 + _MOVES), _INSTANTS)
+        order = self._dice.choice(("orderly_stop", "restart_node") * 2 + _MOVES)
+        self._draw_step(order, _MOMENTS[2:] if is_stalled else _INSTANTS)
         self._choices.focus = dcs
         self._draw_step(self._dice.choice(("isolation", "frozen_node") * 2 + _SUDDEN), (self._trouble.durations[-1],))
 
@@ -181,9 +185,12 @@ class StepGenerator:
                 self._choices.focus = [each.node.name for each in replicas if not cluster.writer.is_current(each)]
                 self._draw_step("repaired_host", PAUSES)
         down = list(list_outages(cluster, self._site))
-        for _ in range(dice.choice((0, 1, 2, 3) if down else (0, 0, 0, 1))):
+        # An agent that refuses a promotion tempts the administrator to try one thing after another.
+        is_refused = REPLICATED in down and cluster.settings.replication
+        count_choices = (2, 3, 4) if is_refused else (0, 1, 2, 3) if down else (0, 0, 0, 1)
+        for name in dice.sample(_REACTIONS if down else _REACTIONS[:-2], dice.choice(count_choices)):
             self._choices.focus = down
-            self._draw_step(dice.choice(_REACTIONS if down else _REACTIONS[:-2]), (1.0, 4.0, 12.0))
+            self._draw_step(name, (1.0, 4.0, 12.0))
         if any(each.action == "migrate_to" for each in cluster.judge.disruptions) and dice.random() < 0.4:
             self._choices.focus = [GUEST, *cluster.holders(GUEST)]
             self._draw_step(dice.choice(("cleanup", "refresh")), PAUSES)

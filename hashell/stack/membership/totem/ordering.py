@@ -90,7 +90,7 @@ class Ordering(RingState):
         if sender not in self.config.members:
             self._ignore("unknown-node")
             return
-        if self._is_backing_off(sender):
+        if self._is_deferred(sender):
             return
         if self.state is State.OPERATIONAL:
             merge_into(self.proc_list, (sender,))
@@ -100,7 +100,7 @@ class Ordering(RingState):
             self.gather_enter(8)
 
     def receive_merge(self, message: MergeDetect) -> None:
-        if message.ring == self.ring_id or self._is_backing_off(message.system_from):
+        if message.ring == self.ring_id or self._is_deferred(message.system_from):
             return
         if message.system_from not in self.config.members:
             self._ignore("unknown-node")
@@ -200,6 +200,7 @@ class Ordering(RingState):
         self.rotations += 1
         self._repair_token(token)
         if self.state is State.OPERATIONAL:
+            self.is_installing = False
             self._free(token.aru)
             self.upper.token_received()
         last_aru = self.last_aru

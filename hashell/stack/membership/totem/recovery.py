@@ -232,6 +232,7 @@ class Recovery(Ordering):
         self.failed_list = []
         self._log_membership(joined, left)
         self.state = State.OPERATIONAL
+        self.is_installing = len(self.memb_list) > 1
         self.received_flg = 1
         self.deliver_memb_list = []
         self.old_ring_id = self.ring_id

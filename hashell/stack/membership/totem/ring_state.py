@@ -178,6 +178,7 @@ class RingState:
         self.received_flg = 1
         self.trc = self.pbl = self.cbl = 0
         self.token_discard = False
+        self.is_installing = False  # this node has installed the ring, but other members may still be recovering
         self.originated_token = False
         self.waiting_trans_ack = True
         self.failed_to_recv = False
@@ -237,6 +238,15 @@ class RingState:
     def _has_majority(self) -> bool:
         """Return whether the last installed ring has more than half of the configured nodes."""
         return 2 * len(self.memb_list) > len(self.config.members)
+
+    def _is_deferred(self, sender: int) -> bool:
+        """Return whether a merge with the node `sender` must wait. That node repeats its attempt.
+
+        The members install a new ring within one rotation of the token. If this node left it sooner, the others would
+        return to the previous ring, and would report this node as lost and returned in the next one.
+        """
+        is_too_early = self.is_installing and self.state is State.OPERATIONAL and sender not in self.memb_list
+        return is_too_early or self._is_backing_off(sender)
 
     def _is_backing_off(self, sender: int) -> bool:
         """Return whether to ignore the node `sender` for now, because it has repeatedly failed to join the ring.

@@ -268,7 +268,7 @@ class Totem(Recovery):
         self.told_rings[sender] = join.ring_seq
         old = is_older_ring(join.ring_seq, self.ring_id.seq)
         if self.state is State.OPERATIONAL:
-            if self.me in join.failed or (sender in self.memb_list and old) or self._is_backing_off(sender):
+            if self.me in join.failed or (sender in self.memb_list and old) or self._is_deferred(sender):
                 return
             self._process_join(join)
         elif self.state is State.GATHER:

@@ -25,7 +25,7 @@ from hashell.stack.effects import SetTimer
 
 MONITOR_TIMER, REPLY_TIMER = "blocked-monitors", "resume-reply"
 BLOCKED_REASON = "traffic blocked since the node was excluded from the membership"
-# Seconds after a request by which its addresses must be unblocked. Otherwise they are marked as failed.
+# Seconds after the delivery of a request by which its addresses must be unblocked. Otherwise they are marked as failed.
 _REPLY_TIMEOUT = 10.0
 # Seconds by which a monitor's result "blocked" may precede the lease report, or follow the unblocking.
 _MONITOR_SKEW = 1.0
@@ -79,7 +79,8 @@ class Resumption:
         reference = message.get("reference", "")
         self._asked_at[reference] = self._ctx.now
         self._ctx.send(message)
-        self._ctx.emit(SetTimer(REPLY_TIMER, _REPLY_TIMEOUT))
+        # No message is delivered while the membership waits for a silent node.
+        self._ctx.emit(SetTimer(REPLY_TIMER, _REPLY_TIMEOUT + self._ctx.loss_detection))
         return reference
 
     def handle_reply(self, message: etree._Element) -> None:

@@ -69,7 +69,7 @@ class StepGenerator:
             self._draw_loss_during_migration()
         elif dice.random() < 0.06:
             self._draw_failure_beside_loop()
-        elif not self._spares and dice.random() < 0.4:
+        elif not self._spares and dice.random() < (0.7 if len(self._cluster.nodes) == 2 else 0.3):
             self._draw_join_race()
         else:
             if self._trouble.can_race and dice.random() < (0.2 if self._spares else 0.5):
@@ -145,13 +145,14 @@ class StepGenerator:
         """Give the DC an order and then a fault during a join, which takes milliseconds unless a daemon stalls."""
         self._draw_event("joining", _INSTANTS)
         dcs = [core.ctx.name for core in self._cluster.controllers(self._cluster.up()) if core.ctx.is_dc]
+        long_durations = self._trouble.durations[-2:]
         if is_stalled := self._dice.random() < 0.5:
-            self._choices.focus = [*dcs, "cib", *self._trouble.durations[-3:]]
+            self._choices.focus = [*dcs, "cib", *long_durations]
             self._draw_step("frozen_daemon", _INSTANTS)
         self._choices.focus = dcs
         order = self._dice.choice(("orderly_stop", "restart_node") * 2 + _MOVES)
         self._draw_step(order, _MOMENTS[2:] if is_stalled else _INSTANTS)
-        self._choices.focus = dcs
+        self._choices.focus = [*dcs, *long_durations]
         self._draw_step(self._dice.choice(("isolation", "frozen_node") * 2 + _SUDDEN), (self._trouble.durations[-1],))
 
     def _draw_timing(self, fault: str) -> str:

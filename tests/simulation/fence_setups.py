@@ -211,9 +211,13 @@ class Devices(Power):
         return [
             node
             for node, known in self._exclusions.items()
-            if node.up and node.started == known.started and known.fencer and not self._world.is_fencing()
+            if node.up and node.started == known.started and known.fencer and not self._is_being_fenced(node)
             if not known.fencer.alive or self._list_reported(node) <= known.earlier
         ]
+
+    def _is_being_fenced(self, victim: Node) -> bool:
+        fencers = (node.processes.get("stonithd") for node in self._world.nodes.values())
+        return any(each.core._find_owned_operations(victim.name) for each in fencers if each and each.ready)
 
     def close_outlets(self) -> None:
         """Switch every outlet on, as an operator does after a fencing that was interrupted."""

@@ -17,7 +17,7 @@ from hashell.model.fencing_lease_policy.required_settings import has_unmanaged_s
 from hashell.model.fencing_lease_policy.suspensions import find_unmanaged
 from hashell.model.fencing_lease_policy.unclean_nodes import has_lost_controller, is_joining
 from hashell.model.operation.history import may_be_promoted, was_active
-from hashell.model.operation.possibly_active import list_hidden
+from hashell.model.operation.possibly_active import list_hidden, list_unreported
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer, integer_of, is_true
 from hashell.stack.crmd.executor.history import CONNECTION, CONTAINER, agent_of
@@ -35,6 +35,7 @@ class PendingNode:
     harmless: frozenset[str]
     member_since: int  #: epoch seconds, from which the scheduler counts `node-pending-timeout`
     hidden: frozenset[str]  #: resources that may be active there, but that the scheduler does not count
+    arriving: frozenset[str] = frozenset()  #: those among them that were migrating to it
 
 
 def find_pending_nodes(cib: etree._Element, *, has_fencing: bool = True) -> list[PendingNode]:
@@ -52,14 +53,16 @@ def find_pending_nodes(cib: etree._Element, *, has_fencing: bool = True) -> list
         known = {base_name(each.get("id", "")) for each in histories if not hosts}
         known -= {base_name(each.get("id", "")) for each in histories if may_be_promoted(each)}
         since = integer_of(state, "in_ccm")
-        found.append(PendingNode(state.get("uname", ""), frozenset(known), since, frozenset(hidden)))
+        arriving = frozenset(list_unreported(state))
+        found.append(PendingNode(state.get("uname", ""), frozenset(known), since, frozenset(hidden), arriving))
     return found
 
 
 def find_unsafe_actions(graph: Transition, waiting: list[PendingNode], node_count: int) -> list[Action]:
     """Return the promotions and starts that must wait because they may duplicate an instance on an unjoined node.
 
-    Nodes that the transition fences first are ignored.
+    The stop on the source of a migration to such a node waits too: after it, the migration cannot be completed, and the
+    guest would be restarted. Nodes that the transition fences first are ignored.
     """
     fenced = {action.node for action in graph.actions.values() if action.removes_node} if waiting else ()
     staying = [node for node in waiting if node.name not in fenced]
@@ -67,6 +70,8 @@ def find_unsafe_actions(graph: Transition, waiting: list[PendingNode], node_coun
     def is_unsafe(action: Action) -> bool:
         if _promotes(action):
             return any(base_name(action.resource_id) not in node.harmless for node in staying)
+        if action.task == "stop":
+            return any(action.resource_id in node.arriving for node in staying)
         is_anonymous = not is_true(action.attributes.get("CRM_meta_globally_unique"))
         runs_everywhere = is_anonymous and integer(action.attributes.get("CRM_meta_clone_max")) >= node_count
         starts = action.is_change and action.task in ("start", "migrate_to")

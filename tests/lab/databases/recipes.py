@@ -42,6 +42,6 @@ RECIPES = {
         nodes=3,
         packages=("hashell", "hashelld", "hashell-tools", "resource-agents-paf"),
     ),
-    "mariadb": Recipe(Walkthrough.MARIADB, MariadbStore, "mariadb-server", synchronous=False),
+    "mariadb": Recipe(Walkthrough.MARIADB, MariadbStore, "mariadb-server", synchronous=True),
     "redis": Recipe(Walkthrough.REDIS, RedisStore, "redis-server", synchronous=False),
 }

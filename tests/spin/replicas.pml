@@ -1,11 +1,11 @@
-/* The CIB's list of the current replicas of a promotable clone. The daemons do not implement this design yet.
+/* The CIB's list of the current replicas of a promotable clone.
  *
  * Properties: no promoted replica lacks an acknowledged write. The list always allows a replica that has all of them,
  * and it never bans the primary.
  *
- * Replication is synchronous, and the agent keeps no record. When its standby is gone, a primary either asks for the
- * removal and awaits the commit, or writes alone at once. The properties exclude two kinds of write:
- * - those of a primary that does not ask, from a failure until the DC has dealt with it
+ * Replication is synchronous, and the agent keeps no record. When its standby is gone, a primary writes alone at once.
+ * The properties exclude two kinds of write:
+ * - those from a failure or a promotion until the DC has dealt with the standby
  * - all writes until the DC has dealt with a predecessor that does not maintain the list
  *
  * A committed list survives (merge.pml, witness.pml). Every DC knows the pending actions, and takes an instance for
@@ -37,10 +37,8 @@ bool is_excused;          /* the properties exclude the writes of this moment */
 #define WRITES(m) ((role[m] == primary || role[m] == demoting) && !has_failed[m])
 #define FOLLOWS(m) ((role[m] == standby || role[m] == stopping) && !has_failed[m])
 
-/* A primary's request to write alone, and the DC's next action. Both pass through these steps. */
+/* The DC's next action, which passes through these steps. */
 mtype = { idle, intended, written, granted };
-bool primary_asks;  /* chosen once for each run */
-mtype request[2] = idle;
 mtype promotion[2] = idle, stop[2] = idle;
 
 /* The DC, and its check of a replica that is not listed. */
@@ -88,42 +86,28 @@ bool must_void;  /* it has replaced a foreign `dc-version`, but not yet deleted 
 #define IS_STAYING (role[n] == standby && stop[n] == idle)
 #endif
 
-#ifdef WITHOUT_SOLE_ENTRY
 #define PROMOTION_LIST (IS_ALLOWED(PEER) && role[PEER] == standby -> BOTH : ONLY(n))
-#else
-#define PROMOTION_LIST ONLY(n)
-#endif
 
-/* Each write gives the list a new token. It is therefore a change, whose reply waits, and it voids the checks. */
+/* A write of an unchanged value also waits for the commit. */
 #ifdef WITHOUT_RENEWAL
 #define IS_CHANGE(value) (list != (value))
 #else
 #define IS_CHANGE(value) true
 #endif
 
-inline write_list(value) {
-#ifndef WITHOUT_FRESH_MONITOR
-    check[0] = (IS_CHANGE(value) -> idle : check[0]); check[1] = (IS_CHANGE(value) -> idle : check[1]);
-#endif
-    list = value
-}
-
 inline write_and_await(value, step) {
-    step = (IS_CHANGE(value) -> written : granted); write_list(value)
+    step = (IS_CHANGE(value) -> written : granted); list = value
 }
 
 #define COMMIT(step) step = (step == written -> granted : step)
-#define CANCEL(step) step = (step == written -> idle : step)
 
-/* A handler that has yet to write may outlive its primary. */
 inline end_role(m, next) {
     role[m] = next; has_failed[m] = false; is_linked = false; lacks_score[0] = false; lacks_score[1] = false;
-    check[0] = idle; check[1] = idle; promotion[m] = idle; stop[m] = idle;
-    request[m] = (request[m] == intended -> intended : idle)
+    check[0] = idle; check[1] = idle; promotion[m] = idle; stop[m] = idle
 }
 
 inline break_link() {
-    is_excused = is_excused || (is_linked && !primary_asks); is_linked = false
+    is_excused = is_excused || is_linked; is_linked = false
 }
 
 active [2] proctype replica() {
@@ -146,37 +130,14 @@ end:
     /* Replication. */
     :: d_step { FOLLOWS(n) && WRITES(PEER) && !is_linked ->
         printf("node %d catches up\n", n);
-        is_linked = true; is_stale[n] = false; request[n] = idle;
-#ifdef WITHOUT_REQUEST_EXPIRY
-        request[PEER] = (request[PEER] == granted -> idle : request[PEER])
-#else
-        request[PEER] = idle
-#endif
-        }
+        is_linked = true; is_stale[n] = false }
     :: d_step { FOLLOWS(n) && is_linked -> printf("node %d loses the replication link\n", n); break_link() }
     :: d_step { role[n] == stopping && is_linked -> printf("node %d disconnects to stop\n", n); is_linked = false }
     :: d_step { FOLLOWS(n) && WRITES(PEER) && lacks_score[n] == is_linked ->
         printf("node %d has a promotion score: %d\n", n, is_linked);
         lacks_score[n] = !is_linked; check[n] = idle }
-    :: d_step { WRITES(n) && !is_excused && !is_linked && (!primary_asks || request[n] == granted) ->
+    :: d_step { WRITES(n) && !is_excused && !is_linked ->
         printf("node %d writes alone\n", n); is_stale[PEER] = true }
-
-    /* The handler of a primary that asks. Under a foreign DC, it needs another mechanism. */
-    :: d_step { primary_asks && WRITES(n) && !is_linked && request[n] == idle ->
-        printf("node %d starts its handler\n", n); request[n] = intended }
-    :: d_step { request[n] == intended && (list & FOREIGN) ->
-        printf("node %d finds the list void\n", n); request[n] = (WRITES(n) -> granted : idle) }
-#ifdef WITHOUT_OWN_ENTRY
-    :: d_step { request[n] == intended && !(list & FOREIGN) ->
-#else
-    :: d_step { request[n] == intended && !(list & FOREIGN) && IS_LISTED(n) ->
-#endif
-        printf("node %d removes its peer\n", n);
-        write_and_await(ONLY(n), request[n]);
-#ifdef WITHOUT_WRITE_WAIT
-        request[n] = granted;
-#endif
-        request[n] = (WRITES(n) -> request[n] : idle) }
 
     /* A promotion. The scheduler may plan it while the old primary is still running. */
     :: d_step { role[n] == primary -> printf("the DC demotes node %d\n", n); role[n] = demoting }
@@ -198,9 +159,10 @@ end:
 #endif
         }
     :: d_step { promotion[n] == granted ->
-        printf("the DC promotes node %d\n", n); assert(!is_stale[n]); promotion[n] = idle; role[n] = promoting }
+        printf("the DC promotes node %d\n", n); assert(!is_stale[n]); promotion[n] = idle; role[n] = promoting;
+        is_excused = is_excused || IS_LISTED(PEER) }
 
-    /* A planned stop. A primary that does not ask writes alone as soon as its standby has disconnected. */
+    /* A planned stop. A primary writes alone as soon as its standby has disconnected. */
     :: d_step { MAINTAINS && !HAS_PLAN && role[n] == standby && !STOP_NEEDS_REMOVAL ->
         printf("the DC stops node %d, which stays listed\n", n); role[n] = stopping }
     :: d_step { MAINTAINS && !HAS_PLAN && role[n] == standby && STOP_NEEDS_REMOVAL ->
@@ -213,8 +175,8 @@ end:
     :: d_step { stop[n] == granted -> printf("the DC stops node %d\n", n); stop[n] = idle; role[n] = stopping }
 
     /* Upkeep depends on the recorded state, not on events, so a new DC completes it. */
-    :: d_step { MAINTAINS && MUST_REMOVE(n) -> printf("the DC removes node %d\n", n); write_list(list & ~ONLY(n)) }
-    :: d_step { MAINTAINS && MUST_ADOPT(n) -> printf("the DC lists the running primary %d\n", n); write_list(ONLY(n)) }
+    :: d_step { MAINTAINS && MUST_REMOVE(n) -> printf("the DC removes node %d\n", n); list = list & ~ONLY(n) }
+    :: d_step { MAINTAINS && MUST_ADOPT(n) -> printf("the DC lists the running primary %d\n", n); list = ONLY(n) }
 
     /* A return to the list. Without a primary, the agent cannot tell that a replica is stale, and gives it a score. */
     :: d_step { MAINTAINS && !IS_ALLOWED(n) && role[n] == standby && role[PEER] == primary && check[n] == idle ->
@@ -230,7 +192,7 @@ end:
         printf("the primary %d passes a monitor\n", PEER); check[n] = primary_passed }
 #endif
     :: d_step { check[n] == primary_passed && IS_STAYING ->
-        printf("the DC adds node %d\n", n); check[n] = idle; write_list(list | ONLY(n)) }
+        printf("the DC adds node %d\n", n); check[n] = idle; list = list | ONLY(n) }
 
     /* A DC that runs Pacemaker or an older release. */
     :: d_step { FOREIGN_ACTS && role[n] == standby && !MAY_BE_PRIMARY(PEER) ->
@@ -248,7 +210,7 @@ inline elect() {
     drop_plans(); must_void = false;
     if
     :: list != committed_list ->
-        printf("the uncommitted changes are lost\n"); list = committed_list; CANCEL(request[0]); CANCEL(request[1])
+        printf("the uncommitted changes are lost\n"); list = committed_list
     :: skip
     fi;
     if
@@ -267,20 +229,16 @@ inline elect() {
 }
 
 active proctype cluster() {
-    if
-    :: primary_asks = true
-    :: skip
-    fi;
     do
     :: d_step {
         printf("the list is committed\n");
         committed_list = list;
-        COMMIT(request[0]); COMMIT(promotion[0]); COMMIT(stop[0]);
-        COMMIT(request[1]); COMMIT(promotion[1]); COMMIT(stop[1]) }
+        COMMIT(promotion[0]); COMMIT(stop[0]);
+        COMMIT(promotion[1]); COMMIT(stop[1]) }
     :: atomic { elect() }
     :: atomic {
         printf("all nodes lose power\n");
-        end_role(0, stopped); end_role(1, stopped); request[0] = idle; request[1] = idle; elect() }
+        end_role(0, stopped); end_role(1, stopped); elect() }
 #ifdef WITHOUT_ATOMIC_VOIDING
     :: d_step { must_void -> printf("the DC deletes the list\n"); must_void = false; list = ABSENT }
 #endif

@@ -1,4 +1,4 @@
-/* A voter that stores the CIB's term, beside two full nodes. The daemons do not implement this design yet.
+/* A voter that stores the CIB's term, beside two full nodes.
  *
  * Properties: every quorate partition has every acknowledged change. Some node always qualifies for the vote, and so
  * does the last node that ran alone with the voter. After a power loss of all hosts, either node qualifies if both had

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import os
+from functools import partial
 from typing import NamedTuple
 
 from lxml import etree
@@ -14,6 +15,7 @@ from hashell.agenttools.local_node import own_name
 from hashell.agenttools.node_lookup import Node, agent_meta, attribute_target, query_node
 from hashell.agenttools.options import Options
 from hashell.agenttools.output import Output
+from hashell.agenttools.replica_status import is_replica_status, write_committed
 from hashell.model.cib.document import CallOption, expand_score
 from hashell.model.exit_codes import ExitCode
 from hashell.model.options.cluster import ignores_newer_names, is_renamed, list_names
@@ -22,6 +24,7 @@ from hashell.model.values import regular_expressions
 from hashell.model.values.ids import sanitize_nvpair_id
 from hashell.settings import NodeSettings
 from hashell.stack.wire.attrd.client import AttrdClient
+from hashell.stack.wire.cib.client import CibClient
 
 _TOOL = "crm_attribute"
 _LIFETIMES = {"reboot": "status", "forever": "nodes"}
@@ -163,7 +166,15 @@ async def _perform(settings: NodeSettings, given: argparse.Namespace) -> Values:
                 if name is None:
                     name = agent_meta("on_node") or (await own_name(settings) if live else os.uname().nodename)
                 node = await query_node(cib, name)
-            values = await _use_cib(cib, Scope(given.type, node, given.set_name, given.utilization), given)
+            scope = Scope(given.type, node, given.set_name, given.utilization)
+            use = partial(_use_cib, cib, scope, given)
+            resource = os.environ.get("OCF_RESOURCE_INSTANCE", "").partition(":")[0]
+            is_status = given.command == "update" and is_replica_status(given.name, given.operand, resource)
+            if is_status and isinstance(cib, CibClient):
+                present = [pair.get("value") for pair in await _find_pairs(cib, scope, given)]
+                await write_committed(cib, use, is_written=present == [given.operand])
+                return []
+            values = await use()
     if values or given.command != "query":
         return values
     if given.default is None:

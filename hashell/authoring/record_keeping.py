@@ -45,11 +45,13 @@ class KeptRecords:
 
     def list_notes(self) -> Iterator[Diagnostic]:
         """Yield the messages that say what was kept and what was ignored."""
-        if self.kept:
-            yield RecordsKept(message=f"kept what the cluster has recorded about the data: {_join(self.kept)}")
-        if self.ignored:
+        # Every promotable clone has a list of current replicas, and no hand-written file does.
+        kept, ignored = ([each for each in found if not each.is_replica_list] for found in (self.kept, self.ignored))
+        if kept:
+            yield RecordsKept(message=f"kept what the cluster has recorded about the data: {_join(kept)}")
+        if ignored:
             yield RecordsKept(
-                message=f"ignored records about the data that the cluster does not have: {_join(self.ignored)}; "
+                message=f"ignored records about the data that the cluster does not have: {_join(ignored)}; "
                 "only a command that names a record sets it, such as `node attribute`"
             )
 
@@ -72,11 +74,13 @@ def keep_records(current: Element, wanted: Element, overrides: Collection[Record
         restore = _restore_ban if record.key.kind == "ban" else _restore_pair
         if restore(record, current, result.root, new):
             result.kept.append(record)
-    known = {record.resource for record in reader.read(current).values()}
+    if any(record.is_replica_list for record in old.values()):
+        _restore_dc_version(current, result.root)
+    known = {record.resource for record in reader.read(current).values() if not record.is_replica_list}
     for record in new.values():
         if record.key.kind == "ban" and has_equivalent(current, record):
             continue  # it is in force under another id, which this change may delete
-        if record.resource in known or not _can_adopt(record, current, wanted):
+        if record.is_replica_list or record.resource in known or not _can_adopt(record, current, wanted):
             _remove(record.element)
             result.ignored.append(record)
     _restore_equivalent(current, result.root, [*old.values(), *result.ignored])
@@ -178,6 +182,17 @@ def _restore_pair(record: Record, current: Element, root: Element, new: dict[Rec
     pair.set("id", ids.new(pair.get("id", "")))
     target.insert(block.index(record.element), pair)
     return True
+
+
+def _restore_dc_version(current: Element, root: Element) -> None:
+    """Keep the cluster's `dc-version`, because another would void the lists of current replicas."""
+    key = RecordKey("property", "dc-version")
+    old, new = (
+        {each: Record(each, pair.get("value", ""), "", pair) for each, pair in list_pairs(cib) if each == key}
+        for cib in (current, root)
+    )
+    if old:
+        _restore_pair(old[key], current, root, new)
 
 
 def _find_or_add_owner(record: Record, root: Element) -> Element:

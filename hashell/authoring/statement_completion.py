@@ -85,7 +85,8 @@ _VALUES = {"on-fail": ("restart", "ignore", "block", "stop", "standby", "fence",
            "ordered": _BOOLEANS, "notify": _BOOLEANS, "symmetrical": _BOOLEANS, "sequential": _BOOLEANS,
            "require-all": _BOOLEANS, "multiple-active": ("stop_start", "stop_only", "stop_unexpected", "block"),
            "fencing-lease": ("yes", "no"), "loss-policy": ("stop", "demote", "fence", "freeze"),
-           "resource-discovery": ("always", "never", "exclusive"), "monitor-on-event": _BOOLEANS}  # fmt: skip
+           "resource-discovery": ("always", "never", "exclusive"), "monitor-on-event": _BOOLEANS,
+           "track-replicas": _BOOLEANS}  # fmt: skip
 
 
 def _complete_value(source: Source, keyword: str, given: list[str], name: str) -> list[Candidate]:

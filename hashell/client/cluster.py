@@ -276,6 +276,10 @@ class Cluster(ABC):
         """
         raise self._needs_live("releasing the feature set")
 
+    async def set_term(self, term: int) -> None:
+        """Set the CIB's `admin_epoch`, which decides whose CIB wins when partitions merge."""
+        raise self._needs_live("setting the term")
+
     async def wait_idle(self, seconds: float, on_wait: Callable[[str], None] | None = None) -> bool:
         """Wait until the DC is idle. Return False after `seconds`."""
         raise self._needs_live("waiting for the cluster")

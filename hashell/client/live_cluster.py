@@ -217,12 +217,18 @@ class LiveCluster(Cluster):
             raise HashellError(
                 Refused(what="releasing the feature set", reason=f"{' '.join(older)} would have to leave")
             )
+        await self._set_root_attribute("crm_feature_set", FEATURE_SET, "releasing the feature set")
+        self._report_caveats()
+
+    async def set_term(self, term: int) -> None:
+        await self._set_root_attribute("admin_epoch", str(term), "setting the term")
+
+    async def _set_root_attribute(self, name: str, value: str, what: str) -> None:
         try:
             async with self._daemons.translate_errors("the CIB manager", 120):
-                await self._cib.modify("cib", etree.Element("cib", crm_feature_set=FEATURE_SET))
+                await self._cib.modify("cib", etree.Element("cib", {name: value}))
         except CibError as error:
-            raise self._daemons.explain_result("releasing the feature set", error.rc) from None
-        self._report_caveats()
+            raise self._daemons.explain_result(what, error.rc) from None
 
     async def set_ticket(self, ticket: str, values: Mapping[str, str] | None) -> None:
         status = etree.Element("status")

@@ -37,6 +37,7 @@ from hashell.deploy.host_setup import ssh_keys
 from hashell.deploy.host_setup.addresses import find_local_address, is_reachable
 from hashell.deploy.host_setup.latency import choose_token_timeout, measure_latency
 from hashell.deploy.host_setup.system import enable_running, prepare
+from hashell.deploy.join_records import plan_first_term, plan_unlisting
 from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.node_control import is_cluster_running
 from hashell.deploy.node_files import NodeFile, plan_files, read_files
@@ -297,7 +298,7 @@ def plan(running: LocalCluster, options: Options, joining: JoinTarget) -> Plan:
         equip = partial(rollout.install_joining, here, joining.disks)
         steps.insert(2, Step("", lambda _: equip(), partial(sbdmachine.restore_config, here, before_sbd)))
         steps.append(Step("", lambda _: rollout.adjust_to_node_count(running, [*others, here])))
-    steps[1:1] = [*_plan_secrets(joining), *([] if ran else plan_files(here, joining.files))]
+    steps[1:1] = [*_plan_from_cib(joining, new, is_new=not ran), *([] if ran else plan_files(here, joining.files))]
     if joining.was_in:
         role += ", keeping its node id and configuration"
     return Plan(
@@ -313,20 +314,22 @@ def plan(running: LocalCluster, options: Options, joining: JoinTarget) -> Plan:
     )
 
 
-def _plan_secrets(joining: JoinTarget) -> list[Step]:
-    """Return the plan steps that copy the CIB secrets to the joining host.
+def _plan_from_cib(joining: JoinTarget, conf: str, *, is_new: bool) -> list[Step]:
+    """Return the plan steps that depend on the cluster's CIB: those for its secrets and its records about data.
 
-    There are no steps for a quorum-only node (voter), because it runs no resource agents.
+    A voter needs no secrets, because it runs no resource agents. `is_new` is false if this host is already running.
     """
-    if joining.voter:
-        return []
+    here = this_host()
     members = [host for host in joining.others if host.name not in joining.text.voters()]
     for member in (joining.contact, *members):
         try:
             cib = fetch_cib(member)
         except HashellError:
             continue  # a voter, or a node that has never run
-        return plan_provisioning(cib, required_secrets(cib), members, this_host())
+        if joining.voter:
+            return plan_first_term(here, cib, CorosyncText(conf)) if is_new else []
+        unlisting = plan_unlisting(member, cib, here.name) if is_new else []
+        return [*plan_provisioning(cib, required_secrets(cib), members, here), *unlisting]
     return []
 
 

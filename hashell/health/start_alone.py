@@ -51,7 +51,9 @@ def check_start_alone(context: Context) -> Iterator[Check]:
     if policy.mode is Mode.NEVER or not context.is_live:
         return
     setting = f"start-alone={policy.mode}"
-    if context.board.membership.survivor is None:
+    if policy.mode is Mode.ANY_NODE and not policy.replicated and len(context.board.voters) == 1:
+        yield Check(_ID, State.OK, "after an outage, any node starts with the voter's vote", examined=CIB)
+    elif context.board.membership.survivor is None:
         needs = "exactly two votes, two_node, wait_for_all and hashell's membership daemon"
         yield Check(_ID, State.NOTE, f"{setting} has no effect, because it needs {needs}", "see `help Quorum`")
     elif policy.obstacle:
@@ -99,13 +101,13 @@ def check_stale_start(context: Context) -> Iterator[Check]:
 def _allows_stale_quorum(conf: CorosyncText) -> bool:
     """Return whether starting nodes can gain quorum although none of them has the CIB of the last quorate partition.
 
-    Voters and quorum devices store no CIB, so they cannot report that a node is outdated.
+    A quorum device cannot report that a node is outdated. Nor can voters, unless there is only one.
     """
     is_two_node = conf.value("quorum.two_node") == "1"
     if integer(conf.value("quorum.wait_for_all"), int(is_two_node)):
         return False
     votes = {name: integer(node.get("quorum_votes"), 1) for name, node in zip(conf.names(), conf.nodes())}
-    without_cib = sum(votes.pop(name, 0) for name in conf.voters())
+    without_cib = sum(votes.pop(name, 0) for name in conf.voters()) if len(conf.voters()) > 1 else 0
     with_cib = sum(votes.values())
     if conf.of("quorum.device"):
         without_cib += integer(conf.value("quorum.device.votes"), with_cib + without_cib - 1)

@@ -1,4 +1,4 @@
-"""Safe override of the `wait_for_all` quorum option, so that a cluster can start with nodes missing.
+"""Safe override of `wait_for_all` and of the voter's abstention, so that a cluster can start with nodes missing.
 
 The missing nodes are fenced or confirmed down before the partition gains quorum.
 """
@@ -24,6 +24,7 @@ from hashell.model.survivor_record import Mode
 from hashell.model.values.durations import milliseconds
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.board_builder import read_board, read_node_state
+from hashell.status.membership.absent_nodes import Abstention
 from hashell.status.membership.diagnostics import translate_errors
 from hashell.status.membership.peer_diagnosis import inspect_absent_nodes
 from hashell.status.membership.queries import cancel_wait_for_all, quorum, read_membership, voters_of
@@ -33,6 +34,8 @@ from hashell.status.simulation.plan import plan_of
 _TIMEOUT = 120.0
 _SSH_TIMEOUT = 15.0
 _QUORUM_DELAY = 15.0
+#: A missing node can be one term ahead of the voter.
+_LEAD = 2
 _CONFIRM = "make sure that {} is powered off, then run `cluster unblock --confirm-down`"
 
 
@@ -46,6 +49,7 @@ class UnblockPlan:
     source: LiveSource
     nodes: tuple[str, ...]
     is_confirmed: bool
+    abstention: Abstention | None = None
 
 
 async def plan_unblock(cluster: Cluster, *, is_confirmed: bool = False) -> UnblockPlan | None:
@@ -61,7 +65,7 @@ async def plan_unblock(cluster: Cluster, *, is_confirmed: bool = False) -> Unblo
     if votes.quorate:
         return None
     membership = await asyncio.to_thread(inspect_absent_nodes, source, await read_membership(source), _SSH_TIMEOUT)
-    if not membership.waits_for_all:
+    if not membership.is_blocked:
         message = f"cannot unblock: this partition has {votes.total} of the {votes.needed} votes that quorum needs"
         raise failed(message, "start more nodes, or see `help Quorum`", reason="no-quorum")
     for peer in membership.absent:
@@ -73,7 +77,7 @@ async def plan_unblock(cluster: Cluster, *, is_confirmed: bool = False) -> Unblo
     nodes = tuple(peer.node for peer in membership.absent if peer.node not in voters)
     if not is_confirmed:
         require_fence_devices(await cluster.cib(), nodes)
-    return UnblockPlan(source, nodes, is_confirmed)
+    return UnblockPlan(source, nodes, is_confirmed, membership.abstention)
 
 
 def require_fence_devices(root: etree._Element, nodes: tuple[str, ...]) -> None:
@@ -141,6 +145,9 @@ async def unblock(
         return not any(node.name in plan.nodes and node.state == "UNCLEAN" for node in board.nodes)
 
     await _wait_until(cluster, is_recorded, "the DC to record the fencing", report)
+    if plan.abstention is not None and plan.abstention.required_term is not None:
+        # The missing nodes' CIB must not undo what happens here from now on.
+        await cluster.set_term(plan.abstention.required_term + _LEAD)
     with translate_errors():
         await cancel_wait_for_all(plan.source.settings)
     await _wait_until(cluster, lambda board: board.have_quorum, "quorum", report)

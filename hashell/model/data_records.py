@@ -1,4 +1,4 @@
-"""The records that agents and handlers keep in the CIB about which replica has the current data. No I/O.
+"""The records that agents, handlers and the DC keep in the CIB about which replica has the current data. No I/O.
 
 They are stored in the configuration section, so that they survive a restart, but they are state: an older value can get
 an outdated replica promoted. docs/operate/data-records.md lists them.
@@ -10,6 +10,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
+from hashell.model import replica_list
 from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
 from hashell.model.query import CibQuery
 from hashell.model.start_alone import list_replicated
@@ -55,6 +56,11 @@ class Record(NamedTuple):
     resource: str  #: the id of the primitive; if that is unknown, the part of the name that stands for it
     element: Element
 
+    @property
+    def is_replica_list(self) -> bool:
+        """Whether the DC keeps this record, rather than an agent."""
+        return self.key.kind == "property" and self.key.name.startswith(replica_list.PREFIX)
+
     def __str__(self) -> str:
         if self.key.kind == "ban":
             return f"the constraint {self.key.name}"
@@ -92,6 +98,8 @@ class RecordReader:
         """
         if name.endswith(_AGENT_INPUTS) or NEWER_NAMES.get(name, name) in PROPERTIES:
             return ""
+        if name.startswith(replica_list.PREFIX):
+            return name.removeprefix(replica_list.PREFIX)
         if name.startswith(_SCORE_PREFIX) and (scored := base_name(name[len(_SCORE_PREFIX) :])) in self._primitives:
             return scored
         if match := _NAMED_AFTER_RESOURCE.fullmatch(name):
@@ -176,7 +184,7 @@ def find_overridden(before: Element, after: Element, *, transient: bool = False)
             is_intact = key in new and new[key].value == record.value and heir == record.resource
         if not is_intact:
             overridden.append(record)
-    recorded = {record.resource for record in old.values()}
+    recorded = {record.resource for record in old.values() if not record.is_replica_list}
     added = (record for key, record in new.items() if key not in old and key.kind != "ban")
     return overridden + [record for record in added if record.resource in recorded]
 
@@ -185,6 +193,9 @@ def find_holders(cib: Element, resource: str) -> list[str]:
     """Return the nodes that have a resource's current data according to its records, or [] if they name none."""
     records = [each for each in RecordReader(cib).read(cib, transient=True).values() if each.resource == resource]
     nodes = _read_node_attributes(cib)
+    listed = replica_list.split_nodes(replica_list.read_lists(cib).get(resource, ""))
+    if len(listed) == 1:
+        return listed
     for record in records:
         if holders := _list_named_nodes(record, nodes):
             return holders
@@ -192,7 +203,7 @@ def find_holders(cib: Element, resource: str) -> list[str]:
     for pattern in (r"lpa_.+_lpt", r".+-last-committed", f"{_SCORE_PREFIX}.+"):
         if holders := _list_highest([each for each in records if re.fullmatch(pattern, each.key.name)]):
             return holders
-    return []
+    return listed
 
 
 def list_outdated(cib: Element) -> list[Record]:

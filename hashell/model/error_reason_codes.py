@@ -55,6 +55,7 @@ REASONS: dict[str, dict[str, str]] = {
         "template-exists": "A configuration template has this name already",
         "already-configured": "The feature is set up already",
         "not-a-primitive": "The command applies only to primitives",
+        "not-promotable": "The resource is not a promotable clone, or is not managed",
         "parameters-rejected": "The agent's validation rejected the parameters",
         "empty-configuration": "The input is empty and would delete the configuration",
         "uncommitted-changes": "Pending changes must be committed or discarded first",

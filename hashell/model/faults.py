@@ -167,6 +167,13 @@ class FaultId(StrEnum):
         "help node clearstate",
         "repair the replication link or the fencing; if the peer is certainly off, see {}",
     )
+    REPLICA_LIST = (
+        "replica-list",
+        Threshold(),
+        "{subject} is not promoted, because the cluster cannot store which replicas are current",
+        "cluster health",
+        "repair the disks of the nodes and of the voter; {} shows which has failed",
+    )
 
     @property
     def is_notice(self) -> bool:

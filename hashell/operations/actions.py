@@ -225,6 +225,12 @@ def _delete(cib: Cib, action: Action) -> None:
     delete(cib, [*reversed(members), action.subject])
 
 
+def _force_promotion(cib: Cib, action: Action) -> None:
+    from hashell.operations.forced_promotion import force_promotion
+
+    force_promotion(cib, action.subject, action.argument)
+
+
 def _roll_back(cib: Cib, action: Action) -> None:
     assert action.change is not None
     rollback_edit(action.change)(cib)
@@ -302,6 +308,9 @@ DECLARATIONS: Mapping[str, Declaration] = {
         "resource promote",
         lambda cib, action: meta_attributes.set_promotion(cib, action.subject, "Promoted"),
         goal=State.PROMOTED,
+    ),
+    "force-promote": Declaration(
+        "resource force-promote", _force_promotion, goal=State.PROMOTED, takes_node=True, is_public=False
     ),
     "demote": Declaration(
         "resource demote",

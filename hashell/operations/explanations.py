@@ -43,7 +43,7 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
         cib = with_live_status(context, cib)
     if is_live and not is_partial(cib) and cib.find("status/node_state[@in_ccm]") is None:
         membership = context.run(read_membership(source))
-        if membership.waits_for_all:
+        if membership.is_blocked:
             _note_start_alone(context, membership)
             raise failed(membership.describe_wait(), "`status` shows how to proceed", reason="cluster-starting")
         raise failed(STARTING, "try again when `status` shows a DC", reason="cluster-starting")
@@ -136,7 +136,7 @@ def _inspect_hosts(context: Context, subject: str) -> tuple[HostFindings, tuple[
 def _warn_of_absences(context: Context, names: list[str], thorough: bool) -> set[str]:
     """Warn about absent nodes, and return the names of those that are running but cannot join the cluster.
 
-    Also warn if quorum is withheld because of Corosync's wait_for_all option.
+    Also warn if quorum is withheld by Corosync's wait_for_all option or by the voter.
     """
     source = context.cluster().source
     membership = context.run(read_membership(source))
@@ -146,7 +146,7 @@ def _warn_of_absences(context: Context, names: list[str], thorough: bool) -> set
     if not context.connection.is_local and (thorough or any(each.node in names for each in membership.absent)):
         membership = inspect_absent_nodes(source, membership)
     context.tell(*(Warned(message=each.explain()) for each in membership.absent if each.cause and each.node in names))
-    if membership.waits_for_all:
+    if membership.is_blocked:
         context.tell(Warned(message=membership.describe_wait(), hint="see `help Quorum`"))
         _note_start_alone(context, membership)
     return {*excluded, *(each.node for each in membership.absent if each.is_running)}

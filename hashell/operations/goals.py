@@ -17,6 +17,8 @@ if TYPE_CHECKING:
     from hashell.grammar.editable_cib import Cib
     from hashell.status.dashboard.board import Board, ResourceView
 
+_NOT_PROMOTED = "is not promoted"
+
 
 class State(Enum):
     """A target state that a command can request for a resource or node, such as started or standby."""
@@ -116,7 +118,8 @@ def explain_unmet_goal(cib: Cib, unmet: UnmetGoal) -> str:
 
     if cib.find(unmet.name) is not None:
         with suppress(HashellError):
-            cause = explain_resource(cib.root, unmet.name, unmet.node).in_short()
+            question = "role" if unmet.message.endswith(_NOT_PROMOTED) else ""
+            cause = explain_resource(cib.root, unmet.name, unmet.node).in_short(question)
             return cause if cause.startswith(unmet.message) else f"{unmet.message}; {cause}"
     return unmet.message
 
@@ -173,7 +176,7 @@ def _compare(goal: Goal, views: list[ResourceView]) -> Iterator[tuple[str, str]]
         case State.STOPPED if nodes:
             yield goal.name, f"is still running on {' '.join(nodes)}"
         case State.PROMOTED if not promoted:
-            yield goal.name, "is not promoted"
+            yield goal.name, _NOT_PROMOTED
         case State.UNPROMOTED if promoted or demoting:
             yield goal.name, f"is still promoted on {' '.join(promoted or demoting)}"
         case State.ON_NODE if goal.node not in (promoted or nodes):

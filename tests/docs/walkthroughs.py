@@ -85,11 +85,7 @@ class Walkthrough(Enum):
     BACK_ALL_AT_ONCE = (Excerpt(_BACK, "All nodes at once"),)
     UNINSTALL = (Excerpt(_UNINSTALLING, "Removing nodes"), Excerpt(_UNINSTALLING, "Remaining files"))
     POSTGRESQL_SHARED = (Excerpt(_POSTGRESQL, "Shared storage", "console"),)
-    PGSQL = (
-        *_list_database_excerpts(_PGSQL),
-        Excerpt(_PGSQL, "Recovering without a standby", "console"),
-        Excerpt(_QUORUM, "Replicated databases", "console"),
-    )
+    PGSQL = (*_list_database_excerpts(_PGSQL), Excerpt(_PGSQL, "Recovering without a standby", "console"))
     PAF = (*_list_database_excerpts(_PAF), Excerpt(_PAF, "After a power loss of all nodes", "console"))
     MARIADB = _list_database_excerpts("docs/recipes/mariadb.md")
     REDIS = _list_database_excerpts("docs/recipes/redis.md")

@@ -38,10 +38,11 @@ def format_corosync_conf(topology: Topology) -> str:
 def format_configuration(topology: Topology) -> str:
     """Return the properties, resources and constraints in the crm language."""
     properties = " ".join(f"{name}={value}" for name, value in topology.options.items() if "." not in name)
-    on_event = topology.options.get("meta.monitor-on-event")
+    defaults = {name: topology.options.get(f"meta.{name}") for name in ("monitor-on-event", "track-replicas")}
     lines = [
         f"property stonith-enabled=true start-failure-is-fatal=false load-threshold=5000% dc-deadtime=10s {properties}",
-        "rsc_defaults resource-stickiness=10" + f" monitor-on-event={on_event}" * bool(on_event),
+        "rsc_defaults resource-stickiness=10"
+        + "".join(f" {name}={value}" for name, value in defaults.items() if value),
         f"op_defaults timeout={AGENT_TIMEOUT}s",
         *_list_fencing(topology),
         *_list_workload(topology),

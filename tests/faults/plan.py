@@ -13,7 +13,9 @@ from tests.faults.topology import GUEST, REMOTE, Topology, draw_topology, list_t
 from tests.support.combinations import leave_some_out
 
 #: The choices that no seed draws, each with the reason.
-EXCLUDED: Mapping[str, str] = {}
+EXCLUDED: Mapping[str, str] = {
+    "operation:force-promote": "it needs the lasting loss of the only current replica, but every round ends its faults"
+}
 
 DAEMONS = ("membership", "cib", "crmd", "attrd", "stonithd", "lrmd", "schedulerd", "pacemakerd")
 #: A fault in these daemons gives no reason to fence.

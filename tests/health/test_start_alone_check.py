@@ -62,14 +62,15 @@ def find_stale_starts(settle, resources, nodes, voters, quorum):
     [
         (2, 0, "two_node: 1", False),
         (2, 0, "two_node: 1\nwait_for_all: 0", True),
-        (2, 1, "", True),
-        (2, 1, "wait_for_all: 1", False),
+        (2, 1, "", False),
+        (2, 3, "", True),
+        (2, 3, "wait_for_all: 1", False),
         (2, 0, "device {\nmodel: net\nvotes: 1\n}", True),
         (3, 0, "device {\nmodel: net\n}", True),
         (1, 2, "", False),
         (3, 0, "", False),
         (3, 1, "", False),
-        (4, 1, "", True),
+        (4, 1, "", False),
     ],
 )
 def test_stale_start_is_noted_if_two_quorums_may_share_no_cib(settle, nodes, voters, quorum, is_at_risk):
@@ -79,4 +80,4 @@ def test_stale_start_is_noted_if_two_quorums_may_share_no_cib(settle, nodes, vot
 
 def test_drbd_and_plain_resources_get_no_stale_start_note(settle):
     resources = "primitive web Dummy\nprimitive disk ocf:linbit:drbd\nclone disk-clone disk meta promotable=true\n"
-    assert find_stale_starts(settle, resources, 2, 1, "") == []
+    assert find_stale_starts(settle, resources, 2, 3, "") == []

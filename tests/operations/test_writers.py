@@ -17,7 +17,7 @@ WRITERS = {
     "operations/commit.py": (3, "the step itself: the commit, the stop before a deletion, and the end of that stop"),
     "client/cluster.py": (1, "the transport"),
     "client/connection.py": (1, "the transport"),
-    "client/live_cluster.py": (5, "the transport; tickets and removed nodes are in the status"),
+    "client/live_cluster.py": (5, "the transport; tickets, removed nodes and the term are no configuration"),
     "operations/move.py": (3, "adds and removes the constraints of one move, whose risks `Runner` has announced"),
     "operations/restart.py": (4, "sets and restores target-role"),
     "shell/commands/cluster/drill.py": (1, "sets the time of the last drill"),

@@ -15,6 +15,7 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption
 from hashell.model.cib.version import CibVersion
+from hashell.model.faults import Fault, FaultId
 from hashell.stack.cib.state_machine import CibCore
 from hashell.stack.corosyncconf.timing import totem_timing_lines
 from hashell.stack.crmd.state_tables import State
@@ -161,6 +162,7 @@ class Cluster:
         self.copies = CibCache()
         self.heard: list[tuple[str, list[int]]] = []  #: by life of a CIB manager, what it heard in which order
         self.events: list[Event] = []
+        self.faults: dict[FaultId, Fault] = {}  #: the latest that a daemon has reported of each kind
         self.longest_action = 5.0  #: seconds
         self.slow = SLOW  #: the part of all actions that take seconds
         self.has_slow_starts = timing.slow_starts
@@ -182,7 +184,8 @@ class Cluster:
         if not self._true_pace:
             hold = min(totem.hold, totem.token / _HOLDS)
             totem = replace(totem, hold=hold, brisk_hold=_IDLE_HOLD, merge=_IDLE_MERGE)
-        return RingConfig(totem, VoteConfig(node_id, expected=count, node_count=count, two_node=count == 2))
+        votes = VoteConfig(node_id, expected=count, node_count=count, two_node=count == 2)
+        return RingConfig(totem, votes, voters=tuple(self.voters))
 
     # -- the world -------------------------------------------------------------------------------------------
 

@@ -12,6 +12,8 @@ from typing import ClassVar
 
 from lxml import etree
 
+from hashell.model.cib.version import CibVersion
+from hashell.model.faults import FaultId
 from hashell.operations.actions import DECLARATIONS
 from hashell.stack.supervisor.state_machine import Phase
 from tests.simulation.administration import Administrator
@@ -22,6 +24,7 @@ from tests.simulation.combined_steps import StepGenerator
 from tests.simulation.expectations import (
     explain_outage,
     find_unannounced,
+    find_wrong_replica_list,
     find_wrong_status,
     list_outages,
     list_services,
@@ -86,7 +89,7 @@ def choose_combination(seed: int) -> Settings:
     policy = options.pop("no-quorum-policy", "stop")
     # hashell refuses watchdog fencing where a partition without a majority carries on.
     setups = [each for each in FENCING_SETUPS if each != "watchdog" or (nodes + voters > 2 and policy != "ignore")]
-    is_tuned = any(name.startswith(("meta.", "op.")) for name in options)
+    is_tuned = any(name.startswith(("meta.", "op.")) and name != "meta.track-replicas" for name in options)
     tuned = REPLICATED if options.get("op.on-fail") == "demote" else dice.choice(site.single + site.cloned)
     if is_tuned and tuned == REPLICATED and "database" not in workload:
         workload += ("database",)
@@ -285,6 +288,7 @@ class CombinedScenario(ClusterScenario):
                 return "there is no DC"
             self._confirm_unguarded(cib)
             self._release_locks(cib)
+            self._repair_blocking_disks()
             outages = list_outages(cluster, self.site)
             self._excused = {name: why for name in services if (why := explain_outage(cluster, self.site, cib, name))}
             outage = next((text for name, text in outages.items() if name not in self._excused), "")
@@ -309,6 +313,12 @@ class CombinedScenario(ClusterScenario):
             for host in hosts:
                 if host.ring_is_up and self.net.node(host.id).quorate and len(self.net.node(host.id).members) == 1:
                     host.machine.disk.resume()
+
+    def _repair_blocking_disks(self) -> None:
+        """Follow the advice of `status` once the DC has reported that it cannot commit a list of current replicas."""
+        if (fault := self.cluster.faults.pop(FaultId.REPLICA_LIST, None)) and not fault.is_over:
+            for node in self.cluster.nodes.values():
+                node.machine.disk.resume()
 
     def _confirm_unguarded(self, cib: etree._Element) -> None:
         """Confirm the loss of each node that died before its watchdog was armed, which no node can fence."""
@@ -348,6 +358,14 @@ class CombinedScenario(ClusterScenario):
             return "" if running[0].processes.get("membership") in self._rings else "wait_for_all"
         if 2 * len(running) <= len(hosts):
             return "no quorum"
+        nodes = [host for host in running if host.id in self.cluster.nodes]
+        voters = [host for host in running if host.id in self.cluster.voters]
+        if voters and 2 * len(nodes) <= len(self.cluster.nodes):
+            stored = [node.machine.disk.document for node in nodes]
+            terms = [CibVersion.of(cib).admin_epoch for cib in stored if cib is not None]
+            required = voters[0].machine.disk.witness_term
+            if required is None or max(terms, default=0) < required:
+                return "no running node has stored the voter's term"
         return ""
 
     def _is_shutdown_blocked(self) -> bool:
@@ -410,7 +428,7 @@ class CombinedScenario(ClusterScenario):
             if reason and self._expects_outage(cib) and self.net.now > next_repair:
                 self._repair(cluster.nodes[1])
                 next_repair = self.net.now + 30.0
-            return reason
+            return reason or find_wrong_replica_list(cluster, cib)
 
         if reason := self._wait_until_quiet(find_reason, 2 * self._patience):
             cluster.violated(f"it does not calm down: {reason}")
@@ -423,6 +441,7 @@ class CombinedScenario(ClusterScenario):
         self.labels.update(f"operation:{name}" for name in self.operator.begun if name in self.signatures["operation"])
         self.operator.forget_operations(self._read_cib())
         cluster.judge.covered = self.site.covered
+        cluster.writer.forced.clear()
         self._devices.forget_fencings()
         self._rings = {host.processes["membership"] for host in cluster.hosts.values()}
 

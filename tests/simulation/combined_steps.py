@@ -83,7 +83,7 @@ class StepGenerator:
     def _list_operations(self) -> list[str]:
         """Return the operations that can apply to this cluster. Procedures, and those that need a workload, repeat."""
         useless = {"ticket"} if TICKETED not in self._site.single else set()
-        useless |= {"promote", "demote"} if REPLICATED not in self._site.cloned else set()
+        useless |= {"promote", "demote", "force-promote"} if REPLICATED not in self._site.cloned else set()
         names = [name for name in self._scenario.signatures["operation"] if name not in useless]
         rare = [name for name in names if name not in DECLARATIONS or name in ("ticket", "promote", "demote")]
         return names + rare * 2
@@ -180,7 +180,7 @@ class StepGenerator:
         """Repair hosts until there is quorum, and sometimes react to an outage or tidy up. The rest stay off."""
         scenario, dice, cluster = self._scenario, self._dice, self._cluster
         count = len(scenario.script.steps)
-        for _ in cluster.hosts:
+        for _ in list(cluster.hosts):
             if scenario.explain_missing_quorum():
                 replicas = [node.machine.replica for node in cluster.nodes.values()]
                 self._choices.focus = [each.node.name for each in replicas if not cluster.writer.is_current(each)]
@@ -192,6 +192,9 @@ class StepGenerator:
         for name in dice.sample(_REACTIONS if down else _REACTIONS[:-2], dice.choice(count_choices)):
             self._choices.focus = down
             self._draw_step(name, (1.0, 4.0, 12.0))
+        if REPLICATED in down and dice.random() < 0.2:
+            self._choices.focus = cluster.holders(REPLICATED)
+            self._draw_step("force-promote", (1.0, 4.0, 12.0))
         if any(each.action == "migrate_to" for each in cluster.judge.disruptions) and dice.random() < 0.4:
             self._choices.focus = [GUEST, *cluster.holders(GUEST)]
             self._draw_step(dice.choice(("cleanup", "refresh")), PAUSES)

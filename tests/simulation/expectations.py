@@ -6,6 +6,7 @@ from collections.abc import Collection
 
 from lxml import etree
 
+from hashell.model.replica_list import read_lists
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.problem_detection import problems_of
 from tests.simulation import intent
@@ -57,9 +58,18 @@ def explain_outage(cluster: Cluster, site: Site, cib: etree._Element, name: str)
     usable = [node for node in site.list_hosts(name, running) if not (on_fail == "standby" and node in failed_on)]
     if not (allowed := intent.list_allowed_nodes(cib, name, usable)):
         return "no running node may run it"
-    if REPLICATED in related and not any(node.machine.replica.is_eligible for node in nodes if node.name in allowed):
+    current = set(allowed).intersection(read_lists(cib).get(REPLICATED, " ".join(allowed)).split())
+    if REPLICATED in related and not any(node.machine.replica.is_eligible for node in nodes if node.name in current):
         return "no available replica is known to have the current data"
     return ""
+
+
+def find_wrong_replica_list(cluster: Cluster, cib: etree._Element) -> str:
+    """Return how the list of current replicas differs from the running replicas of a sound cluster, or ''."""
+    running = cluster.holders(REPLICATED)
+    is_tracked = running and "meta.track-replicas" not in dict(cluster.settings.options)
+    expected = {REPLICATED: " ".join(running)} if is_tracked else {}
+    return "" if read_lists(cib) == expected else f"the lists of current replicas are {read_lists(cib)}"
 
 
 def find_unannounced(done: Collection[Disruption], announced: Collection[Disruption], *, is_single: bool) -> str:

@@ -43,7 +43,6 @@ class ExpectedFailure(Violation):
 class KnownFault(StrEnum):
     """The faults that docs/reference/limitations.md admits. Each has a scenario in `known_faults/`."""
 
-    OUTDATED_START = "outdated-start"
     PAUSED_COPY = "paused-copy"
     LOST_MIGRATION_SOURCE = "lost-migration-source"
     CLEANUP_AFTER_MIGRATION = "cleanup-after-migration"

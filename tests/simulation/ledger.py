@@ -31,7 +31,7 @@ class Write:
         is_quorate = self.node.ring_is_up and self.node.world.net.node(self.node.id).quorate
         self.is_acknowledged = not self.rc and is_quorate and element.get(messages.CAVEAT) is None
         world = self.node.world
-        if is_quorate and len(world.nodes) == 2:
+        if is_quorate and len(world.hosts) == 2:
             self.is_alone = not world.nodes.keys() <= set(world.net.node(self.node.id).members)
 
     def server_gone(self) -> None:

@@ -152,7 +152,7 @@ class Operator:
             subjects, argument = [TICKET], self._pick.choice("ticket_verb", list(TICKET_VERBS))
         elif declaration.on_node:
             subjects = [node.name for node in nodes if verb != "confirm" or not node.up]
-        elif verb in ("promote", "demote"):
+        elif verb in ("promote", "demote", "force-promote"):
             subjects = ["database"] * (REPLICATED in self._site.cloned)
         else:
             subjects = self._site.list_ids() + ["cluster"] * 2 * verb.startswith("maintenance")
@@ -179,7 +179,12 @@ class Operator:
     def _act(self, action: Action, session: Session) -> Waits:
         cluster, before = self._cluster, session.read()
         after = action.predict(before)
-        heed(find_action_risks([action], before, after, None))
+        risks = find_action_risks([action], before, after, None)
+        if action.verb == "force-promote":
+            heed(risks, (Harm.DUPLICATE,))
+            cluster.writer.forced.add(action.argument)
+        else:
+            heed(risks)
         self._announce(action.verb, before, after, is_node_loss=action.declaration.is_fencing)
         if action.declaration.is_fencing:
             victim = next(node for node in cluster.nodes.values() if node.name == action.subject)

@@ -318,7 +318,9 @@ def _check_settings(settings: Settings) -> None:
     for name, workload in (("replication", "database"), ("libvirt", "guest")):
         if getattr(settings, name) and workload not in settings.workload:
             raise ValueError(f"{name} needs the setting workload={workload}")
-    if not settings.tuned and (named := [name for name, _ in settings.options if name.startswith(("meta.", "op."))]):
+    named = [name for name, _ in settings.options if name.startswith(("meta.", "op."))]
+    named = [name for name in named if name != "meta.track-replicas"]  # it belongs to the database
+    if named and not settings.tuned:
         raise ValueError(f"{named[0]} needs the setting tuned=RESOURCE")
 
 

@@ -128,7 +128,7 @@ WORKLOADS = {
     "database": Site(
         f'{_primitive("b", "IPaddr2")}<clone id="database">'
         f"{_meta('database', promotable='true', notify='true', priority='10')}"
-        f"{_primitive(REPLICATED, 'pgsql', more=_PRIMARY)}</clone>",
+        f"{_primitive(REPLICATED, 'redis', more=_PRIMARY)}</clone>",
         DATABASE.constraints,
         ("b",),
         (REPLICATED,),
@@ -180,8 +180,9 @@ def use_replication(site: Site, kind: str) -> Site:
         monitor.attrib.update({"interval": interval, "timeout": "60s"})
     for name in ("start", "stop", "promote", "demote", "notify"):
         etree.SubElement(operations, "op", id=f"{REPLICATED}-{name}", name=name, interval="0s", timeout="120s")
+    primitive.set("type", kind)
     if kind == "drbd":
-        primitive.attrib.update({"provider": "linbit", "type": "drbd"})
+        primitive.set("provider", "linbit")
         parameters = etree.SubElement(primitive, "instance_attributes", id="drbd")
         etree.SubElement(parameters, "nvpair", id="drbd-resource", name="drbd_resource", value=DRBD_RESOURCE)
     tests = "".join(f'<expression id="not-{n}" attribute="#uname" operation="ne" value="{n}"/>' for n in PAIRED_NODES)
@@ -201,10 +202,12 @@ def use_libvirt(site: Site) -> Site:
 def tune_resource(site: Site, name: str, options: Mapping[str, str]) -> Site:
     """Return the site with the `meta.` options set on one primitive, and the `op.` options on its monitors."""
     root = etree.fromstring(f"<resources>{site.resources}</resources>")
+    for clone in root.iterfind("clone[@id='database']") if "meta.track-replicas" in options else ():
+        clone.insert(0, etree.fromstring(_meta("untracked", **{"track-replicas": options["meta.track-replicas"]})))
     for primitive in root.iterfind(f".//primitive[@id='{name}']"):
         for option, value in options.items():
             kind, _, key = option.partition(".")
-            if kind == "meta":
+            if kind == "meta" and key != "track-replicas":
                 primitive.insert(0, etree.fromstring(_meta(f"{name}-{key}", **{key: value})))
             for monitor in primitive.iterfind(".//op[@name='monitor']") if kind == "op" else ():
                 if value != "demote" or monitor.get("role") == "Promoted":

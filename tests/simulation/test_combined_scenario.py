@@ -34,6 +34,10 @@ def test_every_declared_action_takes_effect(replay):
     subjects |= {"ticket": "subject=site-a ticket_verb=revoke", "move": "node=n2"}
     lines = {verb: f"operation {verb} {subjects.get(verb, 'node=n1')} wait=1" for verb in DRAWN_ACTIONS}
     lines["confirm"] = f"fault dead_host node=n2 wait=3\n{lines['confirm']}"
+    outdated = (
+        "operation standby subject=n2 wait=10\nfault dead_host node=n1 wait=10\noperation online subject=n2 wait=9"
+    )
+    lines["force-promote"] = f"{outdated}\noperation force-promote subject=database node=n2 wait=1"
     scenario = replay("set nodes=2 site=combined workload=database+ticket\n" + "\nrecover\n".join(lines.values()))
     assert {f"operation:{verb}" for verb in DRAWN_ACTIONS} <= scenario.labels
     assert not [line for line in scenario.cluster.log if " fails: " in line]

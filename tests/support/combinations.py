@@ -41,6 +41,7 @@ OPTIONS: Mapping[str, tuple[str, ...]] = {
     "meta.fencing-lease": ("yes", "no"),
     "meta.monitor-on-event": ("false",),
     "meta.requires": ("quorum", "nothing"),
+    "meta.track-replicas": ("false",),
     "op.on-fail": ("ignore", "block", "stop", "standby", "fence", "demote"),
     "totem.hashell_token": ("auto",),
 }

@@ -59,6 +59,7 @@ CLONE_OPTIONS: tuple[Option, ...] = (
     Option("promotable", "boolean", "false", "whether clone instances can be promoted, like a database primary"),
     Option("promoted-max", "integer", "1", "maximum number of clone instances that are promoted at once"),
     Option("promoted-node-max", "integer", "1", "maximum number of promoted instances on one node"),
+    Option("track-replicas", "boolean", "true", "whether only a replica that is known to be current may be promoted"),
     Option("notify", "boolean", "false", "whether clone instances are notified when others start or stop"),
     Option("ordered", "boolean", "false", "whether clone instances start one after the other"),
     Option("globally-unique", "boolean", "false", "whether clone instances are distinct instead of interchangeable"),

@@ -176,7 +176,7 @@ def _operation_commands() -> tuple[Command, ...]:
                 needs="cluster", confirmed=True, crmsh="new", strict=True, changes_hosts=True,
                 options=(Option("--standby", "only move each node's resources away and end its standby again"),)),
         Command("unblock", "cluster.quorum:unblock",
-                "fence the nodes that wait_for_all waits for, so that resources start", (),
+                "fence the nodes that quorum is waiting for, so that resources start", (),
                 "unblock [-y] [--confirm-down]\nunblock --check\n\n"
                 "For a two-node cluster of which only one node returns after an "
                 "outage. Asks first, fences the\nmissing node, ends the wait and starts the resources. No setting "

@@ -59,6 +59,13 @@ def _actions() -> tuple[Command, ...]:
                 "promote RESOURCE",
                 changes=True, edits=True, example="promote db-clone",
                 crmsh="better: also accepts the name of the cloned resource"),
+        Command("force-promote", "actions:force_promotion", "promote a replica that may lack the latest writes",
+                (_RSC, Argument("NODE", "nodes")),
+                "force-promote RESOURCE NODE [-y]\n\nDeclares the replica on NODE current, so that the cluster can "
+                "promote it. Every write that it lacks\nis lost. Use this only if the node with the current data, "
+                "which `why RESOURCE` names, cannot return.\nAsks first; a script needs -y.",
+                changes=True, edits=True, confirmed=True, example="force-promote db-clone node2", needs="cluster",
+                crmsh="new"),
         Command("demote", "actions:run demote", "demote a promotable clone", (_RSC,),
                 "demote RESOURCE",
                 changes=True, edits=True, example="demote db-clone",

@@ -20,6 +20,15 @@ def run(verb: str, session: Session, words: list[str]) -> None:
         run_actions(session, *(Action(verb, name) for name in names))
 
 
+def force_promotion(session: Session, words: list[str]) -> None:
+    """Promote an outdated replica. Unlike other overrides of a record, this needs -y in a script."""
+    action = Action("force-promote", words[0], words[1])
+    risks = Runner(session, action).find_risks()
+    if risks and not session.terminal:
+        session.confirm(f"Promote {action.subject} on {action.argument}, and lose the writes that it lacks")
+    run_actions(session, action)
+
+
 def run_actions(session: Session, *actions: Action) -> Runner:
     """Confirm the risks of an action on one or more subjects, and run it. Raises HashellError.
 

@@ -160,7 +160,7 @@ def _print_quorum(session: Session, settings: NodeSettings) -> None:
     session.out(f"quorum:         {found.needed}\n")
     for node in found.nodes:
         session.out(f"  {node.name} ({node.nodeid}): {node.votes} vote{'s' * (node.votes != 1)}, {node.state}")
-    if not found.quorate and (membership := session.run(read_membership(LiveSource(settings)))).waits_for_all:
+    if not found.quorate and (membership := session.run(read_membership(LiveSource(settings)))).is_blocked:
         session.out(session.adapt_hint(f"\n{membership.describe_wait()}; see `help Quorum`"))
 
 

@@ -13,7 +13,8 @@ from dataclasses import dataclass, field
 from lxml import etree
 
 from hashell.model.cib.document import Rc
-from hashell.stack.cib import admin_epoch, patchset_checks, receipts
+from hashell.model.witness import WitnessState
+from hashell.stack.cib import admin_epoch, commit_waits, patchset_checks, receipts
 from hashell.stack.cib.write_quorum import Partition, Verdict, WriteQuorum
 from hashell.stack.effects import Effect, SendPeer, SetTimer
 from hashell.stack.wire.cib import messages
@@ -36,10 +37,10 @@ class HeldChange:
     """An applied CIB change whose reply waits until neither a partition merge nor a power loss can undo it."""
 
     reply: etree._Element
-    patch: etree._Element
+    patch: etree._Element | None  #: None if the client waits for the commit of the whole CIB
     term: int
-    needs_disk: bool  #: false for tickets, which are never stored
-    has_tickets: bool
+    needs_disk: bool = True  #: false for tickets, which are never stored
+    has_tickets: bool = False
 
 
 @dataclass(slots=True)
@@ -58,18 +59,21 @@ class _Poll:
 class Commits:
     """Tracks local clients' CIB changes whose replies wait until enough nodes have stored them.
 
-    `release(change)` returns the effects that send a change's reply.
+    `release(change)` returns the effects that send a change's reply, and `get_cib()` the local CIB.
     """
 
-    def __init__(self, node: str, release: Callable[[HeldChange], list[Effect]]) -> None:
+    def __init__(
+        self, node: str, release: Callable[[HeldChange], list[Effect]], get_cib: Callable[[], etree._Element]
+    ) -> None:
         self.partition = Partition()
-        self._node, self._release = node, release
+        self._node, self._release, self._get_cib = node, release, get_cib
         self._polls: dict[str, _Poll] = {}
         self._run = ""  #: distinguishes this process's labels from those of its predecessor
         self._count = 0
         self._is_ticking = False
         self._is_term_due = False
         self._may_lead_alone = False
+        self._requested_term = 0  #: of this node's latest increment
 
     # -- membership ------------------------------------------------------------------------------------------
 
@@ -97,6 +101,20 @@ class Commits:
             partition.ran_alone = self._may_lead_alone = False
         return self._unsettle()
 
+    def set_witness(self, state: WitnessState | None, current_term: int) -> list[Effect]:
+        """Record the voter's state. Its receipt for a term is part of that."""
+        partition = self.partition
+        before, partition.witness = partition.witness, state
+        if state == before:
+            return []
+        if partition.has_witness:
+            partition.ran_alone = False
+        # The group reports no change if only the voter leaves, although it may have supported another node since.
+        if state is not None and (before is None or before.ring != state.ring):
+            partition.base_term = current_term + (self._requested_term > current_term)
+            return self._repeat_all()
+        return [effect for label in list(self._polls) for effect in self._decide(label)]
+
     def _unsettle(self) -> list[Effect]:
         self.partition.is_settled = False
         self._polls = {label: poll for label, poll in self._polls.items() if poll.change is not None}
@@ -109,7 +127,7 @@ class Commits:
         """
         partition = self.partition
         partition.is_settled = True
-        if partition.is_quorate and not partition.has_majority and partition.reachable == len(partition.members):
+        if partition.is_quorate and not partition.has_write_quorum and partition.reachable == len(partition.members):
             partition.ran_alone = True
         if partition.is_complete:
             self._is_term_due = False
@@ -121,7 +139,7 @@ class Commits:
         manager starts an increment.
         """
         partition = self.partition
-        is_allowed = partition.has_authority and (partition.has_majority or self._may_lead_alone)
+        is_allowed = partition.has_authority and (partition.has_write_quorum or self._may_lead_alone)
         is_running = any(poll.change is None for poll in self._polls.values())
         # Reinstalled nodes can form a majority. Their empty CIB must not replace the only real one.
         is_empty = cib.find("configuration/resources/*") is None and cib.find("status/tickets/*") is None
@@ -144,7 +162,9 @@ class Commits:
         """Fail the unacknowledged client changes that were lost when a peer's CIB replaced the local one."""
         effects: list[Effect] = []
         for label, poll in list(self._polls.items()):
-            if poll.change is not None and not patchset_checks.is_in_effect(poll.change.patch, cib):
+            if poll.change is None:
+                continue
+            if poll.change.patch is None or not patchset_checks.is_in_effect(poll.change.patch, cib):
                 effects += self._finish(label, Rc.OLD_DATA, "")
         return effects + self._repeat_all()
 
@@ -208,6 +228,8 @@ class Commits:
             verdict = tally.judge_change(
                 change.term, needs_disk=change.needs_disk, has_tickets=change.has_tickets, waits_for_all=waits_for_all
             )
+            if change.patch is None:
+                verdict = self._judge_wait(tally, verdict, waits_for_all=waits_for_all)
         elif waits_for_all and len(poll.answers) < len(self.partition.members):
             verdict = Verdict.WAIT
         else:
@@ -216,6 +238,7 @@ class Commits:
             case Verdict.RAISE_TERM:
                 # Legacy nodes ignore the fingerprint, and equal copies must all apply the request or all refuse it.
                 increment = admin_epoch.build_increment(own.version, "" if tally.legacy else own.fingerprint)
+                self._requested_term = own.version.admin_epoch + 1
                 if not tally.legacy:
                     increment.set(admin_epoch.ALLOWED_BY, label)
                 return [SendPeer(increment, None), *self._ask(self._polls.pop(label))]
@@ -229,11 +252,26 @@ class Commits:
                 return self._finish(label, Rc.CIB_SAVE, self._describe_missing(poll))
         return []
 
+    def _judge_wait(self, tally: WriteQuorum, verdict: Verdict, *, waits_for_all: bool) -> Verdict:
+        """Adapt the verdict on a change to a client that waits for the commit of the whole CIB."""
+        partition, cib = self.partition, self._get_cib()
+        if not partition.is_quorate:
+            return Verdict.COMMITTED if verdict is Verdict.PROVISIONAL and commit_waits.ignores_quorum(cib) else verdict
+        if not partition.has_write_quorum and commit_waits.list_unfenced(cib, partition.members):
+            return Verdict.WAIT
+        if verdict is Verdict.PROVISIONAL:  # all other nodes are down, although their membership daemons may run
+            return Verdict.COMMITTED
+        # One failed disk of two must not stop the service. The node cannot start again without meeting its peer.
+        is_shared = partition.configured == len(tally.matching) == 2 and not partition.has_witness and tally.stored > 0
+        return Verdict.COMMITTED if is_shared and (verdict is Verdict.NOT_STORED or not waits_for_all) else verdict
+
     def _finish(self, label: str, rc: int, caveat: str) -> list[Effect]:
         change = self._polls.pop(label).change
         if change is None:
             self._is_term_due = rc != Rc.OK
             return [SetTimer(SETTLE_TIMER, _SETTLE_SECONDS)] if self._is_term_due else []
+        if change.patch is None and caveat:
+            rc = rc or Rc.NO_QUORUM
         if change.needs_disk or rc == Rc.OLD_DATA:  # a disk must not make a site's failover fail
             change.reply.set("cib_rc", str(int(rc)))
         if caveat:
@@ -243,7 +281,11 @@ class Commits:
     def _describe_missing(self, poll: _Poll) -> str:
         own = poll.answers.get(self._node)
         problems = ((name, _describe_problem(poll.answers.get(name), own)) for name in sorted(self.partition.members))
-        return "; ".join(f"{name}: {text}" for name, text in problems if text) or "the nodes are still joining"
+        described = "; ".join(f"{name}: {text}" for name, text in problems if text)
+        witness = self.partition.witness
+        if not described and witness is not None and self.partition.has_witness and not self.partition.has_majority:
+            return f"the voter: {witness.error or 'has not stored the term'}"
+        return described or "the nodes are still joining"
 
 
 def _describe_problem(receipt: receipts.Receipt | None, own: receipts.Receipt | None) -> str:

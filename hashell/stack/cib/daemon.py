@@ -19,9 +19,10 @@ from hashell.model.text.xml_format import compact
 from hashell.settings import NodeSettings
 from hashell.stack.cib import xpath_limits
 from hashell.stack.cib.disk_writer import DiskWriter, report
-from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, WriteDisk
+from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, ReportTerm, WriteDisk
 from hashell.stack.cib.state_machine import CibCore
 from hashell.stack.cib.storage import CibDirectory, CibStorage
+from hashell.stack.cib.witness_link import WitnessLink
 from hashell.stack.core_inbox import Started
 from hashell.stack.daemon_base import Daemon
 from hashell.stack.effects import ReplyClient
@@ -56,10 +57,12 @@ class CibDaemon(Daemon[CibCore]):
         self._reachable = 0
         self.link = self.join("cib", on_quorum=self._quorum_changed, peers_follow_quorum=False)
         self.own(self._writer)
+        self._witness = self.own(WitnessLink(settings, lambda state: self.deliver(lambda core: core.witness(state))))
         self.serve(*SERVICES, gate=Gate("cib", self._permit))
         self.actions |= {
             NotifyClients: self._notify,
             WriteDisk: self._write,
+            ReportTerm: lambda effect: self._witness.report(effect.term),
             KeepDiscarded: lambda effect: self._writer.keep_discarded(effect.document),
         }
 
@@ -67,6 +70,7 @@ class CibDaemon(Daemon[CibCore]):
         loaded = self._loaded
         report(loaded.notes)
         await self.link.connect()
+        self._witness.start()
         core = CibCore(
             self.link.name,
             loaded.document,

@@ -1,4 +1,4 @@
-"""Effects specific to the CIB manager: client notifications and disk writes."""
+"""Effects specific to the CIB manager: client notifications, disk writes and reports to the voter."""
 
 from __future__ import annotations
 
@@ -35,3 +35,10 @@ class KeepDiscarded(Effect):
     """A request to back up a configuration that a peer's CIB replaced, before the next disk write."""
 
     document: etree._Element
+
+
+@dataclass(frozen=True, slots=True)
+class ReportTerm(Effect):
+    """A request to pass the term on this node's disk to the membership daemon. It supersedes earlier requests."""
+
+    term: int

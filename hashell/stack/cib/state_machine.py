@@ -19,11 +19,12 @@ Input methods, all returning effects in the order in which they are to be carrie
     peer_message(sender, element, now)      from the group in total order, our own messages included
     peers(names, now, fallen)               active members of the group, including us; nodes that left the cluster
     quorum(reachable, configured, is_quorate=...)   the quorum service's view
+    witness(state)                          the voter's view
     disk_written(serial, error)             a WriteDisk has ended
     timer(name, now)                        a timer has expired
     shutdown(now)                           stop gracefully; ends with Exit
 
-Effects specific to this core: KeepDiscarded, NotifyClients, WriteDisk.
+Effects specific to this core: KeepDiscarded, NotifyClients, ReportTerm, WriteDisk.
 """
 
 from __future__ import annotations
@@ -56,6 +57,7 @@ from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_watchdog_fencing
 from hashell.model.schema import upgrade_target
 from hashell.model.values.scalars import integer
+from hashell.model.witness import WitnessState
 from hashell.stack.cib import admin_epoch, modify_epoch, patchset_checks, receipts, transactions
 from hashell.stack.cib.commits import SETTLE_TIMER, TICK_TIMER, Commits, HeldChange
 from hashell.stack.cib.digest_survey import SURVEY_TIMER, DigestSurvey
@@ -65,6 +67,7 @@ from hashell.stack.cib.legacy_resyncs import LegacyResyncs
 from hashell.stack.cib.peer_versions import PeerVersions
 from hashell.stack.cib.restarts import Restart, find_lost_tickets, must_yield
 from hashell.stack.cib.subscribers import LocalClient, group_subscribers
+from hashell.stack.cib.term_reports import TermReports
 from hashell.stack.cib.transfers import Transfers, read_copy_number
 from hashell.stack.effects import AckClient, CancelTimer, Effect, Exit, LogLine, ReplyClient, SendPeer, SetTimer
 from hashell.stack.wire.cib import messages, storage_report
@@ -132,8 +135,9 @@ class CibCore:
         self._history_filter = HistoryFilter()
         self._transfers = Transfers(node)
         self._survey = DigestSurvey(lambda request, output: self._answer(request, Rc.OK, output))
-        self._commits = Commits(node, self._release)
+        self._commits = Commits(node, self._release, lambda: self.document)
         self._issuer = receipts.ReceiptIssuer()
+        self._term_reports = TermReports(document)
         self._is_provisional = is_provisional
         self._has_changed_tickets = has_changed_tickets
         self._adoption_digests: dict[str, str | None] | None = None  #: by member, while that ping is unanswered
@@ -255,6 +259,11 @@ class CibCore:
             if not client.privileged:  # a new survey would end that of the controller
                 return self._answer(element, Rc.EACCES, None)
             return self._survey.begin(element, self.members)
+        if op == "ping" and element.get("cib_section") == messages.COMMIT:
+            if not client.privileged:  # it can raise the term
+                return self._answer(element, Rc.EACCES, None)
+            term = CibVersion.of(self.document).admin_epoch
+            return self._commits.hold(HeldChange(messages.reply(element, Rc.OK, None), None, term))
         rc, output, effects = self._read(element, now)
         return effects + self._answer(element, rc, output)
 
@@ -304,6 +313,11 @@ class CibCore:
         Both exclude voting-only nodes.
         """
         return self._commits.set_quorum(reachable, configured, is_quorate=is_quorate)
+
+    def witness(self, state: WitnessState | None) -> list[Effect]:
+        """Record which term the voter has stored. The state is None in a cluster without a voter."""
+        current_term = CibVersion.of(self.document).admin_epoch
+        return self._term_reports.handle_witness(state) + self._commits.set_witness(state, current_term)
 
     def peer_message(self, sender: str, element: etree._Element, now: float) -> list[Effect]:
         """Dispatch a message from a CIB manager in the cluster, taking ownership of the XML element.
@@ -568,12 +582,14 @@ class CibCore:
 
     def disk_written(self, serial: int, error: str = "") -> list[Effect]:
         """Handle the completion of a CIB disk write, which also covers all writes with lower serial numbers."""
-        return self._issuer.finish_write(serial, error)
+        return self._issuer.finish_write(serial, error) + ([] if error else self._term_reports.finish_write(serial))
 
     def _write(self) -> WriteDisk:
         # A ticket change may have been applied before this node noticed that it was cut off.
         self._has_changed_tickets |= self._commits.holds_ticket_change and not self._commits.partition.has_majority
-        return WriteDisk(self.document, self._issuer.start_write(), self._is_provisional, self._has_changed_tickets)
+        serial = self._issuer.start_write()
+        self._term_reports.start_write(serial, self.document)
+        return WriteDisk(self.document, serial, self._is_provisional, self._has_changed_tickets)
 
     def _answer_change(
         self, element: etree._Element, request: CibRequest, outcome: CibOutcome, before: CibVersion
@@ -595,6 +611,8 @@ class CibCore:
 
     def _release(self, change: HeldChange) -> list[Effect]:
         effects: list[Effect] = []
+        if change.patch is None:
+            return self._deliver(change.reply)
         if caveat := change.reply.get(messages.CAVEAT):
             effects.append(LogLine("warning", f"a CIB change is in effect but may be lost: {caveat}"))
         if change.needs_disk and not self._is_provisional and not self._commits.partition.has_majority:

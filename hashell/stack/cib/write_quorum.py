@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import Enum, auto
 
+from hashell.model.witness import WitnessState
 from hashell.stack.cib.admin_epoch import LEAD
 from hashell.stack.cib.receipts import Receipt
 
@@ -37,6 +38,7 @@ class Partition:
     is_settled: bool = False  #: the group and the quorum service, which report separately, have had time to agree
     ran_alone: bool = False  #: it had quorum without a majority of the nodes, and has only grown since
     base_term: int = 0  #: the local term before the increments of this membership
+    witness: WitnessState | None = None
 
     @property
     def majority(self) -> int:
@@ -47,13 +49,23 @@ class Partition:
         return len(self.members) >= self.majority
 
     @property
+    def has_witness(self) -> bool:
+        """Whether a voter that stores the term is a member, and can turn half of the nodes into a majority."""
+        return self.witness is not None and self.witness.required_term is not None and self.configured % 2 == 0
+
+    @property
+    def has_write_quorum(self) -> bool:
+        """Whether the CIB managers are a majority, if need be together with the voter."""
+        return len(self.members) + self.has_witness >= self.majority
+
+    @property
     def is_complete(self) -> bool:
         return len(self.members) >= self.configured
 
     @property
     def has_authority(self) -> bool:
         """Whether this partition may raise `admin_epoch`, so that its CIB wins when partitions merge."""
-        return self.is_quorate and (self.has_majority or self.ran_alone)
+        return self.is_quorate and (self.has_write_quorum or self.ran_alone)
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,6 +95,22 @@ class WriteQuorum:
     @property
     def stored(self) -> int:
         return sum(each.is_stored for each in self.matching)
+
+    @property
+    def has_voter_receipt(self) -> bool:
+        """Whether the voter has stored the term of this CIB.
+
+        Its receipt has no fingerprint, so it counts only if all members have the same CIB.
+        """
+        partition = self.partition
+        if partition.witness is None or not partition.has_witness or len(self.matching) < len(partition.members):
+            return False
+        return partition.witness.stored_term == self.own.version.admin_epoch
+
+    @property
+    def may_raise_term(self) -> bool:
+        """Whether a majority has stored the present term."""
+        return self.stored + self.has_voter_receipt >= self.needed and not self.is_outranked
 
     @property
     def needed(self) -> int:
@@ -137,23 +165,26 @@ class WriteQuorum:
         if not partition.has_authority:
             return self._judge_without_authority(needs_disk=needs_disk)
         holders = self.stored if needs_disk else len(self.matching)
-        required = min(self.needed, self.capable)
+        available = self.capable + partition.has_witness
+        required = min(self.needed, available)
+        is_confirmed = holders + self.has_voter_receipt >= required
         has_lead = self._has_lead(has_tickets=has_tickets)
-        if holders == self.capable and (partition.is_complete or has_lead) and not self.is_outranked:
+        if is_confirmed and holders == self.capable and (partition.is_complete or has_lead) and not self.is_outranked:
             return Verdict.COMMITTED
-        if holders >= required and self.capable < self.needed:
+        if is_confirmed and available < self.needed:
             return Verdict.COMMITTED
         # A member that lacks the change may still apply an increment that the change overtook, so two must follow.
         is_covered = has_lead and self.own.version.admin_epoch >= term + LEAD
-        if holders >= required and is_covered and not self.is_outranked:
+        if is_confirmed and is_covered and not self.is_outranked:
             return Verdict.COMMITTED
         failed = sum(bool(each.error) for each in self.matching)
         is_answered = holders + (failed if needs_disk else 0) + len(self.differing) == self.capable
         if waits_for_all and not is_answered:
             return Verdict.WAIT
-        if self.capable - failed < required:
+        has_voter_failed = partition.has_witness and partition.witness is not None and bool(partition.witness.error)
+        if available - failed - has_voter_failed < required:
             return Verdict.NOT_STORED
-        return Verdict.RAISE_TERM if self.stored >= self.needed and not self.is_outranked else Verdict.WAIT
+        return Verdict.RAISE_TERM if self.may_raise_term else Verdict.WAIT
 
     def _judge_without_authority(self, *, needs_disk: bool) -> Verdict:
         if needs_disk and not self.own.is_stored:
@@ -167,8 +198,8 @@ class WriteQuorum:
         if no further increment is needed or possible.
         """
         # Without a majority the absent node may run alone later. Its first commit must then outrank an idle copy.
-        wanted = LEAD if self.partition.has_majority else LEAD - 1
-        if self.lead >= wanted or self.capable < self.needed:
+        wanted = LEAD if self.partition.has_write_quorum else LEAD - 1
+        if self.lead >= wanted or self.capable + self.partition.has_witness < self.needed:
             return Verdict.COMMITTED
-        has_joined = all(each.version == self.own.version for each in self.matching) and not self.is_outranked
-        return Verdict.RAISE_TERM if has_joined and self.stored >= self.needed else Verdict.WAIT
+        has_joined = all(each.version == self.own.version for each in self.matching)
+        return Verdict.RAISE_TERM if has_joined and self.may_raise_term else Verdict.WAIT

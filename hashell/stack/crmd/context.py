@@ -28,6 +28,7 @@ from hashell.stack.crmd.membership.unwritten_attributes import UnwrittenAttribut
 from hashell.stack.crmd.options import Options
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.effects import AskCib, CancelTimer, Effect, LogLine, SendEvent, SendPeer, SetTimer
+from hashell.stack.wire.cib.messages import COMMIT
 from hashell.stack.wire.pacemaker import envelope
 from hashell.stack.wire.pacemaker.envelope import Envelope, make_reference
 
@@ -93,6 +94,7 @@ class Context:
         self.remotes = RemoteNodes()
         self.options = Options()
         self.pending_cib: dict[int, CibCallback | None] = {}
+        self.commit_waits: set[int] = set()  #: the pending calls that change nothing, but may wait for a disk
         self._deadlines: dict[int, float] = {}
         self.timers: dict[str, Period] = {}  #: the timers that are running
         self._call_id = 0
@@ -218,9 +220,14 @@ class Context:
         self.emit(AskCib(self._call_id, op, section, element, options, host, user))
         return self._call_id
 
+    def await_commit(self, done: CibCallback) -> None:
+        """Call `done(rc, None)` once the CIB, with this controller's earlier changes, is committed or cannot be."""
+        self.commit_waits.add(self.cib("ping", COMMIT, None, 0, done))
+
     def pop_cib_callback(self, call_id: int) -> CibCallback | None:
         """Remove a pending CIB request and return its callback, if any."""
         self._deadlines.pop(call_id, None)
+        self.commit_waits.discard(call_id)
         if len(self.pending_cib) == 1 and call_id in self.pending_cib:
             self.emit(CancelTimer(CIB_TIMER))
         return self.pending_cib.pop(call_id, None)

@@ -242,6 +242,8 @@ class Controller(StateMachine):
             self.te.unreported.restore(diff)
         if renewed and touches(diff, "configuration"):
             self.role.maintain_properties()  # A join can adopt a CIB that has the values of another DC.
+        elif touches(diff, "crm_config") and notification.get("cib_clientname") not in CONTROLLER_NAMES:
+            self.role.maintain_version()
         own = str(self.ctx.node_id)
         # The CIB of a returning node may hold our attributes from before we restarted.
         brought = renewed and notification.get("cib_clientname") in CONTROLLER_NAMES and creates_attributes(diff, own)

@@ -21,7 +21,7 @@ from lxml import etree
 from hashell.model.cib.acl import SUPERUSERS
 from hashell.model.cib.version import FEATURE_SET
 from hashell.model.exit_codes import ExitCode
-from hashell.model.release import HASHELL_MARKER
+from hashell.model.replica_list import DC_VERSION
 from hashell.model.values.scalars import scan_integer
 from hashell.settings import NodeSettings
 from hashell.stack.boots import FencingTiming
@@ -59,7 +59,6 @@ log = logging.getLogger("crmd")
 _LOAD_PERIOD = 30.0
 _WATCHDOG_PERIOD = 5.0
 _ERROR_EXIT_FLUSH_TIMEOUT = 0.5
-_DC_VERSION = f"3.0.0-{HASHELL_MARKER}"
 
 
 class ControllerDaemon(Daemon[Controller]):
@@ -168,7 +167,7 @@ class ControllerDaemon(Daemon[Controller]):
 
     def _make_core(self) -> Controller:
         log.info("starting the controller on node %s (id %d)", self.link.name, self.link.nodeid)
-        properties = {"dc-version": _DC_VERSION, "cluster-infrastructure": "corosync"}
+        properties = {"dc-version": DC_VERSION, "cluster-infrastructure": "corosync"}
         if self.link.cluster_name:
             properties["cluster-name"] = self.link.cluster_name
         core = Controller(

@@ -9,6 +9,7 @@ from lxml import etree
 from hashell.model.cib.document import CallOption, Rc
 from hashell.model.events import EventId
 from hashell.model.options.self_fencing import read_watchdog_option_ms
+from hashell.model.replica_list import DC_VERSION, SET_ID, SET_PATH
 from hashell.model.values.scalars import is_true
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.fencing.requests import Fencing
@@ -72,9 +73,30 @@ class DcRole:
             return
         known = {p.get("name"): p for p in crm_config.iter("nvpair")} if crm_config is not None and not rc else {}
         self._announce_watchdog(known)
+        if crm_config is not None and not rc:
+            self._void_replica_lists(crm_config, known.get("dc-version"))
         for name, value in self.properties.items():
             if name != "cluster-name" or (name not in known and rc in (Rc.OK, Rc.ENXIO)):
                 self._set(name, value, known)
+
+    def maintain_version(self) -> None:
+        """On the DC, restore `dc-version`, which a user's file can lack. The lists of current replicas depend on it."""
+
+        def restore(rc: int, crm_config: etree._Element | None) -> None:
+            if self.ctx.is_dc and not rc and crm_config is not None:
+                known = {pair.get("name"): pair for pair in crm_config.iter("nvpair")}
+                self._void_replica_lists(crm_config, known.get("dc-version"))
+                self._set("dc-version", self.properties["dc-version"], known)
+
+        if self.ctx.is_dc and "dc-version" in self.properties:
+            self.ctx.cib("cib_query", "crm_config", None, 0, restore)
+
+    def _void_replica_lists(self, crm_config: etree._Element, version: etree._Element | None) -> None:
+        """Delete the lists of current replicas if the last DC did not maintain them. This must precede `dc-version`."""
+        is_maintained = version is not None and version.get("value") == DC_VERSION
+        if not is_maintained and crm_config.find(f"cluster_property_set[@id='{SET_ID}']") is not None:
+            self.ctx.log("notice", "deleting the lists of current replicas, because the last DC did not maintain them")
+            self.ctx.cib("cib_delete", SET_PATH, None, CallOption.XPATH)
 
     def _set(self, name: str, value: str, known: Mapping[str | None, etree._Element]) -> None:
         pair = known.get(name)

@@ -32,6 +32,7 @@ from hashell.stack.membership.state_files import RingStorage
 from hashell.stack.membership.survivor_service import SurvivorService
 from hashell.stack.membership.token_tuner import TokenTuner
 from hashell.stack.membership.transport.knet.config_loader import check_key, knet_config
+from hashell.stack.membership.witness_service import WitnessService
 
 log = logging.getLogger("membership")
 
@@ -157,7 +158,9 @@ def ring_host(settings: NodeSettings) -> RingHost:
     """
     names = NameResolver()
     host = RingHost(settings, lambda: load(settings, names), names)
-    host.serve([LeaseHolder(host), TokenTuner(host), SurvivorService(host), *local_services(host)])
+    host.serve(
+        [LeaseHolder(host), TokenTuner(host), SurvivorService(host), WitnessService(host), *local_services(host)]
+    )
     return host
 
 

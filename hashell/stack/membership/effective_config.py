@@ -281,6 +281,7 @@ def build_effective_config(conf: Conf, nodes: list[ConfNode], local: ConfNode, b
         vote_config(conf, local, nodes, barrier),
         {n.nodeid: n.addresses for n in nodes},
         conf.number("totem.config_version"),
+        voters=tuple(n.nodeid for n in nodes if n.only_ring),
     )
     return EffectiveConfig(
         local,

@@ -44,6 +44,13 @@ class StoreSurvivorRecord(Effect):
 
 
 @dataclass(frozen=True, slots=True)
+class StoreWitnessTerm(Effect):
+    """Durably replace the CIB term that a voter keeps. `Witness.handle_stored` takes the result."""
+
+    term: int
+
+
+@dataclass(frozen=True, slots=True)
 class StartAlone(Effect):
     """Try once to fence the absent peer and end wait_for_all. `Survivor.end_attempt` is called afterwards."""
 

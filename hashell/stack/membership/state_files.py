@@ -1,7 +1,7 @@
 """The files in which the membership daemon keeps its state across restarts.
 
 They hold the Totem ring sequence number, the expected votes for `expected_votes_tracking`, the history used to tune
-the token timeout, and the survivor record. See docs/reference/totem.md 1.3, 5.6.
+the token timeout, the survivor record, and a voter's CIB term. See docs/reference/totem.md 1.3, 5.6.
 """
 
 from __future__ import annotations
@@ -12,12 +12,14 @@ import struct
 from pathlib import Path
 
 from hashell.atomicfile import write_atomically
+from hashell.model.witness import ANY_TERM
 from hashell.stack.membership.totem.ring_state import RING_MASK, is_older_ring
 
 # Ring sequence numbers reserved per write, so that forming a ring after a node failure does not wait for a disk.
 _AHEAD = 4096
 _RING = struct.Struct("<Q")
 _VOTES = struct.Struct("<I")
+_TERM = struct.Struct("<q")
 _MODE = 0o600
 
 
@@ -29,6 +31,7 @@ class RingStorage:
         self._votes = folder / "ev_tracking"
         self._need = folder / f"token_{nodeid}"
         self._survivor = folder / f"survivor_{nodeid}"
+        self._witness = folder / f"witness_{nodeid}"
         self._taken: int | None = None  # highest reserved number; the next start continues after it
         folder.mkdir(parents=True, exist_ok=True)
 
@@ -83,6 +86,15 @@ class RingStorage:
             os.fsync(directory)
         finally:
             os.close(directory)
+
+    def witness_term(self) -> int | None:
+        """Return the CIB term that this voter has stored, or None if the file is missing or damaged."""
+        data = _read(self._witness)
+        term = int(_TERM.unpack(data)[0]) if len(data) == _TERM.size else None
+        return term if term is not None and term >= ANY_TERM else None
+
+    def store_witness_term(self, term: int) -> None:
+        _write_number(self._witness, _TERM.pack(term))
 
     def expected_votes(self) -> int:
         data = _read(self._votes)

@@ -12,9 +12,10 @@ from typing import Any, Protocol
 
 from hashell.model.events import EventId
 from hashell.stack.effects import Effect, LogLine, SetTimer
-from hashell.stack.membership import token_hold
+from hashell.stack.membership import token_hold, witness
 from hashell.stack.membership.cfg.service import Cfg
 from hashell.stack.membership.cmap.store import Cmap
+from hashell.stack.membership.cpg.messages import Mcast
 from hashell.stack.membership.cpg.state_machine import Cpg
 from hashell.stack.membership.effects import Refused, SyncState
 from hashell.stack.membership.quorum.service import Quorum
@@ -61,6 +62,7 @@ class RingConfig:
     addresses: dict[int, tuple[str, ...]] = field(default_factory=dict)  #: by link, for runtime.members
     config_version: int = 0
     shutdown_timeout: float = 5.0
+    voters: tuple[int, ...] = ()  #: the members that only vote
 
     @classmethod
     def simple(cls, node_id: int, members: tuple[int, ...], token_ms: int = 1000, **votes: Any) -> RingConfig:
@@ -89,7 +91,7 @@ class RingNode:
     StoreRingId(seq), FlushSockets, LogLine, SyncState, and towards clients DeliverCpg, CpgConfchg,
     CpgTotemConfchg, NodelistChanged, QuorumChanged, VotesNodelist, VotesChanged, ExpectedVotesChanged, KeyChanged,
     ReloadConfig, AskShutdown, ShutdownReply, Die (all in effects.py). In a two-node cluster, `survivor` adds
-    StoreSurvivorRecord and StartAlone.
+    StoreSurvivorRecord and StartAlone. On a voter, `witness` adds StoreWitnessTerm.
 
     A SendPacket to this node itself (dest == its id, or 0) must come back to it through packet(): no ring forms
     otherwise. After a crash build a new RingNode with the last StoreRingId's seq as `ring_seq`.
@@ -127,7 +129,11 @@ class RingNode:
         self.cfg = Cfg(self.node_id, self._out, self._mcast, config.shutdown_timeout)
         self.cpg = Cpg(self.node_id, self._out, self._mcast)
         self.quorum = Quorum(self._out, config.votes is not None)
-        self.votes = VoteQuorum(config.votes, self._out, self._mcast, self._set_quorate) if config.votes else None
+        self.witness = witness.Witness(self.node_id, self._out, self._mcast, self.cmap)
+        self.votes: VoteQuorum | None = None
+        if config.votes:
+            self.votes = VoteQuorum(config.votes, self._out, self._mcast, self._set_quorate, self.witness)
+            self.witness.configure(config.totem.members, config.voters)
         pair = find_pair(config.totem.members, config.votes)
         self.survivor = Survivor(self.node_id, pair, ring_seq, self._out, self.cmap)
         services: list[SyncService] = [self.cmap, self.cpg, self.quorum, *([self.votes] if self.votes else [])]
@@ -172,6 +178,8 @@ class RingNode:
             self.cfg.timer(name)
         elif name.startswith(_TIMER_SURVIVOR):
             self.survivor.timer(name)
+        elif name == witness.RETRY_TIMER:
+            self.witness.store()
         elif name == _TIMER_SILENCE:
             # If the ring has dissolved in the meantime, skip it and report the next one.
             if self.totem.state is State.OPERATIONAL:
@@ -224,6 +232,7 @@ class RingNode:
         self.survivor.reconfigure(find_pair(config.totem.members, config.votes))
         if self.votes and config.votes:
             self.votes.reload(config.votes)
+            self.witness.configure(config.totem.members, config.voters)
 
     def set_fast_timing(self, brisk: bool) -> None:
         """Switch to the faster Totem timers that fencing leases need, or back to the normal ones."""
@@ -448,5 +457,7 @@ class RingNode:
         if token_hold.is_announcement(message):
             self._early_holders.add(nodeid)
             self.totem.is_early_hold_agreed = self._early_holders.issuperset(self.totem.memb_list)
+        elif isinstance(message, Mcast) and message.group == witness.GROUP:
+            self.witness.receive(nodeid, message.data)
         else:
             service.message(nodeid, message)

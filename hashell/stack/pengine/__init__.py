@@ -8,6 +8,7 @@ starts, and imports only from the rows above it in this table:
 | `enums`, `data_model`, `working_set` | enumerations, model objects, and the data of one run |
 | `decision_log`, `diagnostics` | causes of decisions, and configuration errors and warnings |
 | `node_ranking`, `resource_queries` | node comparison, and the roles and locations of resources |
+| `replica_lists` | the clones that have a list of current replicas, and the promotions that it bans |
 | `operations/` | operation settings, parameters and digests |
 | `constructors/` | the constructors of actions, orderings and colocations |
 | `unpack/` | parsing of options, nodes, resources, history and constraints; initial node scores |
@@ -58,6 +59,7 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.operations.digests import operation_digests
     from hashell.stack.pengine.operations.op_config import configured_ops, find_op, op_meta, parse_on_fail
     from hashell.stack.pengine.operations.parameters import parameters
+    from hashell.stack.pengine.replica_lists import find_list, is_outdated
     from hashell.stack.pengine.resource_queries import ACTIVE, current_node, is_active, role_of, single_location
     from hashell.stack.pengine.transition_summary import ResourceChange, resource_changes
     from hashell.stack.pengine.unpack import effective_now, unpack_cluster
@@ -100,6 +102,7 @@ __all__ = [
     "effective_now",
     "effective_quorum_policy",
     "failcount",
+    "find_list",
     "find_op",
     "find_resource",
     "health_class",
@@ -107,6 +110,7 @@ __all__ = [
     "is_active",
     "is_disabled",
     "is_node_available",
+    "is_outdated",
     "name_key",
     "new_working_set",
     "op_meta",
@@ -154,6 +158,7 @@ _EXPORTS = {
     "operations.digests": ("operation_digests",),
     "operations.op_config": ("configured_ops", "find_op", "op_meta", "parse_on_fail"),
     "operations.parameters": ("parameters",),
+    "replica_lists": ("find_list", "is_outdated"),
     "resource_queries": ("ACTIVE", "current_node", "is_active", "role_of", "single_location"),
     "transition_summary": ("ResourceChange", "resource_changes"),
     "unpack": ("effective_now", "unpack_cluster"),

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from hashell.model.release import HASHELL_MARKER
+from hashell.model.replica_list import ListPlan, read_lists
 from hashell.stack.pengine.data_model import Action, Colocation, Location, Node, Ordering, Resource, Ticket
 from hashell.stack.pengine.enums import QuorumPolicy
 
@@ -55,6 +56,8 @@ class WorkingSet:
         self.actions: list[Action] = []  #: in creation order
         self.next_action_id = 1
         self.steps: list[Step] = []  # the transition graph, in output order
+        self.replica_lists = read_lists(cib)
+        self.replica_plans: list[ListPlan] = []
         self.graph_recheck_by = 0  # value of recheck_by when graph building started
         self.assignment_version = 0  #: grows with every assignment and every change of the order of instances
         self.singletons: dict[str, Action] = {}

@@ -26,9 +26,13 @@ def explain_absences(membership: Membership, problems: Sequence[Problem], no_quo
     known = [each for each in membership.absent if each.cause]
     futile = {f"cluster start {each.node}" for each in known}
     result = [Problem(*each.describe(), "node", each.node, each.node) for each in known]
-    if membership.waits_for_all and not any(problem.state == no_quorum for problem in problems):
+    if membership.is_blocked and not any(problem.state == no_quorum for problem in problems):
         # Until a DC is elected, the CIB still claims the quorum that it had before the outage.
         problems = [Problem("", "", "", state=no_quorum), *(each for each in problems if each.what != STARTING)]
+    if membership.voter_error is not None:
+        voter, error = membership.voter_error
+        what = f"voter {voter} cannot store the CIB's term, so no node can commit or promote without its peer: {error}"
+        result.append(Problem(what, "status", "; repair its disk, then check with {}", "node", voter, voter))
     for problem in problems:
         if problem.state == no_quorum:
             result.append(_explain_quorum(membership, problem))
@@ -38,7 +42,10 @@ def explain_absences(membership: Membership, problems: Sequence[Problem], no_quo
 
 
 def _explain_quorum(membership: Membership, problem: Problem) -> Problem:
-    if membership.waits_for_all:
+    if membership.abstention is not None:
+        advice = "; start the missing node, because it may have newer data; if it is lost for good, see {}"
+        problem = replace(problem, what=membership.describe_wait(), remedy="help Quorum", advice=advice)
+    elif membership.waits_for_all:
         advice = "; start the missing node, or if it stays down, {} fences it and starts the resources here"
         problem = replace(problem, what=membership.describe_wait(), remedy="cluster unblock", advice=advice)
     if any(each.is_running for each in membership.absent):

@@ -22,7 +22,7 @@ from hashell.lightclass import replace
 from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.values.dates import from_epoch
 from hashell.model.values.ids import base_name
-from hashell.stack.pengine import is_disabled, schedule, upgrade
+from hashell.stack.pengine import is_disabled, is_outdated, schedule, upgrade
 from hashell.status.dashboard.disabled_resources import list_dependencies
 from hashell.status.dashboard.failures import latest_operations
 from hashell.status.dashboard.inactive_resources import list_lineage
@@ -133,7 +133,7 @@ def _predict_actions(cib: etree._Element, now: float, busy: set[str]) -> dict[st
     ws, planned = _run_scheduler(question, now)
     for top in ws.resources:  # instances set their promotion scores only after starting
         begins = top.id in planned["start"] or any(leaf.xml_id() in busy for leaf in top.leaves())
-        if top.promotable and begins and not _is_fully_disabled(top):
+        if top.promotable and begins and not _is_fully_disabled(top) and not _has_only_outdated_replicas(ws, top):
             planned["promote"].add(top.id)
     needs = list(list_dependencies(ws))
     held = {needing.id for needing, needed in needs if _is_fully_disabled(needed)}
@@ -143,6 +143,12 @@ def _predict_actions(cib: etree._Element, now: float, busy: set[str]) -> dict[st
         etree.strip_elements(unbound, "rsc_colocation", "rsc_order")
         planned["start"] |= _find_dependent_starts(needs, comes, _run_scheduler(unbound, now)[1]["start"])
     return planned
+
+
+def _has_only_outdated_replicas(ws: WorkingSet, clone: Resource) -> bool:
+    """Return whether the list of current replicas bans the promotion of every instance that is to run."""
+    placed = [(leaf, leaf.assigned_node.node) for leaf in clone.leaves() if leaf.assigned_node is not None]
+    return bool(placed) and all(is_outdated(ws, leaf, node) for leaf, node in placed)
 
 
 def _run_scheduler(question: etree._Element, now: float) -> tuple[WorkingSet, dict[str, set[str]]]:

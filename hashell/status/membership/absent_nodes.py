@@ -87,15 +87,34 @@ class Absence:
 
 
 @dataclass(frozen=True)
+class Abstention:
+    """A voter that withholds the vote which would give the local partition quorum."""
+
+    voter: str
+    required_term: int | None  #: of the CIB; None if the voter has not met all nodes yet
+
+
+@dataclass(frozen=True)
 class Membership:
-    """The nodes missing from the local partition, and whether wait_for_all is withholding quorum."""
+    """The nodes missing from the local partition, and whether wait_for_all or the voter is withholding quorum."""
 
     absent: tuple[Absence, ...] = ()
     waits_for_all: bool = False  #: the partition has enough votes, and only wait_for_all withholds quorum
     #: In a cluster that can use `start-alone`, the local node's name and its survivor record.
     survivor: tuple[str, SurvivorState] | None = None
+    abstention: Abstention | None = None
+    voter_error: tuple[str, str] | None = None  #: the voter's name, and why it cannot store the CIB's term
+
+    @property
+    def is_blocked(self) -> bool:
+        """Whether the partition has enough members for quorum, but waits for absent ones."""
+        return self.waits_for_all or self.abstention is not None
 
     def describe_wait(self) -> str:
-        """Return the message for a partition that is blocked by wait_for_all."""
+        """Return the message for a partition that is blocked."""
         names = " ".join(each.node for each in self.absent) or "the quorum device"
+        if (abstention := self.abstention) is not None:
+            is_new = abstention.required_term is None
+            cause = "has not met all nodes yet" if is_new else f"knows that {names} has run without this node"
+            return f"this partition has no quorum: the voter {abstention.voter} {cause}, and waits for {names} to join"
         return f"this partition has no quorum: wait_for_all blocks all resources until {names} has joined"

@@ -14,6 +14,7 @@ from typing import Protocol, TypeVar
 from hashell.client.sources import LiveSource, Source
 from hashell.lightclass import dataclass
 from hashell.model.survivor_record import STATE_KEY
+from hashell.model.witness import WITNESS_KEY
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync import cmap
 from hashell.stack.wire.corosync.binary_codec import CsError
@@ -131,7 +132,7 @@ async def read_membership(source: Source | None) -> Membership:
 
 
 async def _read_membership(settings: NodeSettings) -> Membership:
-    config = await read_map(settings, [WAIT_FOR_ALL, STATE_KEY], "nodelist.")
+    config = await read_map(settings, [WAIT_FOR_ALL, STATE_KEY, WITNESS_KEY], "nodelist.")
     nodes = listed_nodes(config)
     config |= await read_map(settings, [MEMBER_STATUS.format(node) for node in nodes])
     keys = [REJECTED.format(node) for node in nodes if config.get(MEMBER_STATUS.format(node)) != "joined"]
@@ -157,7 +158,7 @@ async def wait_for_member(settings: NodeSettings, node: str, timeout: float) -> 
 async def cancel_wait_for_all(settings: NodeSettings) -> None:
     """Cancel Corosync's wait_for_all, so that the partition can gain quorum without the missing nodes.
 
-    The option stays configured and applies again at the next start.
+    The option stays configured and applies again at the next start. A voter that abstains accepts the members' term.
     """
     async with connected(CmapClient(settings)) as client:
         await client.set("quorum.cancel_wait_for_all", cmap.CmapType.U8, 1)

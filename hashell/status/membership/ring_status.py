@@ -12,7 +12,8 @@ from collections.abc import Collection, Mapping
 
 from hashell.lightclass import dataclass, field, replace
 from hashell.model.survivor_record import STATE_KEY, SurvivorState
-from hashell.status.membership.absent_nodes import Absence, Membership
+from hashell.model.witness import WITNESS_KEY, WitnessState
+from hashell.status.membership.absent_nodes import Absence, Abstention, Membership
 from hashell.status.membership.node_lists import NodeLists
 
 Maps = Mapping[str, object]
@@ -196,7 +197,15 @@ def build_membership(config: Maps, stats: Maps, *, has_enough_votes: bool) -> Me
     )
     state = SurvivorState.decode(str(config[STATE_KEY])) if STATE_KEY in config else None
     survivor = (nodes[state.node_id].name, state) if state is not None and state.node_id in nodes else None
-    return Membership(absent, has_enough_votes and config.get(WAIT_FOR_ALL) == 1, survivor)
+    membership = Membership(absent, has_enough_votes and config.get(WAIT_FOR_ALL) == 1, survivor)
+    witness = WitnessState.decode(str(config[WITNESS_KEY])) if WITNESS_KEY in config else None
+    if witness is None or witness.voter_id not in nodes:
+        return membership
+    voter = nodes[witness.voter_id].name
+    # A member's term is unknown only while its CIB manager starts.
+    if witness.is_abstaining and witness.member_term is not None and 2 * len(absent) < len(nodes):
+        membership = replace(membership, abstention=Abstention(voter, witness.required_term))
+    return replace(membership, voter_error=(voter, witness.error) if witness.error else None)
 
 
 def _number(values: Maps, key: str, default: int = 0) -> int:

@@ -7,6 +7,7 @@ import contextlib
 
 from hashell.lightclass import replace
 from hashell.model.survivor_record import STATE_KEY
+from hashell.model.witness import WITNESS_KEY
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync import cmap
 from hashell.stack.wire.corosync.ipc_clients import CfgClient, CorosyncError, VotequorumClient
@@ -47,7 +48,7 @@ async def collect(settings: NodeSettings) -> RingView:
     config = await read_map(settings, prefix="nodelist.")
     numbers = [*listed_nodes(config)]
     members = [f"runtime.members.{node}.status" for node in numbers]
-    config |= await read_map(settings, [*_SETTINGS, STATE_KEY, *members])
+    config |= await read_map(settings, [*_SETTINGS, STATE_KEY, WITNESS_KEY, *members])
     async with connected(CfgClient(settings)) as client:
         here = await client.local_nodeid()
         links = {node: await _links(client, node) for node in numbers if node != here}

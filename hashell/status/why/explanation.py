@@ -141,11 +141,12 @@ class Explanation:
         told = {"resource": self.resource, "node": self.node, "answers": [a.as_json() for a in self.answers]}
         return {**told, "unseen": list(self.unseen)} if self.unseen else told
 
-    def in_short(self) -> str:
-        """Summarize the explanation on one line: its first statement, followed by the chain of main causes."""
+    def in_short(self, question: str = "") -> str:
+        """Return one line with the answer to `question`, or else the first one, and the chain of its main causes."""
         if not self.answers:
             return f"no information about {self.resource or self.node}"
-        return ": ".join(filter(None, (self.answers[0].text, describe_chain(self.answers[0].causes))))
+        answer = next((each for each in self.answers if each.question == question), self.answers[0])
+        return ": ".join(filter(None, (answer.text, describe_chain(answer.causes))))
 
     def lines(self, called: Callable[[str], str] = str) -> list[str]:
         """Render the explanation as text: each statement followed by its causes, the decisive one first.

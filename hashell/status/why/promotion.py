@@ -6,8 +6,9 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
+from hashell.model.replica_list import split_nodes
 from hashell.model.values.scores import clip, score_text
-from hashell.stack.pengine import Role, current_node, parse_role, promotion_score
+from hashell.stack.pengine import Role, current_node, find_list, is_outdated, parse_role, promotion_score
 from hashell.stack.pengine.decision_log import Kind
 from hashell.status.why.action_dependencies import (
     blocked_start_causes,
@@ -27,6 +28,7 @@ from hashell.status.why.bans import (
 )
 from hashell.status.why.colocations import assigned_node_names, constraint_remedy
 from hashell.status.why.explanation import Answer, Cause, Goal
+from hashell.status.why.unavailable_nodes import node_causes
 
 if TYPE_CHECKING:
     from hashell.stack.pengine import Node, Resource
@@ -145,6 +147,8 @@ def _no_promotion_causes(case: SchedulerDecisions, rsc: Resource, instance: Reso
         if any(entry.node is node for entry in location.nodes) and (cause := pending_stop_cause(location.id, node)):
             return [cause]
     scores = _scores(case, rsc, instance, node)
+    if is_outdated(case.ws, instance, node) and not any((cause.value or 0) < 0 for cause in scores):
+        return [_outdated_cause(case, clone, node)]
     if (score := instance.promotion_priority) < 0:
         negative = [cause for cause in scores if (cause.value or 0) < 0]
         if negative:
@@ -158,6 +162,16 @@ def _no_promotion_causes(case: SchedulerDecisions, rsc: Resource, instance: Reso
         text = f"its promotion score is {score_text(score)}"
         return [Cause(kind="promotion-score", node=node.name, value=score, text=text, because=tuple(scores))]
     return [_promoted_max_cause(case, instance, node)]
+
+
+def _outdated_cause(case: SchedulerDecisions, clone: Resource, node: Node) -> Cause:
+    """Return the cause for an instance that is not in the list of current replicas."""
+    name, listed = find_list(case.ws, clone)
+    holders = split_nodes(listed or "")
+    text = f"{' and '.join(holders) or 'no node'} {'have' if len(holders) > 1 else 'has'} the current data of {name}"
+    text += f", while the replica on {node.name} may be outdated"
+    because = tuple(cause for each in case.ws.nodes if each.name in holders for cause in node_causes(case, each))
+    return Cause(kind="outdated-data", node=node.name, text=text, because=because)
 
 
 def _promoted_max_cause(case: SchedulerDecisions, instance: Resource, node: Node) -> Cause:

@@ -25,6 +25,8 @@ from tests.writecheck.history import Attempt, Failover
 from tests.writecheck.verdict import Violation, find_violations, summarize
 
 _WRITES_PER_CHECK = 4
+#: Longer than the agents need to offer a replica for promotion.
+_REFUSAL_SECONDS = 25
 #: A repeated stall, and the time between two. Three of them exceed the tolerance.
 _REPEATED_SECONDS, _MAX_REPETITIONS = 2.5, 5
 
@@ -197,15 +199,26 @@ class Scenario:
         run(replica, "-y", "node", "online", replica.name)
         return replica
 
-    def resume_primary(self, heading: str) -> None:
-        """Follow the recipe's section on the former primary, and check that it gets its role back, with its writes."""
+    def expect_no_promotion(self, replica: Host, explanation: str) -> None:
+        """Check that a node's status comes to give this explanation, and that it then accepts no write for a while."""
+        began = time.monotonic()
+        wait_for(
+            f"the status to say: {explanation}", lambda: explanation in replica.run("hashell", "status").stdout, step=1
+        )
+        time.sleep(_REFUSAL_SECONDS)
+        assert not self._list_writes(began)
+        assert not self._cluster.list_holders(VIRTUAL_IP)
+
+    def resume_primary(self, heading: str = "") -> None:
+        """Follow any section of the recipe on the former primary, and check that it gets its role and writes back."""
         primary = self._primary
-        self.run_section(heading, primary)
+        if heading:
+            self.run_section(heading, primary)
         self._check_health()
         assert self._primary == primary
         print(f"all {len(self._list_writes())} acknowledged writes are there", flush=True)
 
-    def restart_primary(self, heading: str) -> None:
+    def restart_primary(self, heading: str = "") -> None:
         """Boot the lost primary, follow the recipe's section, and check that it keeps its role and its writes."""
         self._cluster.power_on(self._primary)
         run(self._primary, "cluster", "start")

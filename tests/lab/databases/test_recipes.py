@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 from dataclasses import replace
 
@@ -10,7 +9,7 @@ import pytest
 
 from tests.lab.databases.recipes import RECIPES
 from tests.lab.databases.scenario import Scenario
-from tests.lab.harness.peerlab import wait_for
+from tests.lab.harness.website import run
 
 ROUNDS = int(os.environ.get("HASHELL_ROUNDS", "1"))
 SEQUENCE = (
@@ -49,23 +48,27 @@ def test_paf_returns_after_the_loss_of_a_standby_and_of_all_nodes() -> None:
         scenario.restart_after_power_loss("After a power loss of all nodes")
 
 
-@pytest.mark.timeout(1200)
-def test_voter_with_wait_for_all_fails_over_but_promotes_no_outdated_standby() -> None:
-    with Scenario.start(replace(RECIPES["pgsql"], has_voter=True)) as scenario:
-        assert has_stale_start_note(scenario.primary)
-        scenario.run_section("Replicated databases")
-        assert not has_stale_start_note(scenario.primary)
+@pytest.mark.timeout(1500)
+@pytest.mark.parametrize(
+    ("name", "section"), [("pgsql", "Recovering without a standby"), ("mariadb", ""), ("redis", "")]
+)
+def test_two_nodes_with_a_voter_fail_over_but_promote_no_outdated_replica(name: str, section: str) -> None:
+    with Scenario.start(replace(RECIPES[name], has_voter=True)) as scenario:
         scenario.cut_power()
         scenario.recover_node()
 
-        standby = scenario.start_stale_replica()
-        wait_for("the wait for the primary", lambda: "wait_for_all" in standby.run("hashell", "status").stdout, step=1)
-        scenario.restart_primary("Recovering without a standby")
+        outdated = scenario.start_stale_replica()
+        scenario.expect_no_promotion(outdated, f"waits for {scenario.primary.name}")
+        scenario.restart_primary(section)
 
 
-def has_stale_start_note(host) -> bool:
-    report = json.loads(host.run("hashell", "--output-as=json", "cluster", "health", "--local", timeout=180).stdout)
-    return any(check["id"] == "stale-start" for check in report["checks"])
+@pytest.mark.timeout(900)
+def test_a_replica_that_was_in_standby_is_not_promoted() -> None:
+    with Scenario.start(RECIPES["redis"]) as scenario:
+        outdated = scenario.strand_stale_replica()
+        scenario.expect_no_promotion(outdated, f"{scenario.primary.name} has the current data")
+        run(scenario.primary, "cluster", "start")
+        scenario.resume_primary()
 
 
 @pytest.mark.smoke

@@ -9,7 +9,7 @@ from lxml import etree
 from hashell.model.cib.document import copy_tree, empty_cib
 from hashell.model.cib.version import CibVersion
 from hashell.stack.cib.disk_writer import RETRY_SECONDS
-from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, WriteDisk
+from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, ReportTerm, WriteDisk
 from hashell.stack.cib.state_machine import CibCore
 from hashell.stack.effects import Effect, ReplyClient
 from hashell.stack.wire.peers.peer_cache import GroupChange
@@ -50,9 +50,13 @@ class CibManager(Process):
         self.actions |= {NotifyClients: self._notify, ReplyClient: self._reply, WriteDisk: self._write}
         self.world.heard.append((f"{self.node.name}#{self.number}", self.link.heard))
         self.actions[KeepDiscarded] = lambda asked: self._discarded.append(asked.document)
+        witness = self.node.processes["membership"].witness
+        self.actions[ReportTerm] = lambda asked: witness.report(asked.term)
         self.link.follow_quorum()
         self.link.join()
         self.ready = True
+        if self.world.voters:
+            witness.notify()
 
     def _peers(self, change: GroupChange) -> None:
         fallen = [peer.nodeid for peer in change.left if peer.nodeid in self.link.fallen]

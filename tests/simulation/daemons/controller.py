@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.model.exit_codes import ExitCode
+from hashell.model.replica_list import DC_VERSION
 from hashell.model.ring_timing import RingTiming
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent_types import AgentId
@@ -102,7 +103,7 @@ class ControllerProcess(Process):
             lambda: node.cpu_time(self),
             lambda: f"00000000-0000-0000-{self.number % 10000:04d}-{world.number():012d}",
             epoch=lambda: node.epoch,
-            properties={"dc-version": "3.0.0-hashell", "cluster-infrastructure": "corosync"},
+            properties={"dc-version": DC_VERSION, "cluster-infrastructure": "corosync"},
             node_list=[(other.id, other.name) for other in world.nodes.values()],
             boot=node.boot_id,
         )

@@ -13,6 +13,7 @@ from hashell.stack.membership.lease_service import find_quorum_obstacle
 from hashell.stack.membership.totem.config import TotemConfig
 from tests.simulation.daemons.process import Process
 from tests.simulation.daemons.survivor import SurvivorIo
+from tests.simulation.daemons.witness import WitnessIo
 
 _DISCONNECTED = 102
 _TICK = 0.1
@@ -28,6 +29,10 @@ class RingProcess(Process):
     def survivor(self) -> SurvivorIo:
         return SurvivorIo(self)
 
+    @cached_property
+    def witness(self) -> WitnessIo:
+        return WitnessIo(self)
+
     def start(self) -> None:
         """Start the daemon. An active filter means that the previous daemon crashed."""
         node, net, gate = self.node, self.world.net, self.node.machine.filter
@@ -36,6 +41,7 @@ class RingProcess(Process):
             gate.left_out()
             gate.until(0.0)
         net.start(node.id)
+        self.witness.start()
         ring = net.node(node.id)
         totem = ring.config.totem
         lease = Lease(
@@ -115,6 +121,7 @@ class RingProcess(Process):
     def effect(self, effect: Effect) -> None:
         """Pass a ring effect to the lease before any other consumer."""
         self.survivor.effect(effect)
+        self.witness.effect(effect)
         if self.ready and isinstance(effect, RingLease.effects):
             gate = self.node.machine.filter
             epoch = gate.epoch

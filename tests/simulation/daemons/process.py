@@ -173,6 +173,8 @@ class Process:
         self.node.ended(self, code)
 
     def _log(self, line: LogLine) -> None:
+        if line.fault is not None:
+            self.world.faults[line.fault.id] = line.fault
         if line.level in _TOLD or self.world.verbose:
             self.world.note(f"{self.node.name} {self.name}: {line.text}")
 

@@ -141,10 +141,6 @@ class DrbdReplica(PairedReplica):
         is_banned = manager and manager.ready and manager.core.document.xpath(ban, name=self.node.name)
         return self._disk is Disk.UP_TO_DATE and not is_banned
 
-    @property
-    def is_outdated_start(self) -> bool:
-        return False
-
     # -- the agent -------------------------------------------------------------------------------------------
 
     async def _act(self, job: AgentJob) -> int:

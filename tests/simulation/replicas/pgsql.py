@@ -2,17 +2,19 @@
 
 The model follows resource-agents 4.12, with two simplifications. A former primary keeps running as a standby, as if an
 administrator dealt with its lock file at once, by the recipe. And `wal_sender_timeout` outlasts every fencing, as the
-recipe demands, so it expires only for a standby that is off.
+recipe advises, so it expires only for a standby that is off.
 """
 
 from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING
 
 from lxml import etree
 
+from hashell.agenttools.replica_status import is_replica_status, write_committed
 from hashell.model.cib.document import CallOption
 from hashell.model.result_codes import OcfCode
 from hashell.ra.agent_types import AgentJob
@@ -41,16 +43,11 @@ class PgsqlReplica(PairedReplica):
         self._is_synchronous = False  #: its commits wait for the standby
         self._peer_on_at = 0.0  #: when the standby's host last had power
         self._is_locked = False  #: it has been the primary, and has not been rebuilt since
-        self._has_seen_record = False  #: its node's CIB has shown that it lacks writes
         self._readings: list[list[str]] = []
 
     # -- the server ------------------------------------------------------------------------------------------
 
     def replicate(self) -> None:
-        if self._world.writer.is_current(self):
-            self._has_seen_record = False
-        else:
-            self._has_seen_record |= self._read_status(self.node) in (_ASYNC, _DISCONNECT)
         if not self.is_writable:
             return
         peer = self.peer
@@ -82,12 +79,6 @@ class PgsqlReplica(PairedReplica):
     @property
     def is_waiting(self) -> bool:
         return self._is_streaming and self._is_synchronous and not self.peer.node.machine.has_power
-
-    @property
-    def is_outdated_start(self) -> bool:
-        net = self._world.net
-        is_alone = self.node.ring_is_up and self.peer.node.id not in net.node(self.node.id).members
-        return bool(self._world.voters) and is_alone and not self.has_caught_up and not self._has_seen_record
 
     # -- the agent -------------------------------------------------------------------------------------------
 
@@ -199,7 +190,11 @@ class PgsqlReplica(PairedReplica):
         try:
             with suppress(CibError, IpcError, TimeoutError):
                 await client.connect()
-                await client.modify("nodes", entry, CallOption.NONE)
+                write = partial(client.modify, "nodes", entry, CallOption.NONE)
+                if is_replica_status(DATA_STATUS, value, REPLICATED):
+                    await write_committed(client, write, is_written=self._read_status(node) == value)
+                else:
+                    await write()
                 return True
         finally:
             await client.close()

@@ -1,7 +1,8 @@
 """A replica whose agent knows nothing about staleness, and the base class of the others.
 
-Like Pacemaker's `Stateful`, the agent offers every running instance for promotion. The replication is synchronous: the
-primary waits for each replica that has caught up, until that one stops.
+The agent offers every running instance for promotion, unless it cannot follow a running primary. The replication is
+synchronous: the primary waits for each replica that has caught up, and writes alone as soon as that one is stopped. It
+waits for a failed one until the cluster has noticed that, as MariaDB does with a safe timeout.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ import asyncio
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
+from hashell.model.replica_list import read_lists
 from hashell.model.result_codes import OcfCode
 from hashell.ra.agent_types import AgentJob
 from tests.simulation.sites import PAIRED_NODES, REPLICATED
@@ -18,6 +20,7 @@ if TYPE_CHECKING:
     from tests.simulation.node import Node
 
 SCORE = f"master-{REPLICATED}"
+_COMMIT_SECONDS = 3.0
 
 
 class Replica:
@@ -30,6 +33,8 @@ class Replica:
         self.is_writable = False  #: its promotion has taken effect
         self.has_caught_up = False  #: with a primary, since it started
         self.is_link_broken = False  #: the network that it replicates over, but not the cluster's
+        self._is_stopped = False  # it has disconnected from the primary in an orderly way
+        self._listed_at: dict[str, float] = {}  # when this primary's CIB last named each node as current
 
     # -- the server ------------------------------------------------------------------------------------------
 
@@ -59,7 +64,14 @@ class Replica:
 
     def list_copies(self) -> list[Replica] | None:
         """Return the peers that receive a write before it is acknowledged, or None if writes are blocked."""
-        peers = [peer for peer in self.list_peers() if peer.has_caught_up]
+        now, manager = self._world.now, self.node.processes.get("cib")
+        listed = self._listed_at
+        if manager and manager.ready:
+            listed = read_lists(manager.core.document).get(REPLICATED, "").split()
+        self._listed_at |= dict.fromkeys(listed, now)
+        awaited = [name for name, seen in self._listed_at.items() if now < seen + _COMMIT_SECONDS]
+        peers = self.list_peers()
+        peers = [each for each in peers if each.has_caught_up or (each.node.name in awaited and not each._is_stopped)]
         return peers if all(map(self.reaches, peers)) else None
 
     def crash(self) -> None:
@@ -70,6 +82,7 @@ class Replica:
         if not self.is_writable:
             self._world.writer.check_promotion(self)
             self.is_writable = self.has_caught_up = True
+            self._listed_at = {}
 
     # -- what the checks need to know ------------------------------------------------------------------------
 
@@ -83,14 +96,12 @@ class Replica:
         """Whether writes will resume at the end of a timeout of the server."""
         return False
 
-    @property
-    def is_outdated_start(self) -> bool:
-        """Whether this replica started without the latest writes, and no record that it can read says so."""
-        return not self.has_caught_up
-
     # -- the agent -------------------------------------------------------------------------------------------
 
     def record_start(self, action: str) -> None:
+        if action in ("start", "stop"):
+            is_connected = any(peer.is_writable and peer.reaches(self) for peer in self.list_peers())
+            self._is_stopped = action == "stop" and self.has_caught_up and is_connected
         if action == "promote":
             self._world.judge.promoting(self.node)
             self.primary = self.is_running
@@ -115,7 +126,10 @@ class Replica:
         elif code == OcfCode.OK and self.primary:
             self._become_writable()
         if code == OcfCode.OK or not self.is_running:
-            score = "10" if self.primary else "5"
+            for peer in self.list_peers():
+                peer.replicate()
+            is_behind = not self.has_caught_up and any(peer.is_writable for peer in self.list_peers())
+            score = "10" if self.primary else "-1" if is_behind else "5"
             self._world.update_attribute(self.node, self.node, SCORE, score if self.is_running else None)
         return self._add_role(action, code)
 

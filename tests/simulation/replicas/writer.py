@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from tests.simulation.judge import KnownFault
 from tests.simulation.replicas.plain import Replica
 from tests.simulation.sites import REPLICATED
 
@@ -23,6 +22,7 @@ class Writer:
         self._count = 0
         self._copies = 0  #: of the last write, besides the primary's
         self.is_served = False  #: the last write was acknowledged
+        self.forced: set[str] = set()  #: the nodes that an operator has declared current, since all was calm
 
     def write_forever(self) -> None:
         world = self._world
@@ -46,7 +46,7 @@ class Writer:
         self._acknowledged |= write
         self._count += 1
         self._copies, self.is_served = len(copies), True
-        world.judge.coverage["writes"] += bool(world.settings.replication)
+        world.judge.coverage["writes"] += 1
 
     def is_current(self, replica: Replica) -> bool:
         return not self._acknowledged & ~replica.data
@@ -55,12 +55,11 @@ class Writer:
         """Raise Violation if a replica that becomes the primary lacks an acknowledged write."""
         judge, lost = self._world.judge, (self._acknowledged & ~replica.data).bit_count()
         self._acknowledged &= replica.data
-        if REPLICATED in judge.unprotected:  # There may have been two primaries.
+        settings, is_forced = self._world.settings, replica.node.name in self.forced
+        is_untracked = not settings.replication and "meta.track-replicas" in dict(settings.options)
+        if REPLICATED in judge.unprotected or is_untracked or is_forced:  # The first may have had two primaries.
             return
-        judge.coverage["promotions"] += bool(self._world.settings.replication)
-        agent = self._world.settings.replication or "plain"
-        text = f"{replica.node.name} is promoted without {lost} acknowledged writes ({agent})"
-        if lost and replica.is_outdated_start:
-            judge.record_known_fault(KnownFault.OUTDATED_START, text)
-        elif lost:
-            self._world.violated(text)
+        judge.coverage["promotions"] += 1
+        if lost:
+            agent = settings.replication or "plain"
+            self._world.violated(f"{replica.node.name} is promoted without {lost} acknowledged writes ({agent})")

@@ -182,6 +182,7 @@ DECLARATIONS: dict[str, dict[str, Status | Health | FaultId | LogOnly]] = {
         "was ignored": ABSENT,  # if the sender is a configured node; `corosync status` counts all rejected packets
     },
     "membership/state_machine.py": {"malformed Totem message": BAD_MESSAGE, "discarded unknown message": BAD_MESSAGE},
+    "membership/witness.py": {"the CIB's term": ABSENT},
     "membership/survivor.py": {"the survivor record": START_ALONE},
     "membership/survivor_service.py": {"to start alone": Status("problem_detection._without_quorum")},
     "membership/token_tuner.py": {"wrongly declared lost": REPAIRED, "cannot save": Health("storage")},

@@ -15,7 +15,7 @@ from hashell.shell.session import Session
 
 
 def unblock(session: Session, words: Arguments) -> ExitCode:
-    """Give this partition quorum although wait_for_all is still waiting for absent nodes.
+    """Give this partition quorum although wait_for_all or the voter is still waiting for absent nodes.
 
     The absent nodes are fenced or, with --confirm-down, declared to be powered off. The command then waits until the
     resources have started. A fence device that does not start is only a warning: it often loses power with its node.
@@ -33,10 +33,8 @@ def unblock(session: Session, words: Arguments) -> ExitCode:
     baseline = take_baseline(session)
     session.run(carry_out(session.cluster(), plan, session.note))
     session.connection.count_change()
-    session.note(
-        "this partition has quorum now; the override is temporary, and wait_for_all applies again at the "
-        "next cluster start"
-    )
+    temporary = "; the override is temporary, and wait_for_all applies again at the next cluster start"
+    session.note("this partition has quorum now" + (temporary if plan.abstention is None else ""))
     goals = [Goal(view.id, State.CONFIGURED) for view in session.board().resources if not view.depth]
     return wait_for_transition(session, baseline, goals=goals, optional=_list_fencing_resources(session.cib()))
 
@@ -50,6 +48,9 @@ def _check(session: Session) -> ExitCode:
         return ExitCode.OK
     if not plan.nodes:
         session.out("this partition will not start alone, but lacks only a voter or a quorum device, which has no data")
+        return ExitCode.ERROR
+    if plan.abstention is not None and plan.abstention.required_term is not None:
+        session.out(f"this partition will not start alone, because {' '.join(plan.nodes)} has run without it")
         return ExitCode.ERROR
     if view is None:
         session.out(f"this partition will not start alone, and {' '.join(plan.nodes)} may hold newer data")

@@ -159,7 +159,7 @@ class Scheduling:
         return Delay(reason, seconds, self.ctx.now + seconds, nodes)
 
     def _changes_pending(self) -> bool:
-        return any(call != self._query for call in self.ctx.pending_cib)
+        return any(call != self._query and call not in self.ctx.commit_waits for call in self.ctx.pending_cib)
 
     def resume_after_updates(self) -> None:
         """Resume scheduling if it was waiting for the DC's CIB requests and all have completed."""

@@ -6,6 +6,7 @@ See docs/reference/daemons.md 3.9 for aborts and limits.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
+from functools import partial
 
 from lxml import etree
 
@@ -29,6 +30,7 @@ from hashell.stack.crmd.transition.in_flight import InFlightTable, SentAction
 from hashell.stack.crmd.transition.interlocks import Interlocks
 from hashell.stack.crmd.transition.overlap import Overlap
 from hashell.stack.crmd.transition.remote_batch import RemoteBatch
+from hashell.stack.crmd.transition.replica_keeper import ReplicaKeeper
 from hashell.stack.crmd.transition.slow_remotes import SlowRemotes
 from hashell.stack.crmd.transition.throttle import Throttle
 from hashell.stack.crmd.transition.unreported_operations import UnreportedOperations
@@ -83,6 +85,7 @@ class TransitionEngine:
         self.holds = Interlocks(context, self.in_flight)
         self.fencing_hold = FencingHold(context, self.in_flight, self._release)
         self.unreported = UnreportedOperations(context)
+        self._replicas = ReplicaKeeper(context)
         self._unstarted: frozenset[str] = frozenset()
         self._advancing = False
         self._limit = 0
@@ -122,6 +125,7 @@ class TransitionEngine:
             self.ctx.emit(SetTimer(RECHECK_TIMER, self.recheck_delay()))
         self._limit = graph.batch_limit
         self._remote_batch.expect(graph)
+        self._replicas.start(graph)
         self.ctx.log(
             "notice",
             f"transition {graph.id} with {len(graph.actions)} actions ({graph.source or 'unsaved'})",
@@ -185,6 +189,7 @@ class TransitionEngine:
         self.in_flight.resign()
         self.holds.current.clear()
         self.fencing_hold.stop()
+        self._replicas.stop()
         self.failing.clear()
         self._aging.clear()
         self._has_late_result = False
@@ -345,6 +350,8 @@ class TransitionEngine:
             if graph.has_changed_something():  # They may have been in a cycle that is now resolved.
                 graph.setback = True
                 graph.abort(0, Completion.RESTART, "Actions that cannot start")
+        if self._replicas.finish(graph):
+            graph.abort(0, Completion.RESTART, "Replicas to check")
         if graph.completion is Completion.DONE:
             self.overlap.is_recovering = False
         if graph.setback:
@@ -406,18 +413,29 @@ class TransitionEngine:
             self.unreported.record_migration(
                 target.id, action.resource_id, self.graph, lambda rc, _: self._migrate(action, message, rc)
             )
-        else:
+        elif not self._replicas.delay(action, self.graph, partial(self._send_delayed, action, message)):
             self._send(action, message, "lrmd")
+
+    def _send_delayed(self, action: Action, message: etree._Element, is_allowed: bool) -> None:
+        """Send an action that has waited for its list of current replicas, or leave it to the next transition."""
+        if self.owns(action) and is_allowed and not self.ctx.membership_check:
+            self._send(action, message, "lrmd")
+        elif self.owns(action):
+            self._withdraw(action, "List of current replicas not committed")
+
+    def _withdraw(self, action: Action, reason: str) -> None:
+        """Fail an action that was never sent, and request a new transition."""
+        self.confirm(action)
+        self.get_graph(action).fail(action)
+        self.graph.setback = True
+        self.restart(reason)
 
     def _migrate(self, action: Action, message: etree._Element, rc: int) -> None:
         """Send `migrate_to` if its target is now recorded in the CIB. Otherwise leave it to the next transition."""
         if not self.owns(action):
             return
         if rc or self.ctx.membership_check or self.overlap.find_graph(action):
-            self.confirm(action)
-            self.get_graph(action).fail(action)
-            self.graph.setback = True
-            self.restart("Migration target not recorded in time")
+            self._withdraw(action, "Migration target not recorded in time")
         else:
             self._send(action, message, "lrmd")
 

@@ -17,6 +17,7 @@ from enum import IntEnum
 from lxml import etree
 
 from hashell.model.query.agent import read_agent
+from hashell.model.replica_list import ListPlan
 from hashell.model.values.scalars import integer, integer_of, is_true, scan_integer
 from hashell.model.values.scores import INFINITY, score
 from hashell.stack.crmd.executor.history import CONNECTION, agent_of
@@ -230,6 +231,7 @@ class Transition:
     failed_start_offset: str = "INFINITY"
     failed_stop_offset: str = "INFINITY"
     recheck_by: int = 0
+    replica_plans: list[ListPlan] = field(default_factory=list)
     abort_priority: int = 0
     abort_reason: str = ""
     completion: Completion = Completion.DONE
@@ -443,6 +445,10 @@ def unpack(element: etree._Element, source: str = "") -> Transition:
     number, _ = scan_integer(element.get("transition_id"))
     if number is None:
         raise GraphError(f"transition_graph has no usable transition_id ({element.get('transition_id')!r})")
+    try:
+        replica_plans = ListPlan.read_all(element)
+    except (ValueError, TypeError) as error:
+        raise GraphError(f"the plan for a list of current replicas is unusable: {error}") from None
     return Transition(
         number,
         [_parse_synapse(child) for child in element.iterchildren("synapse")],
@@ -454,6 +460,7 @@ def unpack(element: etree._Element, source: str = "") -> Transition:
         failed_start_offset=element.get("failed-start-offset", "INFINITY"),
         failed_stop_offset=element.get("failed-stop-offset", "INFINITY"),
         recheck_by=integer(element.get("recheck-by")),
+        replica_plans=replica_plans,
     )
 
 

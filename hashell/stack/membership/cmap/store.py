@@ -36,6 +36,7 @@ READ_ONLY_PREFIXES = (
     "runtime.config.",
     "runtime.survivor.",
     "runtime.totem.",
+    "runtime.witness.",
     "uidgid.config.",
     "system.",
     "nodelist.",

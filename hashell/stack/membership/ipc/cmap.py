@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from hashell.model.survivor_record import REPORT_KEY, PeerReport
+from hashell.model.witness import ANY_TERM, TERM_KEY
 from hashell.stack.effects import Effect
 from hashell.stack.membership.effects import KeyChanged, Refused
 from hashell.stack.membership.ipc.callers import Callers
@@ -12,6 +13,7 @@ from hashell.stack.membership.ipc.iterators import Iterators
 from hashell.stack.membership.ipc.service_base import Service
 from hashell.stack.membership.ipc.statistics import SERVICE_PREFIX, service_counters, statistics
 from hashell.stack.membership.ring_host import RingHost
+from hashell.stack.membership.witness import MAX_TERM
 from hashell.stack.wire.corosync import cmap
 from hashell.stack.wire.corosync.binary_codec import CsError
 from hashell.stack.wire.corosync.cmap import CmapValue
@@ -102,6 +104,11 @@ class CmapService(Service):
             except (ValueError, TypeError, OverflowError, RecursionError):
                 raise Refused(CsError.INVALID_PARAM) from None
             self.host.perform(node.call(lambda: node.survivor.handle_report(report, self.host.now())))
+        elif name == TERM_KEY:
+            term = store.get(name).python()
+            if not isinstance(term, int) or not ANY_TERM <= term <= MAX_TERM:
+                raise Refused(CsError.INVALID_PARAM)
+            self.host.perform(node.call(lambda: node.witness.report(term)))
         elif name == "totem.config_version":
             self.host.perform(node.call(lambda: store.new_version(store.number_of(name))))
 

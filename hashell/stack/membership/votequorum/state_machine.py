@@ -2,7 +2,7 @@
 
 Every node announces its votes and expected votes in nodeinfo messages, so all nodes compute the same result from the
 same table. Supported options: two_node, wait_for_all, auto_tie_breaker, last_man_standing, expected_votes_tracking,
-allow_downscale and a quorum device.
+allow_downscale and a quorum device. The witness can withhold a voter's vote.
 """
 
 from __future__ import annotations
@@ -27,6 +27,7 @@ from hashell.stack.membership.votequorum.calculation import (
     calculate_quorum,
 )
 from hashell.stack.membership.votequorum.messages import Flag, Param
+from hashell.stack.membership.witness import Witness
 from hashell.stack.wire.corosync.binary_codec import CsError, Message
 
 _ATB_TYPES = {"lowest": 1, "highest": 2}
@@ -50,11 +51,14 @@ class VoteQuorum:
         out: list[Effect],
         send: Callable[[bytes], None],
         verdict: Callable[[bool], None],
+        witness: Witness,
         publish: Callable[[str, int], None] | None = None,
     ) -> None:
         self.out = out
         self.send = send
         self.verdict = verdict
+        self._witness = witness
+        witness.on_change = lambda: self._recalculate(False, False)
         self.publish = publish or (lambda key, value: None)
         self.config = config
         self.us = VoteNode(config.node_id, config.votes, config.expected, Flag.FIRST)
@@ -96,8 +100,9 @@ class VoteQuorum:
         return max((n.expected for n in self._members()), default=0)
 
     def _calculate(self, allow_decrease: bool, max_expected: int) -> tuple[int, int]:
-        return calculate_quorum(
-            self._members(),
+        members = self._members()
+        quorum, total = calculate_quorum(
+            members,
             self.us,
             device_votes=self.device_votes,
             current=self.quorum,
@@ -106,6 +111,7 @@ class VoteQuorum:
             max_expected=max_expected,
             downscale_barrier=self.barrier if self.config.allow_downscale else 0,
         )
+        return quorum, total - sum(node.votes for node in members if node.nodeid == self._witness.abstainer)
 
     def _recalculate(self, allow_decrease: bool, by_current_nodes: bool) -> None:
         members = self._members()
@@ -298,6 +304,7 @@ class VoteQuorum:
                 self._recalculate(True, False)
         elif change.param == Param.CANCEL_WFA:
             self.wfa_status = False
+            self._witness.accept_members()
             self._recalculate(False, False)
 
     def _send_info(self, node: VoteNode) -> None:
@@ -324,6 +331,7 @@ class VoteQuorum:
         self.previous, self.members = self.members, members
         self.ring = ring
         self._device_waited = False
+        self._witness.begin_membership(members, ring.seq)
 
     def sync_process(self) -> bool:
         alive = Flag.QDEVICE_REGISTERED | Flag.QDEVICE_ALIVE
@@ -333,6 +341,7 @@ class VoteQuorum:
             self.out.append(VotesNodelist(self.ring, self.members))
             return False
         self.out.append(VotesNodelist(self.ring, self.members))
+        self._witness.announce()
         self._send_info(self.us)
         self._send_device_info()
         if self.device_name:
@@ -340,6 +349,7 @@ class VoteQuorum:
         return True
 
     def sync_activate(self) -> None:
+        self._witness.activate()
         self._recalculate(False, False)
         self._in_sync = False
         self._announce()

@@ -46,6 +46,8 @@ def graph_element(ws: WorkingSet, transition_id: int) -> _Element:
     root = _root(ws, transition_id)
     for number, step in enumerate(ws.steps):
         root.append(_synapse(ws, number, step))
+    for plan in ws.replica_plans:
+        plan.add_to(root)
     return root
 
 

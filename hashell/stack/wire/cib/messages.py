@@ -20,6 +20,8 @@ LEFT = "cib_left_notify"
 GREETING = "0"
 #: The section of a client's ping that asks for the digests of all members; a hashell extension.
 ALL_DIGESTS = "all-digests"
+#: The section of a client's ping that is answered once the present CIB is committed; a hashell extension.
+COMMIT = "commit"
 # On a patch that only raises the CIB version: the peer that should receive the CIB afterwards.
 LIFTED_FOR = "cib_lifted_for"
 # On a sync announcement: its number, which the copy repeats, and the recipient unless it is for all peers.

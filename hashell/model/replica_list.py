@@ -1,0 +1,87 @@
+"""The CIB's lists of current replicas: for each clone with one primary, the nodes that may be promoted. No I/O.
+
+A list is a cluster property that is named after the clone's primitive, so it outlasts a renaming of the clone. See
+docs/internals/replicas.md.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from lxml import etree
+
+from hashell.model.release import HASHELL_MARKER
+from hashell.model.text.xml_format import xpath_literal
+
+#: The `dc-version` of a DC that maintains the lists. Under any other, they are void.
+DC_VERSION = f"3.0.0-{HASHELL_MARKER}.2"
+#: The meta attribute of a clone that turns its list off.
+TRACK_REPLICAS = "track-replicas"
+SET_ID = "hashell-replicas"
+PREFIX = "current-replicas-"
+SET_PATH = f"/cib/configuration/crm_config/cluster_property_set[@id='{SET_ID}']"
+_NO_NODE = "-"  # the crm language has no empty property
+_PLAN_TAG = "replica_list"
+
+
+def read_lists(cib: etree._Element) -> dict[str, str]:
+    """Return each list by the id of its primitive, as node names separated by spaces. Void lists are omitted."""
+    pairs = cib.findall(f"configuration/crm_config/cluster_property_set[@id='{SET_ID}']/nvpair")
+    version = cib.find("configuration/crm_config/*/nvpair[@name='dc-version']") if pairs else None
+    if version is None or version.get("value") != DC_VERSION:
+        return {}
+    values = {pair.get("name", ""): pair.get("value", "") for pair in pairs}
+    return {name.removeprefix(PREFIX): value for name, value in values.items() if name.startswith(PREFIX)}
+
+
+def format_nodes(nodes: Iterable[str]) -> str:
+    """Return the value of a list with these nodes."""
+    return " ".join(sorted(set(nodes))) or _NO_NODE
+
+
+def split_nodes(value: str) -> list[str]:
+    """Return the nodes in the value of a list."""
+    return [] if value == _NO_NODE else value.split()
+
+
+def build_pair(resource: str, value: str) -> etree._Element:
+    """Build a list's `<nvpair>`, with the id that the crm language would give it."""
+    return etree.Element("nvpair", id=f"{SET_ID}-{PREFIX}{resource}", name=f"{PREFIX}{resource}", value=value)
+
+
+def build_list(resource: str, value: str) -> etree._Element:
+    """Build the `<crm_config>` that adds a list when it is merged into the CIB."""
+    section = etree.Element("crm_config")
+    etree.SubElement(section, "cluster_property_set", id=SET_ID).append(build_pair(resource, value))
+    return section
+
+
+def build_path(resource: str, value: str) -> str:
+    """Return an XPath that matches a list only while it has this value."""
+    return f"{SET_PATH}/nvpair[@name={xpath_literal(PREFIX + resource)}][@value={xpath_literal(value)}]"
+
+
+class ListPlan(NamedTuple):
+    """The scheduler's instructions to the DC for one list, which are part of the transition graph."""
+
+    resource: str
+    stored: str | None  #: the list in the scheduler's input, or None if there is none
+    wanted: str | None  #: the list from the start of the transition
+    primitives: tuple[str, ...] = ()  #: all those of the clone
+    primary: str = ""  #: the node that stays promoted throughout the transition
+    assigned: tuple[str, ...] = ()  #: the nodes that have an instance after the transition
+    needs_commit: bool = True  #: false if `requires` lets a promotion do without fencing
+    candidates: tuple[str, ...] = ()  #: the nodes to add once the `checks` have succeeded
+    checks: tuple[int, ...] = ()  #: ids of monitor actions
+    needs_review: bool = False  #: the list may have to change again after the transition
+    misplaced_score: tuple[str, ...] = ()  #: a node attribute's name, its value, its node and the node to give it to
+
+    def add_to(self, graph: etree._Element) -> None:
+        etree.SubElement(graph, _PLAN_TAG, id=self.resource, plan=json.dumps(self._asdict()))
+
+    @classmethod
+    def read_all(cls, graph: etree._Element) -> list[ListPlan]:
+        """Return the plans in a `<transition_graph>`. Raises ValueError or TypeError."""
+        return [cls(**json.loads(each.get("plan", ""))) for each in graph.iterchildren(_PLAN_TAG)]

@@ -1,0 +1,46 @@
+"""The edit of `resource force-promote`, which declares a replica current although it may lack writes."""
+
+from __future__ import annotations
+
+from hashell.client.diagnostics import failed
+from hashell.grammar.editable_cib import Cib
+from hashell.grammar.syntax_tree import detach
+from hashell.model.data_records import RecordReader, find_holders, list_outdated
+from hashell.status.dashboard.board_builder import build_board
+
+
+def force_promotion(cib: Cib, resource: str, node: str) -> None:
+    """Make the records of a clone name only `node` as current. Raises HashellError if that is impossible or needless.
+
+    These are the list of current replicas, `pgsql`'s data status, and the constraints of DRBD's fence-peer handler.
+    """
+    clone = Cib.top_of(cib.resource(resource), ("clone", "master"))
+    name = clone.get("id", "")
+    if not cib.query.is_promotable(clone):
+        raise failed(f"{resource} is not a promotable clone", "see `status`", reason="not-promotable")
+    if cib.remote_node(node) is None:
+        node = cib.node(node).get("uname", "")
+    board = build_board(cib.root)
+    if primaries := board.primaries(name):
+        message = f"{name} is promoted on {' '.join(primaries)}, which has the current data"
+        raise failed(message, f"see `why {name} {node}`", reason="resource-running")
+    if node not in board.places(name):
+        raise failed(f"{name} is not running on {node}", f"see `why {name} {node}`", reason="resource-not-running")
+    if board.maintenance or any(not view.managed for view in board.resources if view.id == name):
+        raise failed(f"{name} is not managed, so it cannot be promoted", f"see `why {name}`", reason="not-promotable")
+    primitives = {each.get("id") for each in clone.iter("primitive")}
+    records = [each for each in RecordReader(cib.root).read(cib.root).values() if each.resource in primitives]
+    listed = {word for record in records if record.is_replica_list for word in record.value.split()}
+    listed = listed or {holder for record in records for holder in find_holders(cib.root, record.resource)}
+    disowned = {each.key.node for each in list_outdated(cib.root) if each.key.name.endswith("-data-status")}
+    if running := sorted(listed.intersection(board.places(name)) - disowned - {node}):
+        message = f"{running[0]} has the current data of {name} and is running it, so no write needs to be lost"
+        remedy = f"see `why {name} {running[0]}`; if its data is unusable, first run: node standby {running[0]}"
+        raise failed(message, remedy, reason="resource-running")
+    for record in records:
+        if record.is_replica_list:
+            record.element.set("value", node)
+        elif record.key.name.endswith("-data-status"):
+            record.element.set("value", "LATEST" if record.key.node == node else "DISCONNECT")
+        elif record.key.kind == "ban":
+            detach(record.element)

@@ -1,0 +1,148 @@
+"""Writes the lists of current replicas as the scheduler has planned, and delays the actions that depend on them.
+
+See docs/internals/replicas.md.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+
+from lxml import etree
+
+from hashell.model.cib.document import CallOption, Rc, rc_text
+from hashell.model.faults import Fault, FaultId
+from hashell.model.replica_list import SET_PATH, ListPlan, build_list, build_pair, build_path, format_nodes
+from hashell.model.values.ids import base_name
+from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.effects import AttrdUpdate
+from hashell.stack.crmd.transition.graph import Action, Transition
+
+#: Receives whether a delayed action may be sent.
+Release = Callable[[bool], None]
+
+
+class ReplicaKeeper:
+    """The DC's side of the lists. A write applies only to the value that the DC last saw, so it overrides no user."""
+
+    def __init__(self, context: Context) -> None:
+        self._ctx = context
+        self._values: dict[str, str | None] = {}  # by resource, including this DC's latest write
+        self._committed: dict[str, str] = {}
+        self._uncommitted: set[str] = set()  # resources whose list this DC has changed
+        self._blocked: list[str] = []  # resources whose promotion has failed to commit
+
+    def stop(self) -> None:
+        """Forget everything, because this node is no longer the DC."""
+        self._values, self._committed, self._uncommitted = {}, {}, set()
+        for resource in list(self._blocked):
+            self._unblock(resource)
+
+    def start(self, graph: Transition) -> None:
+        """Make the changes that are due at the start of a transition."""
+        self._values = {plan.resource: plan.stored for plan in graph.replica_plans}
+        promoted = [base_name(action.resource_id) for action in graph.actions.values() if action.task == "promote"]
+        for plan in graph.replica_plans:
+            if plan.resource in self._blocked and not any(name in promoted for name in plan.primitives):
+                self._unblock(plan.resource)
+            if plan.wanted != plan.stored or plan.resource in self._uncommitted:
+                self._commit(plan.resource, plan.wanted)
+            if plan.misplaced_score:
+                self._move_score(*plan.misplaced_score)
+
+    def delay(self, action: Action, graph: Transition, release: Release) -> bool:
+        """Return whether an action must wait for a commit of its list. If so, `release` is called afterwards."""
+        name = base_name(action.resource_id)
+        plan = next((plan for plan in graph.replica_plans if name in plan.primitives), None)
+        if plan is None:
+            return False
+        if action.task == "promote":
+            return self._delay_promotion(plan, action.node, release)
+        if action.task == "stop" and plan.primary and plan.resource in self._uncommitted:
+            # The stop follows even if the commit fails, because a failed disk is a common reason for it.
+            self._commit(plan.resource, self._values.get(plan.resource), lambda _: release(True))
+            return True
+        return False
+
+    def finish(self, graph: Transition) -> bool:
+        """Add the replicas that have passed their checks, and return whether the lists need another transition."""
+        for plan in graph.replica_plans:
+            checks = [graph.actions.get(number) for number in plan.checks]
+            has_passed = all(action is not None and action.confirmed and not action.failed for action in checks)
+            if plan.candidates and has_passed and (listed := self._values.get(plan.resource)):
+                self._commit(plan.resource, format_nodes([*listed.split(), *plan.candidates]))
+        names = {name for plan in graph.replica_plans if plan.needs_review for name in plan.primitives}
+        executed = (action for action in graph.actions.values() if action.executed) if names else ()
+        return any(action.removes_node or base_name(action.resource_id) in names for action in executed)
+
+    def _delay_promotion(self, plan: ListPlan, node: str, release: Release) -> bool:
+        listed = self._values.get(plan.resource)
+        value = format_nodes(name for name in plan.assigned if listed is None or name in listed.split())
+        if node not in value.split():  # the list has changed since the scheduler ran
+            release(False)
+            return True
+        if listed == value == self._committed.get(plan.resource):
+            return False
+        if not plan.needs_commit:
+            self._commit(plan.resource, value)
+            return False
+        self._commit(plan.resource, value, partial(self._end_promotion_delay, plan.resource, node, release))
+        return True
+
+    def _end_promotion_delay(self, resource: str, node: str, release: Release, rc: int) -> None:
+        if rc in (Rc.ETIMEDOUT, Rc.CIB_SAVE) and self._ctx.is_dc:
+            self._blocked += [] if resource in self._blocked else [resource]
+            text = f"not promoting {resource} on {node}: cannot commit its list of current replicas: {rc_text(rc)}"
+            self._ctx.log("error", text, fault=Fault(FaultId.REPLICA_LIST, resource))
+        release(not rc)
+
+    def _unblock(self, resource: str) -> None:
+        self._blocked.remove(resource)
+        text = f"no promotion of {resource} waits for its list of current replicas any more"
+        self._ctx.log("info", text, fault=Fault(FaultId.REPLICA_LIST, resource).end())
+
+    def _commit(self, resource: str, value: str | None, done: Callable[[int], None] = lambda _: None) -> None:
+        """Write a list if it differs, and call `done` with the result code of its commit. None deletes the list."""
+        if value != self._values.get(resource):
+            self._write(resource, value)
+        if value is None:
+            self._uncommitted.discard(resource)
+            done(Rc.OK)
+            return
+
+        def handle_reply(rc: int, _output: etree._Element | None) -> None:
+            if not rc and self._values.get(resource) != value:
+                rc = Rc.OLD_DATA
+            if not rc:
+                self._committed[resource] = value
+                self._uncommitted.discard(resource)
+                if resource in self._blocked:
+                    self._unblock(resource)
+            done(rc)
+
+        self._ctx.await_commit(handle_reply)
+
+    def _write(self, resource: str, value: str | None) -> None:
+        ctx, former = self._ctx, self._values.get(resource)
+        self._values[resource] = value
+        self._committed.pop(resource, None)
+        self._uncommitted.add(resource)
+
+        def handle_reply(rc: int, _output: etree._Element | None) -> None:
+            if rc and self._values.get(resource) == value:
+                self._values[resource] = former
+
+        ctx.log("notice", f"current replicas of {resource}: {'no longer tracked' if value is None else value}")
+        if former is None:
+            ctx.cib("cib_modify", "crm_config", build_list(resource, value or ""), CallOption.CAN_CREATE, handle_reply)
+        elif value is None:
+            ctx.cib("cib_delete", build_path(resource, former), None, CallOption.XPATH)
+            ctx.cib("cib_delete", f"{SET_PATH}[not(*)]", None, CallOption.XPATH)
+        else:
+            update = build_pair(resource, value)
+            ctx.cib("cib_modify", build_path(resource, former), update, CallOption.XPATH, handle_reply)
+
+    def _move_score(self, name: str, value: str, outdated: str, current: str) -> None:
+        self._ctx.log("notice", f"moving {name} from {outdated}, which is not a current replica, to {current}")
+        self._ctx.emit(AttrdUpdate(current, ((name, value),)))
+        self._ctx.emit(AttrdUpdate(outdated, ((name, None),)))

@@ -1,0 +1,154 @@
+"""Plans the changes to the lists of current replicas, which the DC makes during the transition.
+
+docs/internals/replicas.md gives the rules, and tests/spin/replicas.pml checks them.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from hashell.model.replica_list import DC_VERSION, ListPlan, format_nodes
+from hashell.stack.pengine.assign.promotable import promotion_score
+from hashell.stack.pengine.constructors.orderings import relate
+from hashell.stack.pengine.enums import Act, QuorumPolicy, Rel
+from hashell.stack.pengine.replica_lists import find_healthy_node, find_list, find_primary, is_tracked, list_primitives
+from hashell.stack.pengine.resource_queries import ACTIVE, ASSIGNED, location_nodes
+
+if TYPE_CHECKING:
+    from hashell.stack.pengine.data_model import Action, Node, Resource
+    from hashell.stack.pengine.working_set import WorkingSet
+
+#: Agents that remove the promotion score of a replica that is behind. Others, such as MariaDB's, score no standby.
+_SCORING_AGENTS = ("drbd",)
+#: Agents that record themselves which standby is current. Its score can be negative until it has won their election.
+_RECORDING_AGENTS = ("pgsql",)
+#: Agents that score only the winner of an election, and break a tie without regard to the list.
+_ELECTING_AGENTS = ("mariadb",)
+
+
+def plan_replica_lists(ws: WorkingSet) -> None:
+    """Store a plan for each list in the working set, and schedule the monitors that let a replica return to one."""
+    if ws.options.get("dc-version") != DC_VERSION:
+        return
+    may_change = ws.quorate or ws.no_quorum_policy == QuorumPolicy.IGNORE
+    clones = [_Replicas(ws, clone) for clone in ws.resources if is_tracked(clone) and clone.children]
+    ws.replica_plans = [each.plan(may_change=may_change) for each in clones]
+    tracked = {plan.resource for plan in ws.replica_plans}
+    for name, value in ws.replica_lists.items() if may_change else ():
+        if name not in tracked and _is_obsolete(ws, name, value):
+            ws.replica_plans.append(ListPlan(name, value, None))
+
+
+def _is_obsolete(ws: WorkingSet, name: str, value: str) -> bool:
+    """Return whether to delete a list that no clone uses. One that bans a node outlasts a deletion of its resource."""
+    is_configured = any(name in list_primitives(top) for top in ws.resources if not top.removed)
+    return is_configured or all(node.name in value.split() for node in ws.nodes if not node.is_pacemaker_remote())
+
+
+def _list_actions(resource: Resource) -> list[Action]:
+    """Return the actions of a resource's primitives that are part of the transition."""
+    actions = (action for leaf in resource.leaves() for action in leaf.actions)
+    return [action for action in actions if action.runnable and not action.optional]
+
+
+def _has_action(resource: Resource, *tasks: str) -> bool:
+    return any(action.task in tasks for action in _list_actions(resource))
+
+
+def _repeat_monitors(instance: Resource) -> list[Action]:
+    """Schedule the most frequent monitor of each of an instance's primitives again, which runs it at once."""
+    node, chosen = find_healthy_node(instance), []
+    for leaf in instance.leaves():
+        monitors = (action for action in leaf.actions if action.task == "monitor" and action.interval_ms)
+        running = [action for action in monitors if action.runnable and action.node is node]
+        chosen += sorted(running, key=lambda action: action.interval_ms)[:1]
+    for action in chosen:
+        action.flags &= ~Act.OPTIONAL
+    return chosen
+
+
+class _Replicas:
+    """The instances of one clone, after the scheduler has decided on their actions."""
+
+    def __init__(self, ws: WorkingSet, clone: Resource) -> None:
+        self._ws, self._clone = ws, clone
+        self._name, self._stored = find_list(ws, clone)
+        self._instances = {node: each for each in clone.children for node in location_nodes(each, ACTIVE)}
+        self._primary = find_primary(clone)
+        self._is_primary_staying = self._primary is not None and not _has_action(self._primary, "demote", "stop")
+
+    def plan(self, *, may_change: bool) -> ListPlan:
+        clone, primary = self._clone, self._primary
+        assigned = tuple(node.name for node in location_nodes(clone, ASSIGNED))
+        needs_commit = all(leaf.needs_fencing for leaf in clone.leaves()) or not self._ws.fencing_enabled
+        plan = ListPlan(self._name, self._stored, self._stored, tuple(list_primitives(clone)))
+        plan = plan._replace(assigned=assigned, needs_commit=needs_commit, needs_review=_has_action(clone, "promote"))
+        if not may_change:
+            return plan._replace(assigned=tuple(self._stored.split()) if self._stored else assigned)
+        if primary is None or (primary_node := find_healthy_node(primary)) is None:
+            return plan._replace(misplaced_score=self._find_misplaced_score())
+        listed = self._list_remaining(primary_node)
+        plan = plan._replace(wanted=format_nodes(listed), primary=primary_node.name if self._is_primary_staying else "")
+        is_standby_lost = any(node.unclean and node.name in listed for node in self._ws.nodes)
+        is_complete = set(assigned) <= set(listed)
+        if is_standby_lost or (not is_complete and _list_actions(clone)):
+            plan = plan._replace(needs_review=True)
+        candidates = [node for node in self._instances if node.name not in listed and self._may_return(node)]
+        if not candidates or not primary.managed or _list_actions(primary):
+            return plan
+        # A standby also passes its monitor beside a dead primary, so the primary must pass one afterwards.
+        standby_checks = [action for node in candidates for action in _repeat_monitors(self._instances[node])]
+        primary_checks = _repeat_monitors(primary)
+        for first in standby_checks:
+            for then in primary_checks:
+                relate(first, then, Rel.ORDERED)
+        checks = tuple(action.id for action in (*standby_checks, *primary_checks))
+        return plan._replace(candidates=tuple(node.name for node in candidates), checks=checks)
+
+    def _list_remaining(self, primary: Node) -> list[str]:
+        """Return the listed nodes that still follow the primary, with the primary's own."""
+        listed = (self._stored or "").split()
+        if primary.name not in listed:
+            return [primary.name]
+        return [name for name in listed if name == primary.name or not self._has_dropped_out(self._ws.find_node(name))]
+
+    def _has_dropped_out(self, node: Node | None) -> bool:
+        """Return whether a standby is known to miss the primary's writes, or is about to.
+
+        A lost node stays until it is fenced. If two nodes are cut apart, it may be the one that survives.
+        """
+        if node is None:
+            return True
+        if node.unclean or node.pending:
+            return False
+        if (instance := self._instances.get(node)) is None:
+            return True
+        is_stopping = self._is_primary_staying and _has_action(instance, "stop")
+        return is_stopping or find_healthy_node(instance) is None or self._is_behind(instance, node)
+
+    def _may_return(self, node: Node) -> bool:
+        """Return whether an unlisted standby is healthy and at rest, and its agent does not take it for outdated."""
+        instance = self._instances[node]
+        if find_healthy_node(instance) is not node or not instance.managed or _list_actions(instance):
+            return False
+        return not self._is_behind(instance, node) and (
+            promotion_score(instance, node)[1] or not self._has_agent(_SCORING_AGENTS)
+        )
+
+    def _is_behind(self, instance: Resource, node: Node) -> bool:
+        return promotion_score(instance, node)[0] < 0 and not self._has_agent(_RECORDING_AGENTS)
+
+    def _find_misplaced_score(self) -> tuple[str, ...]:
+        """Return the score of an unlisted node that an agent has elected, and a listed node to give it to."""
+        if self._stored is None or not self._has_agent(_ELECTING_AGENTS) or _list_actions(self._clone):
+            return ()
+        healthy = {node: each for node, each in self._instances.items() if find_healthy_node(each) is node}
+        scores = {node.name: promotion_score(each, node)[0] for node, each in healthy.items()}
+        listed = [name for name in scores if name in self._stored.split()]
+        elected = [name for name, score in scores.items() if score > 0]
+        if not (listed and elected) or set(listed) & set(elected):
+            return ()
+        return f"master-{self._name}", str(scores[elected[0]]), elected[0], listed[0]
+
+    def _has_agent(self, types: tuple[str, ...]) -> bool:
+        return any(leaf.xml.get("type") in types for leaf in self._clone.leaves())

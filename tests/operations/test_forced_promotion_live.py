@@ -1,0 +1,111 @@
+"""What a user of two embedded nodes sees and can do when the only current replica is lost."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+
+import pytest
+
+from hashell.client.factory import fetch_cib
+from hashell.client.sources import LiveSource
+from hashell.stack.embedded import plan as embedded_plan
+from hashell.stack.embedded.cluster import EmbeddedCluster
+from tests.support.patience import wait_until
+
+DATABASE = """
+property dc-deadtime=1s
+primitive db ocf:pacemaker:Stateful op monitor interval=10s op monitor interval=9s role=Promoted
+clone db-clone db meta promotable=true
+location home db-clone role=Promoted 100: node1
+"""
+
+
+@pytest.fixture
+def run(hashell, monkeypatch, tmp_path):
+    monkeypatch.delenv("CIB_file")
+    monkeypatch.setenv("HASHELL_EMBEDDED_DIR", str(tmp_path / "embedded"))
+    (tmp_path / "db.crm").write_text(DATABASE)
+
+    def run(command, *, fails=False):
+        result = hashell(*command.split())
+        assert bool(result.code) is fails, result
+        return result.out + result.err
+
+    yield run
+    hashell("cluster", "destroy", "-y")
+
+
+def load_database(run, tmp_path):
+    run("-F -w resource param fencing set pcmk_reboot_action off")
+    run(f"-w configure load update {tmp_path / 'db.crm'}")
+    assert 'current-replicas-db="node1 node2"' in run("configure show")
+
+
+def remove_dc_version(run, tmp_path):
+    """Replace the configuration with a file of the user's own, which lacks the property on which the lists depend."""
+    path = tmp_path / "own.crm"
+    path.write_text(re.sub(r"dc-version=\S+", "", run("configure show")))
+    run(f"-F -w configure load replace {path}")
+
+
+def test_an_outdated_replica_is_promoted_only_by_force(run, tmp_path):
+    run("-w cluster start --embedded 2")
+    load_database(run, tmp_path)
+    run("-y resource force-promote db node2", fails=True)
+    run("-w node standby node2")
+    run("-y -w node standby node1")
+    run("-w node online node2")
+    for command in ("status", "why db"):
+        assert "node1 has the current data" in run(command)
+    assert "node1 has the current data" in run("-w resource promote db-clone", fails=True)
+    assert "force-promote" not in run("why db")
+
+    export = tmp_path / "export.crm"
+    export.write_text(run("configure show").replace("current-replicas-db=node1", "current-replicas-db=node2"))
+    run("resource force-promote db node2", fails=True)
+    run("-w resource meta db-clone set track-replicas flase")
+    run("-F -w configure rename db-clone renamed")
+    run(f"-F -w configure load replace {export}")
+    run("-y -w maintenance on")
+    run("-y resource force-promote db node2", fails=True)
+    assert "current-replicas-db=node1\n" in run("configure show")
+
+
+def test_a_forced_promotion_says_what_is_lost(run, tmp_path):
+    run("-w cluster start --embedded 2")
+    remove_dc_version(run, tmp_path)
+    load_database(run, tmp_path)
+    run("-w node standby node2")
+    run("-y -w node standby node1")
+    run("-w node online node2")
+    assert "node1 has the current data" in run("-y -w resource force-promote db node2")
+    assert "node2" in run("resource locate db-clone") and "current-replicas-db=node2\n" in run("configure show")
+
+
+def test_an_outdated_node_waits_for_its_peer_until_it_is_unblocked(run, hashell, tmp_path, monkeypatch):
+    generate = embedded_plan.corosync_conf
+
+    def add_voter(plan, log):
+        return generate(plan, log).replace("name: node3", "name: node3\nonly_ring: yes")
+
+    def read_term():
+        return int(asyncio.run(fetch_cib(LiveSource(cluster.node_settings(survivor)))).get("admin_epoch"))
+
+    monkeypatch.setattr(embedded_plan, "corosync_conf", add_voter)
+    cluster, survivor = EmbeddedCluster(tmp_path / "embedded", 3), "node1"
+    asyncio.run(cluster.start())
+    run("cluster wait_for_startup 90")
+    load_database(run, tmp_path)
+    run("-y -w cluster stop node2")
+    run("configure property cluster-delay=61s")
+    lost_term = read_term()
+    asyncio.run(cluster.kill_node("node1"))
+    asyncio.run(cluster.start_node("node2"))
+    wait_until(lambda: "waits for node1" in hashell("status").out, timeout=60)
+    run("cluster unblock --check", fails=True)
+
+    survivor = "node2"
+    assert "newer data" in hashell("cluster", "unblock", "-y", "--confirm-down").err
+    assert "quorate:        yes" in run("corosync status quorum")
+    assert read_term() > lost_term

@@ -1,0 +1,186 @@
+"""Only a current replica is promoted, and neither the list nor the voter blocks one. The writer checks promotions."""
+
+from __future__ import annotations
+
+import pytest
+
+from hashell.model.faults import FaultId
+from hashell.model.replica_list import SET_ID, read_lists
+from hashell.stack.crmd.transition.replica_keeper import ReplicaKeeper
+from tests.simulation.cluster import Violation
+from tests.simulation.scenario_files import build_scenario, read_script
+from tests.simulation.sites import REPLICATED
+
+
+class Run:
+    """A cluster with the database, whose primary is on n1."""
+
+    def __init__(self, path, settings):
+        self._path = path
+        self.scenario = build_scenario(self._read(f"set site=combined workload=database token=300 {settings}").settings)
+        self.cluster = self.scenario.cluster
+        self.scenario.begin()
+        self.perform("operation move subject=database node=n1 wait=20", "operation clear subject=database node=n1")
+        assert self.wait_for_primary("n1")
+
+    def _read(self, text):
+        self._path.write_text(text)
+        return read_script(self._path)
+
+    def perform(self, *lines):
+        for step in self._read("\n".join([str(self.scenario.script).splitlines()[0], *lines])).steps:
+            self.scenario.perform(step)
+
+    def wait_for_primary(self, name, seconds=60.0):
+        replica = self.cluster.nodes[int(name[1:])].machine.replica
+        return self.cluster.net.run_until(lambda: replica.is_writable and self.cluster.writer.is_served, seconds)
+
+    def read_cib(self, name):
+        return self.cluster.nodes[int(name[1:])].processes["cib"].core.document
+
+    def read_list(self, name):
+        return read_lists(self.read_cib(name)).get(REPLICATED)
+
+    def strand_n2(self):
+        """Let n1 write alone and lose it for good. Then start the replica on n2 again."""
+        self.perform("operation standby subject=n2 wait=15", "fault dead_host node=n1 wait=15")
+        self.perform("operation online subject=n2 through=n2 wait=5")
+
+
+@pytest.fixture
+def start(tmp_path):
+    return lambda settings="nodes=2": Run(tmp_path / "test.scenario", settings)
+
+
+@pytest.mark.parametrize("layout", ["nodes=2", "nodes=2 voters=1"])
+def test_a_replica_that_was_stopped_waits_for_the_current_one(start, layout):
+    run = start(layout)
+    run.strand_n2()
+    assert not run.wait_for_primary("n2", 30.0) and run.read_list("n2") == "n1"
+    run.perform("fault repaired_host node=n1")
+    assert run.wait_for_primary("n1")
+    assert run.cluster.net.run_until(lambda: run.read_list("n1") == "n1 n2", 30.0)
+    run.perform("fault dead_host node=n1")
+    assert run.wait_for_primary("n2")
+
+
+def test_without_the_list_that_replica_loses_writes(start, monkeypatch):
+    run = start()
+    monkeypatch.setattr("hashell.stack.pengine.assign.promotable.is_outdated", lambda *_: False)
+    monkeypatch.setattr(ReplicaKeeper, "delay", lambda *_: False)
+    with pytest.raises(Violation, match="acknowledged writes"):
+        run.strand_n2()
+        run.wait_for_primary("n2")
+
+
+def test_the_meta_attribute_turns_the_list_off(start):
+    run = start("nodes=2 meta.track-replicas=false")
+    run.strand_n2()
+    assert run.wait_for_primary("n2") and run.read_list("n2") is None
+
+
+@pytest.mark.parametrize("agent", ["", "replication=pgsql"])
+def test_a_forced_promotion_overrides_the_records(start, agent):
+    run = start(f"nodes=2 {agent}")
+    run.strand_n2()
+    run.perform("operation force-promote subject=database node=n2 through=n2")
+    assert run.wait_for_primary("n2")
+
+
+def test_a_replica_that_cannot_follow_the_primary_is_not_listed(start):
+    run = start()
+    run.perform("operation standby subject=n2 wait=15", "fault broken_replication node=n2")
+    run.perform("operation online subject=n2 wait=30")
+    assert run.read_list("n1") == "n1"
+
+
+def test_pgsql_decides_itself_about_a_running_standby_with_a_negative_score(start):
+    run = start("nodes=2 replication=pgsql")
+    run.perform("operation standby subject=n2 wait=15", "fault broken_replication node=n2")
+    run.perform("operation online subject=n2 wait=30")
+    assert run.read_list("n1") == "n1 n2"
+    run.perform("fault dead_host node=n1")
+    assert not run.wait_for_primary("n2")
+
+
+def test_a_replica_that_starts_beside_a_dead_primary_is_not_listed(start):
+    run = start()
+    run.perform("operation standby subject=n2 wait=15")
+    machine = run.cluster.nodes[1].machine
+    machine.broken[REPLICATED, "start"] = 99
+    run.perform("fault dead_resource node=n1 resource=replica wait=0", "operation online subject=n2 wait=40")
+    assert run.read_list("n2") == "n1"
+
+
+def test_the_standby_stays_listed_if_the_whole_database_stops(start):
+    run = start()
+    run.perform("operation stop subject=database wait=20", "fault dead_host node=n1 wait=15")
+    run.perform("operation start subject=database through=n2")
+    assert run.wait_for_primary("n2")
+
+
+def test_the_old_primary_takes_over_if_the_target_of_a_switchover_dies_during_its_promotion(start):
+    run = start()
+    run.perform("operation move subject=database node=n2 wait=0", "fault wait_for event=promote wait=0")
+    run.perform("fault dead_host node=n2")
+    assert run.wait_for_primary("n1")
+
+
+def test_the_list_is_void_after_a_dc_that_does_not_maintain_it(start):
+    run = start()
+    run.perform("operation standby subject=n2 wait=15")
+    run.cluster.judge.touch(1, 2)
+    for node in run.cluster.nodes.values():
+        node.power_off()
+        stored = node.machine.disk.document
+        stored.find(".//nvpair[@name='dc-version']").set("value", "3.0.0-hashell")
+        stored.find(f".//*[@id='{SET_ID}']/nvpair").set("value", "n2")
+    for node in run.cluster.nodes.values():
+        node.boot()
+    assert run.wait_for_primary("n1") and run.read_list("n1") == "n1"
+
+
+def test_the_last_survivor_starts_alone_with_the_voter_and_keeps_its_commit(start):
+    run = start("nodes=2 voters=1")
+    run.perform("fault dead_host node=n2 wait=20")
+    write = run.cluster.ledger.commit(run.cluster.nodes[1])
+    assert run.cluster.net.run_until(lambda: write.is_acknowledged, 5.0)
+    run.perform("fault dead_host node=n1 wait=0", "fault repaired_host node=n2 wait=30")
+    assert not run.cluster.net.node(2).quorate
+    run.perform("fault dead_host node=n2 wait=0", "fault repaired_host node=n1")
+    assert run.wait_for_primary("n1", 90.0) and run.read_cib("n1").find(write.xpath) is not None
+
+
+def test_a_commit_of_one_node_waits_for_the_voters_disk(start):
+    run = start("nodes=2 voters=1")
+    disk = run.cluster.voters[3].machine.disk
+    disk.blocked = []
+    run.perform("fault dead_host node=n2 wait=10")
+    write = run.cluster.ledger.commit(run.cluster.nodes[1])
+    assert not run.cluster.net.run_until(lambda: write.rc is not None, 5.0)
+    disk.resume()
+    assert run.cluster.net.run_until(lambda: write.is_acknowledged, 5.0)
+
+
+def test_a_promotion_waits_for_the_survivors_disk_and_reports_that(start):
+    run = start()
+    run.perform("fault hung_disk node=n2 wait=0", "fault dead_host node=n1")
+    assert not run.wait_for_primary("n2", 45.0) and not run.cluster.faults[FaultId.REPLICA_LIST].is_over
+    run.cluster.nodes[2].machine.disk.resume()
+    assert run.wait_for_primary("n2") and run.cluster.faults[FaultId.REPLICA_LIST].is_over
+
+
+@pytest.mark.parametrize("layout", ["nodes=2", "nodes=2 voters=1"])
+def test_a_hung_disk_on_the_old_primary_does_not_block_a_switchover(start, layout):
+    run = start(layout)
+    run.perform("fault hung_disk node=n1 wait=0", "operation standby subject=n1 through=n2")
+    assert run.wait_for_primary("n2", 20.0)
+
+
+def test_an_isolated_pgsql_primary_does_not_write_alone_however_long_fencing_takes(start):
+    run = start("nodes=2 replication=pgsql")
+    run.cluster.power.failing = 1.0
+    run.perform("fault isolation node=n1 seconds=200 wait=1")
+    run.cluster.nodes[1].machine.replica._is_streaming = False  # wal_sender_timeout expires
+    assert not run.cluster.net.run_until(lambda: run.cluster.writer.is_served, 40.0)
+    assert not run.read_cib("n1").xpath("//nvpair[@value='DISCONNECT']")

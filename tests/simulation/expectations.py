@@ -65,8 +65,11 @@ def explain_outage(cluster: Cluster, site: Site, cib: etree._Element, name: str)
 
 
 def find_wrong_replica_list(cluster: Cluster, cib: etree._Element) -> str:
-    """Return how the list of current replicas differs from the running replicas of a sound cluster, or ''."""
+    """Return how the records of the current replicas differ from the running replicas of a sound cluster, or ''."""
     running = cluster.holders(REPLICATED)
+    nodes = [node for node in cluster.nodes.values() if node.name in running]
+    if cluster.settings.replication == "pgsql" and not all(node.machine.replica.is_eligible for node in nodes):
+        return "pgsql's standby is not synchronous"
     is_tracked = running and "meta.track-replicas" not in dict(cluster.settings.options)
     expected = {REPLICATED: " ".join(running)} if is_tracked else {}
     return "" if read_lists(cib) == expected else f"the lists of current replicas are {read_lists(cib)}"

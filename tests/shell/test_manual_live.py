@@ -66,6 +66,11 @@ maintenance/action
 configure/rsctest
 report
 cluster/rename
++ -w node standby node2
++ -y -w node standby node1 node3
++ -w node online node2
+resource/force-promote
++ -w node online node1 node3
 node/fence
 + cluster start node2
 + cluster wait_for_startup 60

@@ -56,7 +56,7 @@ def test_a_failed_service_is_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.parametrize("missing", [(), ("node2",)])
 def test_check_warns_of_newer_data_only_if_a_full_node_is_missing(monkeypatch, missing):
     session = build_session(monkeypatch, DEVICE)
-    monkeypatch.setattr(quorum, "plan_unblock", AsyncMock(return_value=Mock(nodes=missing)))
+    monkeypatch.setattr(quorum, "plan_unblock", AsyncMock(return_value=Mock(nodes=missing, abstention=None)))
     monkeypatch.setattr(quorum, "read_start_alone", AsyncMock(return_value=None))
     assert quorum.unblock(session, Mock(has={"--check"}.__contains__)) == ExitCode.ERROR
     assert ("newer data" in session.out.call_args.args[0]) == bool(missing)

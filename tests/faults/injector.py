@@ -164,16 +164,20 @@ class Injector:
 
     def _wait_for_recovery(self, node: int) -> None:
         """Wait until a host that is kept off has been fenced and its resources run elsewhere, and then let it boot."""
+        self._wait_for_takeover(node, ("db", "promoted"))
+        self._cluster.kept_off.discard(node)
+
+    def _wait_for_takeover(self, node: int, *more: tuple[str, str]) -> None:
+        """Wait until a host has been fenced, the group and the guest run elsewhere, and `more` roles are taken."""
         cluster = self._cluster
 
         def is_recovered() -> bool:
             cib = cluster.query_cib(cluster.find_next(node))
             is_down = cib is not None and cib.xpath(f"status/node_state[@id={node} and @expected='down']")
             roles = {(name, role) for (name, _), role in cluster.read_roles().items()}
-            return bool(is_down) and roles >= {("db", "promoted"), ("g2", "started"), ("vm", "started")}
+            return bool(is_down) and roles >= {("g2", "started"), ("vm", "started"), *more}
 
         wait_for(f"the recovery from the loss of node{node}", is_recovered, _REACTION_SECONDS, 0.5)
-        cluster.kept_off.discard(node)
 
     def kill_everywhere(self, daemon: str) -> None:
         for node in self._cluster.members:
@@ -327,14 +331,18 @@ class Injector:
             wait_for(f"service despite the disk of node{node}", lambda: is_over() or self._is_served(), seconds, 0.05)
 
     def hung_disk(self, node: int, peer: int) -> None:
-        """Block all writes to the node's disk until the cluster has recovered a resource of `peer`, and then `peer`."""
+        """Block all writes to the node's disk until the cluster has recovered a resource of `peer`, and then `peer`.
+
+        A promotion must follow when the disk works again: one disk of three cannot commit the list of current replicas.
+        """
         cluster = self._cluster
         with self._freeze_disk(node):
             cluster.locate(peer, "run/role.web").unlink()
             wait_for("the restart of web", lambda: ("web", peer) in cluster.read_roles(), _REACTION_SECONDS)
             cluster.kept_off.add(peer)
             self.reboot(peer)
-            self._wait_for_recovery(peer)
+            self._wait_for_takeover(peer)
+        self._wait_for_recovery(peer)
 
     @contextlib.contextmanager
     def _freeze_disk(self, node: int) -> Iterator[int | None]:

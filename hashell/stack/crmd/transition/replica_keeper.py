@@ -92,7 +92,7 @@ class ReplicaKeeper:
     def _end_promotion_delay(self, resource: str, node: str, release: Release, rc: int) -> None:
         if rc in (Rc.ETIMEDOUT, Rc.CIB_SAVE) and self._ctx.is_dc:
             self._blocked += [] if resource in self._blocked else [resource]
-            text = f"not promoting {resource} on {node}: cannot commit its list of current replicas: {rc_text(rc)}"
+            text = f"the commit for promoting {resource} on {node} has failed: {rc_text(rc)}"
             self._ctx.log("error", text, fault=Fault(FaultId.REPLICA_LIST, resource))
         release(not rc)
 

@@ -1,4 +1,4 @@
-"""PostgreSQL with PAF keeps its writes through a rolling upgrade from the packages of the previous release."""
+"""PostgreSQL with PAF keeps its writes through a rolling upgrade from the packages of an earlier release."""
 
 from __future__ import annotations
 
@@ -19,8 +19,9 @@ def list_upgraded(scenario):
 
 
 @pytest.mark.timeout(1800)
-def test_an_upgrade_interrupts_no_write_and_mixed_releases_survive_a_power_loss():
-    with Scenario.start(replace(RECIPES["paf"], revision=RELEASES["1.3.0"])) as scenario:
+@pytest.mark.parametrize("release", ["1.3.0", "1.4.0"])
+def test_an_upgrade_interrupts_no_write_and_mixed_releases_survive_a_power_loss(release):
+    with Scenario.start(replace(RECIPES["paf"], revision=RELEASES[release])) as scenario:
         for host in scenario.hosts:
             offer(host, NEXT)
         first = scenario.primary

@@ -32,3 +32,24 @@ def test_a_server_that_was_removed_joins_again(lab: None) -> None:
     assert cib.count(' uname="node1"') == 2, cib
     shell(two, "-w", "resource", "move", "web", "node1")
     assert "Started node1" in shell(two, "status")
+
+
+def test_a_voter_joins_while_a_node_is_down_and_a_replaced_node_is_no_current_replica(lab: None) -> None:
+    one, two, voter = admin.boot(3)
+    shell(one, "cluster", "init", "-y", "-n", "office")
+    shell(two, "cluster", "join", "-y", "-c", "node1")
+    shell(one, "-F", "configure", "property", "stonith-enabled=false")
+    shell(one, "-F", "configure", "primitive", "db", "ocf:pacemaker:Stateful")
+    shell(one, "-F", "-w", "configure", "clone", "dbs", "db", "meta", "promotable=true")
+    shell(one, "-y", "-w", "node", "standby", "node1")
+    shell(one, "-y", "cluster", "stop", "node2")
+    shell(one, "-w", "node", "online", "node1")
+    shell(voter, "cluster", "join", "-y", "-c", "node1", "--voter")
+    wait_for("quorum", lambda: "partition with quorum" in shell(one, "status"), 60)
+    assert "node2 has the current data" in shell(one, "why", "db")
+
+    shell(two, "cluster", "replace", "-y", "-c", "node1")
+    online(one, "node1", "node2")
+    wait_for("the missing data", lambda: "no node has the current data" in shell(one, "status"), 60)
+    shell(one, "-y", "-w", "resource", "force-promote", "db", "node1")
+    wait_for("both replicas", lambda: 'current-replicas-db="node1 node2"' in shell(one, "configure", "show"), 60)

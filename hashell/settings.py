@@ -113,6 +113,11 @@ class NodeSettings:
         return self.run_dir / "ipc" / "attributes.xml"
 
     @property
+    def cib_snapshot(self) -> Path:
+        """The CIB manager's copy of a configuration that its disk has not stored yet."""
+        return self.run_dir / "ipc" / "unwritten-cib.xml"
+
+    @property
     def rotation_marker(self) -> Path:
         """The file that exists while the authkey on disk may differ from the one that the running nodes use."""
         return self.authkey.with_name("authkey.rotating")

@@ -20,6 +20,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.cib import xpath_limits
 from hashell.stack.cib.disk_writer import DiskWriter, report
 from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, ReportTerm, WriteDisk
+from hashell.stack.cib.snapshot import Snapshot
 from hashell.stack.cib.state_machine import CibCore
 from hashell.stack.cib.storage import CibDirectory, CibStorage
 from hashell.stack.cib.witness_link import WitnessLink
@@ -53,7 +54,9 @@ class CibDaemon(Daemon[CibCore]):
         super().__init__(settings, stop, "cib")
         storage = CibStorage(CibDirectory(settings.cib_dir, _owner(settings)), str(settings.cib_dir))
         self._loaded = storage.load(HIGHEST_SCHEMA if settings.embedded else schema_of_tools(_SCHEMAS))
-        self._writer = DiskWriter(storage, on_result=self._disk_written)
+        snapshot = Snapshot(settings.cib_snapshot)
+        self._unwritten = snapshot.load() if settings.resumes else None
+        self._writer = DiskWriter(storage, on_result=self._disk_written, snapshot=snapshot)
         self._reachable = 0
         self.link = self.join("cib", on_quorum=self._quorum_changed, peers_follow_quorum=False)
         self.own(self._writer)
@@ -67,7 +70,7 @@ class CibDaemon(Daemon[CibCore]):
         }
 
     async def start_core(self) -> Started[CibCore]:
-        loaded = self._loaded
+        loaded, unwritten = self._loaded, self._unwritten
         report(loaded.notes)
         await self.link.connect()
         self._witness.start()
@@ -78,16 +81,16 @@ class CibDaemon(Daemon[CibCore]):
             clock_text=time.ctime,
             groups=unix_groups,
             unguarded=lambda: "" if self.settings.embedded else self_fencing.find_watchdog_problem(self.settings),
-            is_provisional=loaded.is_provisional,
-            has_changed_tickets=loaded.has_changed_tickets,
+            is_provisional=(unwritten or loaded).is_provisional,
+            has_changed_tickets=(unwritten or loaded).has_changed_tickets,
             list_discarded=self._writer.list_discarded,
             measure_stall=self._writer.measure_stall,
         )
-        return core, []
+        return core, core.restore_unwritten(unwritten.document) if unwritten else []
 
     async def start_serving(self) -> None:
         await self.listen()
-        version = CibVersion.of(self._loaded.document)
+        version = CibVersion.of((self._unwritten or self._loaded).document)
         self.log.log(log_level("notice"), "serving version %s of the CIB", version)
 
     def shutdown(self) -> None:

@@ -14,6 +14,7 @@ from lxml import etree
 from hashell.model.cib.document import copy_tree, copy_without_status
 from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import Diagnostic, Severity
+from hashell.stack.cib.snapshot import Snapshot
 from hashell.stack.cib.storage import CibNotWritten, CibStorage
 from hashell.stack.internal_errors import report_task_failure
 from hashell.stack.process_setup import log_level
@@ -22,6 +23,8 @@ from hashell.stack.process_setup import log_level
 RETRY_SECONDS = 5.0
 #: Seconds after which an unfinished write is reported as stalled.
 STALL_SECONDS = 10
+#: Seconds after which an unwritten CIB is saved in the snapshot. Peers rely on this node's memory after 2 s.
+_SNAPSHOT_SECONDS = 0.5
 _SEVERITY = {Severity.ERROR: "error", Severity.WARNING: "warning", Severity.NOTE: "notice"}
 _LISTING_SECONDS = 0.5
 
@@ -32,7 +35,7 @@ class DiskWriter:
     """Writes the newest submitted CIB in a thread, one write at a time.
 
     A failed write, for example to a full disk, is retried every `retry` seconds without waiting for another change.
-    `on_result(serial, error)` is called after each attempt.
+    `on_result(serial, error)` is called after each attempt. While the disk is behind, `snapshot` holds the newest CIB.
     """
 
     def __init__(
@@ -40,7 +43,11 @@ class DiskWriter:
         storage: CibStorage,
         retry: float = RETRY_SECONDS,
         on_result: Callable[[int, str], None] = lambda serial, error: None,
+        snapshot: Snapshot | None = None,
     ) -> None:
+        self._snapshot = snapshot
+        self._snapshot_timer: asyncio.TimerHandle | None = None
+        self._unwritten: etree._Element | None = None
         self._on_result = on_result
         self._serial = 0
         self._markers = {"is_provisional": False}
@@ -90,12 +97,27 @@ class DiskWriter:
         is_provisional: bool = False,
         has_changed_tickets: bool = False,
     ) -> None:
-        self._waiting, self._serial = document, serial
+        self._waiting = self._unwritten = document
+        self._serial = serial
         self._markers = {"is_provisional": is_provisional, "has_changed_tickets": has_changed_tickets}
         self._wake.set()
+        if self._snapshot_timer is None:
+            self._snapshot_timer = asyncio.get_running_loop().call_later(_SNAPSHOT_SECONDS, self._update_snapshot)
         if self._task is None or self._task.done():
             self._task = asyncio.get_running_loop().create_task(self._work())
             self._task.add_done_callback(report_task_failure)
+
+    def _update_snapshot(self) -> None:
+        """Save the newest CIB in the snapshot, or delete the snapshot if that CIB is on disk."""
+        if self._snapshot_timer is not None:
+            self._snapshot_timer.cancel()
+            self._snapshot_timer = None
+        if self._snapshot is None:
+            return
+        if self._unwritten is None:
+            self._snapshot.delete()
+        else:
+            self._snapshot.save(self._unwritten, **self._markers)
 
     async def _work(self) -> None:
         while self._waiting is not None:
@@ -108,6 +130,9 @@ class DiskWriter:
             error = next((note.reason or "write failed" for note in notes if isinstance(note, CibNotWritten)), "")
             if not error:
                 del self._discarded[: len(discarded)]
+                self._unwritten = self._waiting
+                if self._unwritten is None or (self._snapshot and self._snapshot.exists):
+                    self._update_snapshot()  # It must never be older than the disk.
             self._on_result(serial, error)
             if self._log_result(notes, CibVersion.of(document)) or self._finishing:
                 continue

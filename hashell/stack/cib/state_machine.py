@@ -584,6 +584,12 @@ class CibCore:
         """Handle the completion of a CIB disk write, which also covers all writes with lower serial numbers."""
         return self._issuer.finish_write(serial, error) + ([] if error else self._term_reports.finish_write(serial))
 
+    def restore_unwritten(self, document: etree._Element) -> list[Effect]:
+        """Start with a CIB that an earlier process had not yet stored, in place of the one from the disk."""
+        self.document, self.status = document, 0
+        self._restart = Restart(CibVersion.of(document))
+        return [self._write()]
+
     def _write(self) -> WriteDisk:
         # A ticket change may have been applied before this node noticed that it was cut off.
         self._has_changed_tickets |= self._commits.holds_ticket_change and not self._commits.partition.has_majority

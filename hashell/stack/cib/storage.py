@@ -238,7 +238,7 @@ class CibStorage:
             notes.append(CibStartsEmpty(file=self._where or "the CIB directory"))
             document = empty_cib(schema)
             document.set("crm_feature_set", feature_set_for_schema(schema))
-        _prepare(document)
+        prepare_loaded(document)
         wrong = [p for p in find_cib_problems(document) if p.severity is Severity.ERROR]
         if wrong:
             notes.append(CibNotValid(file=self._path(source), reason=wrong[0].text()))
@@ -487,7 +487,8 @@ def _stored_form(document: etree._Element, now_text: str) -> etree._Element:
     return stored
 
 
-def _prepare(document: etree._Element) -> None:
+def prepare_loaded(document: etree._Element) -> None:
+    """Empty the status of a CIB that was read from a file, add missing version counters, and remove dc-uuid."""
     strip_text(document)
     for status in document.findall("status"):
         document.remove(status)

@@ -356,11 +356,12 @@ class NodeProcess:
 
     def _spawn(self, name: str) -> None:
         self._names.hand_over(name, self._selector)
+        snapshots = {"attrd": self._settings.attribute_snapshot, "cib": self._settings.cib_snapshot}
         with contextlib.ExitStack() as opened:  # closes the channels if a later step fails
             try:
-                if name == "attrd" and not self._core.resumes(name):
+                if name in snapshots and not self._core.resumes(name):
                     # Not left to the daemon, whose successor would read the file if it died first.
-                    self._settings.attribute_snapshot.unlink(missing_ok=True)
+                    snapshots[name].unlink(missing_ok=True)
                 words, control = self._channels(name, opened)
                 pid = self._fork(self._specs[name], words, control)
             except OSError as error:

@@ -24,6 +24,7 @@ from hashell.model.text.xml_format import compact, parse
 from hashell.settings import NodeSettings
 from hashell.stack.cib.daemon import main, schema_of_tools
 from hashell.stack.cib.disk_writer import DiskWriter
+from hashell.stack.cib.snapshot import Snapshot
 from hashell.stack.cib.storage import CibNotWritten, CibStorage
 from hashell.stack.wire.cib.client import CibClient, CibError, CibReply
 from hashell.stack.wire.cib.messages import command
@@ -42,7 +43,8 @@ class Stack:
 
     def __init__(self, folder: Path) -> None:
         self.ring = FakeRing()
-        self.settings: NodeSettings = replace(self.ring.settings, state_dir=folder)
+        self.settings: NodeSettings = replace(self.ring.settings, state_dir=folder, run_dir=folder / "run")
+        self.settings.cib_snapshot.parent.mkdir(parents=True, exist_ok=True)
         self.stop = asyncio.Event()
         self.task: asyncio.Task[int] | None = None
 
@@ -264,6 +266,47 @@ async def test_write_is_retried_after_a_full_disk_and_logged_once(caplog: pytest
     assert disk.saved == ["7"]
     assert caplog.text.count("No space left on device") == 1, "a failure that lasts is said once"
     await writer.close()
+
+
+async def test_a_change_that_the_disk_lacks_outlasts_a_restart_of_the_daemon(stack, monkeypatch) -> None:
+    client = await connected(stack)
+    with monkeypatch.context() as patch:
+        patch.setattr(CibStorage, "store", FullDisk(1_000_000).store)
+        with pytest.raises(CibError):
+            await client.create("resources", parse(DUMMY.format("a")))
+        await until(stack.settings.cib_snapshot.exists)
+        await client.close()
+        await stack.end()
+
+        stack.settings = replace(stack.settings, resumes=True)
+        await stack.start()
+        client = await connected(stack)
+        assert (await client.query(xpath="//primitive")).get("id") == "a"
+        assert "No space left" in compact(await client.query(xpath="/storage-report"))
+
+    await client.create("resources", parse(DUMMY.format("b")))
+    assert not stack.settings.cib_snapshot.exists()
+    assert len(parse((stack.settings.cib_dir / "cib.xml").read_bytes()).findall(".//primitive")) == 2
+    await client.close()
+
+
+async def test_the_snapshot_follows_the_changes_behind_a_hung_write(tmp_path) -> None:
+    snapshot, resumed = Snapshot(tmp_path / "snapshot"), threading.Semaphore(0)
+    disk = Mock(store=lambda *_arguments, **_markers: resumed.acquire(timeout=DEADLINE) and [])
+    results: list[int] = []
+    writer = DiskWriter(disk, on_result=lambda serial, _error: results.append(serial), snapshot=snapshot)
+    writer.write(etree.Element("cib", epoch="7"), 1)
+    await until(lambda: snapshot.exists)
+
+    writer.write(etree.Element("cib", epoch="8"), 2, is_provisional=True)
+    resumed.release()
+    await until(lambda: results == [1])
+    saved = Snapshot(tmp_path / "snapshot").load()
+    assert (saved.document.get("epoch"), saved.is_provisional, saved.has_changed_tickets) == ("8", True, False)
+
+    resumed.release()
+    await writer.close()
+    assert Snapshot(tmp_path / "snapshot").load() is None
 
 
 async def test_newer_document_replaces_one_awaiting_a_retry() -> None:

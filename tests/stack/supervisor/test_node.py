@@ -116,11 +116,12 @@ def node(tmp_path):
         node.process.communicate(timeout=DEADLINE)
 
 
-def test_attribute_snapshot_outlives_its_daemon_but_not_the_node(node):
-    snapshot = node.settings.attribute_snapshot
+@pytest.mark.parametrize(("daemon", "setting"), [("attrd", "attribute_snapshot"), ("cib", "cib_snapshot")])
+def test_a_snapshot_outlives_its_daemon_but_not_the_node(node, daemon, setting):
+    snapshot = getattr(node.settings, setting)
     snapshot.parent.mkdir(parents=True)
     snapshot.touch()
-    node.start("--foreground", membership="ring", attrd="idle")
+    node.start("--foreground", membership="ring", **{daemon: "idle"})
     (first,) = wait_until(node.idle)
     assert not snapshot.exists()
     snapshot.touch()

@@ -235,7 +235,9 @@ def reload(session: Session, words: list[str]) -> None:
     ring = [] if session.options.force else list_members(session)
     check_files(session.tell, all_hosts(session.environ()), known, ring, is_reload=True)
     before = _read_loaded_config(session, settings)
-    query_membership(session, queries.reload(settings))
+    if refusal := query_membership(session, queries.reload(settings)):
+        message = f"this node did not reload corosync.conf: {refusal}"
+        raise failed(message, "fix the cause, then run `corosync reload` again", reason="invalid-file")
     if _read_loaded_config(session, settings) != before:
         session.connection.count_change()
     session.note("corosync.conf was reloaded")

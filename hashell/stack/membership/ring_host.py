@@ -16,6 +16,7 @@ from hashell.model.faults import Fault, FaultId
 from hashell.settings import NodeSettings
 from hashell.stack import effects as common
 from hashell.stack.background_tasks import BackgroundTasks
+from hashell.stack.corosyncconf.diagnostics import ConfRule
 from hashell.stack.corosyncconf.restart_keys import is_restart_only
 from hashell.stack.effects import Effect
 from hashell.stack.fault_reports import report_fault
@@ -312,6 +313,7 @@ class RingHost:
         cmap.put_number("config.reload_in_progress", CmapType.U8, 1)
         try:
             facts = self._load()
+            self._check_deleted_nodes(facts)
         except NameNotResolved:
             return
         except (HashellError, OSError) as error:
@@ -322,6 +324,16 @@ class RingHost:
             self.perform(self.node.call(lambda: self._adopt(facts)))
             self.perform(self.node.call(lambda: status(1, "")))
         self.perform(self.node.call(lambda: cmap.put_number("config.reload_in_progress", CmapType.U8, 0)))
+
+    def _check_deleted_nodes(self, facts: EffectiveConfig) -> None:
+        """Raise HashellError if a new node list would split off running nodes that form a second cluster."""
+        votes = self.node.votes
+        if votes and (rivals := votes.find_rival_members(facts.config.totem.members)):
+            problem = (
+                f"the node list omits running nodes (id {', '.join(map(str, rivals))}), which would keep quorum and "
+                "form a second cluster; stop them first"
+            )
+            raise HashellError(ConfRule(problem=problem))
 
     def _adopt(self, facts: EffectiveConfig) -> None:
         for fault in (_RELOAD, _RESTART_NEEDED):  # the steps below report them again if they persist

@@ -43,6 +43,7 @@ from hashell.status.membership.ring_status import (
 
 # Timeout in seconds for queries whose result is optional.
 RING_QUERY_TIMEOUT = 3.0
+_RELOADING = "config.reload_in_progress"
 _STATES = {1: "member", 2: "dead", 3: "leaving"}
 
 
@@ -252,10 +253,21 @@ async def processes(settings: NodeSettings) -> list[Process]:
     ]
 
 
-async def reload(settings: NodeSettings) -> None:
-    """Make the membership daemon reload corosync.conf."""
-    async with connected(CfgClient(settings)) as client:
+async def reload(settings: NodeSettings) -> str:
+    """Make the membership daemons reload corosync.conf, and return why the local one refused the file, or "".
+
+    The request travels through the ring. While that is stalled, the result is not awaited.
+    """
+    has_begun = asyncio.Event()
+    tracker = CmapClient(settings, on_event=lambda _event: has_begun.set())
+    async with connected(tracker) as keys, connected(CfgClient(settings)) as client:
+        await keys.track(_RELOADING, cmap.TRACK_ADD | cmap.TRACK_MODIFY)
         await client.reload()
+        with contextlib.suppress(TimeoutError):
+            await asyncio.wait_for(has_begun.wait(), RING_QUERY_TIMEOUT)
+        if not has_begun.is_set() or await keys.get(_RELOADING) or await keys.get("config.reload_status") == CsError.OK:
+            return ""
+        return str(await keys.get("config.reload_error_message") or "")
 
 
 def _ignore(*event: object) -> None:

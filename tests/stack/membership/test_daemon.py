@@ -36,6 +36,7 @@ from hashell.stack.wire.corosync.ipc_clients import (
 )
 from hashell.stack.wire.ipc import send_queue
 from hashell.stack.wire.ipc.frame import Credentials
+from hashell.status.membership import queries
 from tests.support.patience import DEADLINE, until
 
 
@@ -56,9 +57,9 @@ class Lab:
         self.closing: list[Callable[[], object]] = []
         self.write()
 
-    def write(self, token: int = 400, extra: str = "") -> None:
+    def write(self, token: int = 400, extra: str = "", listed: tuple[int, ...] = (1, 2, 3)) -> None:
         nodes = "".join(
-            f"  node {{\n    ring0_addr: {self.net}.{n}\n    name: n{n}\n    nodeid: {n}\n  }}\n" for n in (1, 2, 3)
+            f"  node {{\n    ring0_addr: {self.net}.{n}\n    name: n{n}\n    nodeid: {n}\n  }}\n" for n in listed
         )
         (self.folder / "corosync.conf").write_text(
             f"totem {{\n  version: 2\n  cluster_name: lab\n  transport: udpu\n  token: {token}\n{extra}"
@@ -227,6 +228,26 @@ async def test_reload_changes_every_node_and_a_bad_file_changes_nothing(lab: Lab
     assert lab.hosts[2].node.totem.config.join == 0.05
     await lab.settled(1, 2)
     await cfg.close()
+
+
+async def test_reload_refuses_to_delete_running_nodes_that_would_keep_quorum(lab: Lab) -> None:
+    await lab.ring(1, 2, 3)
+    lab.write(listed=(1,))
+
+    assert "2, 3" in await queries.reload(lab.settings(1))
+
+    assert set(lab.hosts[1].node.totem.config.members) == {1, 2, 3}
+    await lab.settled(1, 2, 3)
+
+
+@pytest.mark.parametrize(("running", "listed"), [((1, 2, 3), (1, 2)), ((1,), (1,)), ((1, 2), (1,))])
+async def test_reload_deletes_nodes_that_are_down_or_lack_quorum(lab: Lab, running, listed) -> None:
+    await lab.ring(*running)
+    lab.write(listed=listed)
+
+    assert not await queries.reload(lab.settings(1))
+
+    assert set(lab.hosts[1].node.totem.config.members) == set(listed)
 
 
 async def test_reload_logs_and_ignores_a_non_reloadable_option(lab: Lab, caplog: pytest.LogCaptureFixture) -> None:

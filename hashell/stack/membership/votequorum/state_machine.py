@@ -7,7 +7,7 @@ allow_downscale and a quorum device. The witness can withhold a voter's vote.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 
 from hashell.stack.effects import CancelTimer, Effect, LogLine, SetTimer
 from hashell.stack.membership.effects import (
@@ -95,6 +95,11 @@ class VoteQuorum:
 
     def total_votes(self) -> int:
         return self._calculate(True, 0)[1]
+
+    def find_rival_members(self, listed: Collection[int]) -> list[int]:
+        """Return the members that a new node list omits, if they would have quorum without the others."""
+        omitted = [node for node in self._members() if node.nodeid not in listed]
+        return [node.nodeid for node in omitted] if sum(node.votes for node in omitted) >= self.quorum else []
 
     def highest_expected(self) -> int:
         return max((n.expected for n in self._members()), default=0)

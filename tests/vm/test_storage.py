@@ -105,3 +105,10 @@ def test_only_the_last_survivor_starts_drbd_alone(clusters):
     with open_trial(pair) as trial:
         trial.apply(Trial.lose_power)
         trial.apply(Trial.restart_alone)
+
+
+@pytest.mark.timeout(2400)
+def test_with_a_voter_only_the_current_drbd_replica_is_promoted(clusters):
+    with open_trial(clusters.create_pair(DRBD, kind=VoterPair)) as trial:
+        for fault in (Trial.lose_power, Trial.restart_stale_node_first, Trial.lose_power, Trial.restart_survivor):
+            trial.apply(fault)

@@ -103,18 +103,17 @@ class Trial:
             assert value in self.pair.run("cibadmin -Q -o nodes", node), "an acknowledged commit was lost"
         self._wait_for_writes()
 
-    def _boot_stale_node(self) -> None:
+    def _boot_stale_node(self, explanation: str = "newer data") -> None:
         """Cut the power of the survivor and boot only the node that it fenced, which must neither fence nor start."""
         pair, stale = self.pair, self._victim
         pair.power_off(find_peer(stale))
         pair.power_on(stale)
         pair.wait_for("cibadmin -Q -o status | grep -q 'join=.member'", stale)
         time.sleep(_STALE_SECONDS)
-        assert "newer data" in pair.run("hashell status", stale)
+        assert explanation in pair.run("hashell status", stale)
         assert pair.list_fenced() == self._fenced
         assert not pair.succeeds("grep -qs ro:Primary /proc/drbd", stale)
         assert not pair.list_owners()
-        pair.power_off(stale)
 
     def _boot_survivor(self) -> None:
         """Boot only the node that ran last, which must fence its peer and resume without any command."""
@@ -127,6 +126,21 @@ class Trial:
     def restart_alone(self) -> None:
         """After a failover, cut the survivor's power too, and boot first the stale node alone, then the survivor."""
         self._boot_stale_node()
+        self.pair.power_off(self._victim)
+        self._boot_survivor()
+
+    def restart_stale_node_first(self) -> None:
+        """After a failover with a voter, cut the survivor's power too, and boot it beside the waiting stale node."""
+        survivor = find_peer(self._victim)
+        self._boot_stale_node(f"waits for {survivor}")
+        self.failovers[-1] = replace(self.failovers[-1], readmitted=time.monotonic())
+        self.pair.power_on(survivor)
+        self._wait_for_writes(survivor)
+        self.pair.wait_until_redundant()
+
+    def restart_survivor(self) -> None:
+        """After a failover with a voter, cut the survivor's power too, and boot only that node."""
+        self.pair.power_off(find_peer(self._victim))
         self._boot_survivor()
 
     def cut_replication(self) -> None:

@@ -176,7 +176,26 @@ class Scenario:
         self._check_health()
 
     def start_stale_replica(self) -> Host:
-        """Lose the only replica, let the primary write alone, and lose it too. Start and return the replica's node."""
+        """Lose both nodes in turn. Start and return the one that went first."""
+        replica = self._lose_replica_and_primary()
+        replica.run("systemctl", "start", "hashelld", check=True)
+        return replica
+
+    def restart_primary_alone(self, heading: str = "") -> None:
+        """Lose both nodes in turn, and check that the primary resumes without its peer, after any section's steps."""
+        replica, primary, booted = self._lose_replica_and_primary(), self._primary, time.monotonic()
+        self._cluster.power_on(primary)
+        run(primary, "cluster", "start")
+        self._cluster.wait_for_fencing(replica, booted)
+        self._fenced.append(replica.name)
+        if heading:
+            self.run_section(heading, primary)
+        assert self._wait_for_writer() == primary
+        run(replica, "cluster", "start")
+        self.resume_primary()
+
+    def _lose_replica_and_primary(self) -> Host:
+        """Lose the only replica, let the primary write alone, and lose it too. Return the replica's node."""
         (replica,), injected = self._cluster.list_others(self._primary), time.monotonic()
         run(self._primary, "cluster", "disable", "--all")
         replica.kill()
@@ -184,7 +203,6 @@ class Scenario:
         self._fenced.append(replica.name)
         assert self._wait_for_writer() == self._primary
         self._primary.kill()
-        replica.run("systemctl", "start", "hashelld", check=True)
         return replica
 
     def strand_stale_replica(self) -> Host:

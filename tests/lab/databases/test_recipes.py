@@ -61,6 +61,8 @@ def test_two_nodes_with_a_voter_fail_over_but_promote_no_outdated_replica(name: 
         scenario.expect_no_promotion(outdated, f"waits for {scenario.primary.name}")
         scenario.restart_primary(section)
 
+        scenario.restart_primary_alone(section)
+
 
 @pytest.mark.timeout(900)
 def test_a_replica_that_was_in_standby_is_not_promoted() -> None:

@@ -58,6 +58,7 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.query import CibQuery
 from hashell.model.query.dlm import uses_dlm
 from hashell.model.text.decoding import encode_text
+from hashell.model.votes import count_needed
 from hashell.settings import TOKEN_FILE, NodeSettings
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
@@ -402,14 +403,12 @@ def _check_votes(contact: Host, text: CorosyncText) -> None:
     said = contact.run(_VOTES).stdout.decode(errors="replace")
     votes = _parse_ring_status(said).get("votes") or {key.lower(): int(value) for key, value in _VOTE.findall(said)}
     expected, total = votes.get("expected", 0), votes.get("total", 0)
-    if not expected or text.get("quorum.two_node") == ["1"] or text.get("quorum.device.model"):
+    if not expected or text.get("quorum.device.model"):  # the device's votes may change too
         return
-    after = int(text.value("quorum.expected_votes", "0")) or sum(
-        int(node.get("quorum_votes", "1")) for node in text.nodes()
-    )
-    if expected // 2 < total <= after // 2:
+    after = text.count_votes()
+    if count_needed(expected) <= total < after.quorum:
         raise failed(
-            f"only {total} of {after - 1} votes are present, and joining raises the expected votes: "
+            f"only {total} of {after.expected - 1} votes are present, and joining raises the expected votes: "
             "the cluster would lose quorum until this node has started",
             "first start the nodes that are down, or remove them (cluster remove NODE); -F joins anyway",
             reason="quorum-at-risk",

@@ -21,8 +21,9 @@ from hashell.status.metrics import Metrics, collect_metrics
 if TYPE_CHECKING:
     from lxml import etree
 
+    from hashell.model.votes import Votes
     from hashell.status.crm_mon.facts import Facts
-    from hashell.status.membership.ring_status import RingView, Votes
+    from hashell.status.membership.ring_status import RingView
 
 PREFIX = "ha_cluster_"
 

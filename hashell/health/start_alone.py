@@ -103,16 +103,11 @@ def _allows_stale_quorum(conf: CorosyncText) -> bool:
 
     A quorum device cannot report that a node is outdated. Nor can voters, unless there is only one.
     """
-    is_two_node = conf.value("quorum.two_node") == "1"
-    if integer(conf.value("quorum.wait_for_all"), int(is_two_node)):
+    if integer(conf.value("quorum.wait_for_all", conf.value("quorum.two_node")), 0):
         return False
-    votes = {name: integer(node.get("quorum_votes"), 1) for name, node in zip(conf.names(), conf.nodes())}
-    without_cib = sum(votes.pop(name, 0) for name in conf.voters()) if len(conf.voters()) > 1 else 0
-    with_cib = sum(votes.values())
-    if conf.of("quorum.device"):
-        without_cib += integer(conf.value("quorum.device.votes"), with_cib + without_cib - 1)
-    needed = 1 if is_two_node else (with_cib + without_cib) // 2 + 1
-    return len(votes) > 1 and 2 * (needed - without_cib) <= with_cib
+    forgetful = conf.voters() if len(conf.voters()) > 1 else []
+    keepers = [number for number, name in enumerate(conf.names()) if name not in forgetful]
+    return conf.count_votes().allows_disjoint_quorums(keepers)
 
 
 async def start_alone(cluster: Cluster) -> None:

@@ -61,12 +61,13 @@ async def plan_unblock(cluster: Cluster, *, is_confirmed: bool = False) -> Unblo
     if not isinstance(source, LiveSource):
         raise HashellError(NeedsLiveCluster(what="ending wait_for_all"))
     with translate_errors():
-        votes = await quorum(source.settings)
-    if votes.quorate:
+        found = await quorum(source.settings)
+    if found.quorate:
         return None
     membership = await asyncio.to_thread(inspect_absent_nodes, source, await read_membership(source), _SSH_TIMEOUT)
     if not membership.is_blocked:
-        message = f"cannot unblock: this partition has {votes.total} of the {votes.needed} votes that quorum needs"
+        votes = found.votes
+        message = f"cannot unblock: this partition has {votes.total} of the {votes.quorum} votes that quorum needs"
         raise failed(message, "start more nodes, or see `help Quorum`", reason="no-quorum")
     for peer in membership.absent:
         if peer.is_running:

@@ -63,28 +63,17 @@ def keeps_quorum(cib: _Element, names: Collection[str], ring: RingView | None) -
     return FaultSimulator(cib, 0, host_now(), ring).has_quorum_without(names)
 
 
-def removal_loses_quorum(found: Quorum, names: Sequence[str]) -> bool:
-    """Return whether a quorate partition would lose quorum when the nodes are removed in turn, stopped ones first."""
-    total, expected, needed = found.total, found.expected, found.needed
-    leaving = [node for node in found.nodes if node.name in names]
-    for node in sorted(leaving, key=lambda node: node.state == "member"):
-        if node.state == "member":
-            total -= node.votes
-        if total < needed:
-            return found.quorate
-        expected -= node.votes or 1  # the votes of a node that was never seen are unknown
-        needed = 1 if expected == 2 else expected // 2 + 1  # two nodes get `two_node`
-    return False
-
-
 def predict_stop(cib: _Element, names: Sequence[str], ring: RingView | None) -> PredictedOutage:
     """Predict the loss of services and quorum if the named nodes were stopped."""
     return predict_stop_outage(cib, names, quorum_lost=not keeps_quorum(cib, names, ring))
 
 
-def predict_removal(cib: _Element, names: Sequence[str], votes: Quorum) -> PredictedOutage:
+def predict_removal(cib: _Element, names: Sequence[str], found: Quorum) -> PredictedOutage:
     """Predict the loss of services and quorum if the named nodes were removed, which lowers the expected votes."""
-    return predict_stop_outage(cib, names, quorum_lost=removal_loses_quorum(votes, names))
+    listed = [node.nodeid for node in found.nodes]
+    removed = [node.nodeid for node in found.nodes if node.name in names]
+    is_kept = found.votes.survives_removal(found.members, listed, removed)
+    return predict_stop_outage(cib, names, quorum_lost=found.quorate and not is_kept)
 
 
 def without_nodes(cib: _Element, names: Sequence[str], ring: RingView | None, *, killed: bool) -> _Element:

@@ -19,13 +19,14 @@ from hashell.deploy.host_setup.addresses import check_address_free
 from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.setup_options import Options
 from hashell.model.diagnostics import HashellError
+from hashell.model.votes import Votes
 from hashell.settings import NodeSettings
 from hashell.shell.commands.cluster.setup import parse_options
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText, parse_configured_cluster
 from hashell.stack.corosyncconf.template import generate_corosync_conf
 from hashell.status.membership.output_formats import status_json
-from hashell.status.membership.ring_status import RingView, Votes
+from hashell.status.membership.ring_status import RingView
 from tests.deploy.host_setup.test_system import Machine
 from tests.support.hashellcommand import parse_words
 

@@ -4,8 +4,8 @@ import pytest
 
 from hashell.lightclass import replace
 from hashell.model.text.xml_format import parse
+from hashell.model.votes import Votes
 from hashell.operations.node_loss import keeps_quorum
-from hashell.status.membership.ring_status import Votes
 from hashell.status.simulation.fault_tolerance import SELF_FENCING, FaultSimulator, rank
 from hashell.status.simulation.tolerance_report import table_lines
 from hashell.status.simulation.what_if import lose_node

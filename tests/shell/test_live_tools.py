@@ -15,10 +15,10 @@ import pytest
 
 from hashell.cli import main
 from hashell.model.release import VERSION
+from hashell.model.votes import Votes
 from hashell.shell.session import Session
 from hashell.status.history.history_files import Records
 from hashell.status.history.log_parser import LogLine
-from hashell.status.membership.ring_status import Votes
 from tests.support.hashellcommand import Result
 from tests.support.patience import DEADLINE
 

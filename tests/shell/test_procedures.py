@@ -18,12 +18,10 @@ from hashell.deploy.peer_cib import PeerCib
 from hashell.deploy.setup_plan import execute_plan
 from hashell.lightclass import replace
 from hashell.model.text.xml_format import parse
-from hashell.operations.node_loss import removal_loses_quorum
 from hashell.shell.commands import corosync
 from hashell.shell.commands.cluster import backup, corosync_conf, lifecycle, remotes, sbd, session_cluster, setup
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.corosyncconf.template import generate_corosync_conf
-from hashell.status.membership.queries import NodeVotes, Quorum
 from tests.deploy.hosts import Network, make_cluster, make_hosts, reason_of
 from tests.support.hashellcommand import Hashell
 
@@ -95,16 +93,6 @@ def test_failed_removal_returns_the_rest_to_service_and_can_be_repeated(
     cluster.stuck = ""
     cluster.remove()
     assert cluster.running == cluster.listed == {"node1", "node2"}
-
-
-@pytest.mark.parametrize(
-    "members, names, is_lost", [("1234", "34", False), ("1234", "234", False), ("123", "34", False), ("123", "3", True)]
-)
-def test_removal_from_four_nodes_costs_quorum_only_if_a_stopped_node_stays(
-    members: str, names: str, is_lost: bool
-) -> None:
-    nodes = [NodeVotes(int(name), name, 1, "member" if name in members else "dead") for name in "1234"]
-    assert removal_loses_quorum(Quorum(True, 4, len(members), 3, nodes), list(names)) == is_lost
 
 
 @pytest.mark.parametrize("command", ["cluster remove -y node2", "-y cluster remove node2"])

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.status.membership.ring_status import RingView, Votes
+from hashell.model.votes import Votes
+from hashell.status.membership.ring_status import RingView
 
 _CIB = """\
 <cib crm_feature_set="3.20.0" validate-with="pacemaker-4.0" admin_epoch="0" epoch="7" num_updates="3" have-quorum="1"

@@ -155,11 +155,12 @@ def _print_quorum(session: Session, settings: NodeSettings) -> None:
 
     found = query_membership(session, quorum(settings))
     session.out(f"quorate:        {'yes' if found.quorate else 'NO'}")
-    session.out(f"expected votes: {found.expected}")
-    session.out(f"total votes:    {found.total}")
-    session.out(f"quorum:         {found.needed}\n")
+    session.out(f"expected votes: {found.votes.expected}")
+    session.out(f"total votes:    {found.votes.total}")
+    session.out(f"quorum:         {found.votes.quorum}\n")
     for node in found.nodes:
-        session.out(f"  {node.name} ({node.nodeid}): {node.votes} vote{'s' * (node.votes != 1)}, {node.state}")
+        votes = found.votes.of.get(node.nodeid, 0)
+        session.out(f"  {node.name} ({node.nodeid}): {votes} vote{'s' * (votes != 1)}, {node.state}")
     if not found.quorate and (membership := session.run(read_membership(LiveSource(settings)))).is_blocked:
         session.out(session.adapt_hint(f"\n{membership.describe_wait()}; see `help Quorum`"))
 

@@ -8,6 +8,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from ipaddress import ip_address
 
+from hashell.model.values.scalars import integer
+from hashell.model.votes import Votes
 from hashell.stack.corosyncconf.line_syntax import Kind, read_line
 from hashell.stack.corosyncconf.timing import default_consensus
 
@@ -96,6 +98,17 @@ class CorosyncText:
     def voters(self) -> list[str]:
         """Return the names of the nodes that only vote and run no resources."""
         return [name for name, node in zip(self.names(), self.nodes()) if node.get("only_ring") == "yes"]
+
+    def count_votes(self) -> Votes:
+        """Return the vote counts of the whole cluster. The nodes are numbered by their position in `names`."""
+        of = {number: integer(node.get("quorum_votes"), 1) for number, node in enumerate(self.nodes())}
+        device = integer(self.value("quorum.device.votes"), max(sum(of.values()) - 1, 1))
+        return Votes.of_whole_cluster(
+            of,
+            device=device if self.value("quorum.device.model") else 0,
+            expected=integer(self.value("quorum.expected_votes"), 0),
+            two_node=self.value("quorum.two_node") == "1",
+        )
 
     def links(self) -> dict[int, dict[str, str]]:
         """Return each link's addresses by node name, keyed by link number."""

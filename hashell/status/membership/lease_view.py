@@ -185,7 +185,8 @@ async def expected_lease(source: Source | None) -> LeaseView | None:
         return None
     try:
         async with asyncio.timeout(RING_QUERY_TIMEOUT):
-            lease = replace(lease, spare=(await quorum(source.settings)).survives_node_loss)
+            found = await quorum(source.settings)
+            lease = replace(lease, spare=found.votes.survives_any_loss(found.members))
             values = await read_map(source.settings, (*CMAP_KEYS, TWO_NODE_KEY))
     except _FAILURES:
         return lease

@@ -7,13 +7,14 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Iterable, Sequence
 from contextlib import asynccontextmanager
 from typing import Protocol, TypeVar
 
 from hashell.client.sources import LiveSource, Source
 from hashell.lightclass import dataclass
 from hashell.model.survivor_record import STATE_KEY
+from hashell.model.votes import Votes
 from hashell.model.witness import WITNESS_KEY
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync import cmap
@@ -26,7 +27,7 @@ from hashell.stack.wire.corosync.ipc_clients import (
     QuorumClient,
     VotequorumClient,
 )
-from hashell.stack.wire.corosync.votequorum import INFO_QDEVICE_ALIVE, INFO_QDEVICE_CAST_VOTE
+from hashell.stack.wire.corosync.votequorum import INFO_AUTO_TIE_BREAKER, INFO_QDEVICE_ALIVE, INFO_QDEVICE_CAST_VOTE
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.status.membership.absent_nodes import Membership
 from hashell.status.membership.node_lists import NodeLists, node_lists
@@ -44,6 +45,7 @@ from hashell.status.membership.ring_status import (
 # Timeout in seconds for queries whose result is optional.
 RING_QUERY_TIMEOUT = 3.0
 _RELOADING = "config.reload_in_progress"
+_TIE_BREAKER = "quorum.auto_tie_breaker_node"
 _STATES = {1: "member", 2: "dead", 3: "leaving"}
 
 
@@ -138,8 +140,8 @@ async def _read_membership(settings: NodeSettings) -> Membership:
     config |= await read_map(settings, [MEMBER_STATUS.format(node) for node in nodes])
     keys = [REJECTED.format(node) for node in nodes if config.get(MEMBER_STATUS.format(node)) != "joined"]
     stats = await read_map(settings, keys, which=cmap.MAP_STATS) if keys else {}
-    votes = await quorum(settings) if config.get(WAIT_FOR_ALL) else None
-    is_enough = votes is not None and not votes.quorate and votes.total >= votes.needed
+    found = await quorum(settings) if config.get(WAIT_FOR_ALL) else None
+    is_enough = found is not None and not found.quorate and found.votes.total >= found.votes.quorum
     return build_membership(config, stats, has_enough_votes=is_enough)
 
 
@@ -179,10 +181,9 @@ async def node_lists_of(source: Source | None) -> NodeLists | None:
 
 
 @dataclass(frozen=True)
-class NodeVotes:
+class QuorumNode:
     nodeid: int
     name: str
-    votes: int
     state: str
 
 
@@ -191,36 +192,40 @@ class Quorum:
     """The quorum state of a node's partition, with its vote counts."""
 
     quorate: bool
-    expected: int
-    total: int
-    needed: int
-    nodes: Sequence[NodeVotes]
+    votes: Votes
+    nodes: Sequence[QuorumNode]
 
     @property
-    def survives_node_loss(self) -> bool:
-        """Whether the partition keeps quorum if any one node fails."""
-        return self.total - max((node.votes for node in self.nodes if node.state == "member"), default=0) >= self.needed
+    def members(self) -> list[int]:
+        return [node.nodeid for node in self.nodes if node.state == "member"]
 
 
 async def quorum(settings: NodeSettings) -> Quorum:
-    nodes = await node_list(settings)
+    listed = await node_list(settings)
     async with connected(QuorumClient(settings, on_event=_ignore)) as client:
         await client.type()
         quorate = await client.quorate()
-    async with connected(VotequorumClient(settings)) as votes:
-        own = await votes.info(0)
-        counted = [await _votes_of(votes, nodeid, node.name) for nodeid, node in nodes.items()]
-    return Quorum(quorate, own.expected_votes, own.total_votes, own.quorum, counted)
+    votes, states = await read_vote_table(settings, listed)
+    nodes = [QuorumNode(nodeid, node.name, states.get(nodeid, "dead")) for nodeid, node in listed.items()]
+    return Quorum(quorate, votes, nodes)
 
 
-async def _votes_of(votes: VotequorumClient, nodeid: int, name: str) -> NodeVotes:
-    try:
-        info = await votes.info(nodeid)
-    except CorosyncError as error:
-        if error.code != CsError.NOT_EXIST:
-            raise
-        return NodeVotes(nodeid, name, 0, "dead")  # not seen since this node started
-    return NodeVotes(nodeid, name, info.votes, _STATES.get(info.state, f"state {info.state}"))
+async def read_vote_table(settings: NodeSettings, nodes: Iterable[int]) -> tuple[Votes, dict[int, str]]:
+    """Return the vote counts, and the state of each of the nodes that has been seen since this node started."""
+    of, states, tie_breaker = {}, {}, ""
+    async with connected(VotequorumClient(settings)) as client:
+        own = await client.info(0)
+        for node in nodes:
+            try:
+                info = await client.info(node)
+            except CorosyncError as error:
+                if error.code != CsError.NOT_EXIST:
+                    raise
+            else:
+                of[node], states[node] = info.votes, _STATES.get(info.state, f"state {info.state}")
+    if own.flags & INFO_AUTO_TIE_BREAKER:
+        tie_breaker = str((await read_map(settings, [_TIE_BREAKER])).get(_TIE_BREAKER) or "lowest")
+    return Votes(own.expected_votes, own.total_votes, own.quorum, of, tie_breaker), states
 
 
 async def device_votes(settings: NodeSettings) -> bool | None:

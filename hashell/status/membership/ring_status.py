@@ -12,6 +12,7 @@ from collections.abc import Collection, Mapping
 
 from hashell.lightclass import dataclass, field, replace
 from hashell.model.survivor_record import STATE_KEY, SurvivorState
+from hashell.model.votes import Votes
 from hashell.model.witness import WITNESS_KEY, WitnessState
 from hashell.status.membership.absent_nodes import Absence, Abstention, Membership
 from hashell.status.membership.node_lists import NodeLists
@@ -73,17 +74,6 @@ class LinkView:
 
 
 @dataclass(frozen=True)
-class Votes:
-    """The vote counts that determine quorum. `of` maps node ids to their votes."""
-
-    expected: int
-    total: int
-    quorum: int
-    of: Mapping[int, int]
-    tie_breaker: str = ""  #: the value of auto_tie_breaker_node, if auto_tie_breaker is in effect
-
-
-@dataclass(frozen=True)
 class Stalls:
     """Statistics on the periods in which this node's membership daemon was not scheduled."""
 
@@ -138,23 +128,10 @@ class RingView:
         return "this node" if node == self.here else "in the ring" if node in self.members else "NOT in the ring"
 
     def is_quorate_without(self, names: Collection[str]) -> bool | None:
-        """Return whether the cluster would keep quorum if the named nodes left, or None if that is unknown.
-
-        The votes of quorum-only nodes and of the quorum device are counted, and auto_tie_breaker is applied.
-        """
+        """Return whether the cluster would keep quorum if the named nodes left, or None if that is unknown."""
         if self.votes is None or not {*names} <= {*self.names.values()}:
             return None
-        going = sum(self.votes.of.get(node, 0) for node in self.members if self.name(node) in names)
-        left = self.votes.total - going
-        if left >= self.votes.quorum:
-            return True
-        rule = self.votes.tie_breaker
-        if not rule or left != self.votes.expected // 2:
-            return False
-        ids = [str(node) for node in self.members]
-        ranking = {"lowest": ids, "highest": ids[::-1]}.get(rule, rule.split())
-        deciding = [self.name(int(node)) for node in ranking if node in ids]
-        return bool(deciding) and deciding[0] not in names
+        return self.votes.survives_loss(self.members, [node for node in self.members if self.name(node) in names])
 
     def change_key(self) -> tuple[object, ...]:
         """Return a value that changes when members, votes or link states change, but not when statistics do."""

@@ -5,7 +5,8 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.model.values.scalars import integer_of
-from hashell.status.membership.ring_status import RingView, Votes
+from hashell.model.votes import Votes
+from hashell.status.membership.ring_status import RingView
 
 _TIMES = ("token", "configured_token", "coefficient")  # Totem timings, sent in milliseconds
 
@@ -17,6 +18,7 @@ def add_ring(root: etree._Element, ring: RingView | None) -> None:
     counts = {"expected": votes.expected, "total": votes.total, "quorum": votes.quorum}
     counts |= {name: round(1000 * getattr(ring, name)) for name in _TIMES}
     element = etree.Element("ring", {name: str(count) for name, count in counts.items()}, transport=ring.transport)
+    element.set("tie_breaker", votes.tie_breaker)
     for number, name in ring.names.items():
         flags = {"member": number in ring.members, "voter": name in ring.voters}
         node = etree.SubElement(element, "node", id=str(number), name=name, votes=str(votes.of.get(number, 0)))
@@ -35,6 +37,7 @@ def decode_ring(root: etree._Element) -> RingView | None:
     nodes = {integer_of(node, "id"): node for node in ring.iterchildren("node")}
     token, configured, coefficient = (integer_of(ring, name) / 1000 for name in _TIMES)
     of = {number: integer_of(node, "votes") for number, node in nodes.items()}
+    expected, total, quorum = (integer_of(ring, name) for name in ("expected", "total", "quorum"))
     return RingView(
         here=0,  # the reader is on another host
         names={number: node.get("name", "") for number, node in nodes.items()},
@@ -43,6 +46,6 @@ def decode_ring(root: etree._Element) -> RingView | None:
         configured_token=configured,
         coefficient=coefficient,
         members=tuple(number for number, node in nodes.items() if node.get("member")),
-        votes=Votes(integer_of(ring, "expected"), integer_of(ring, "total"), integer_of(ring, "quorum"), of),
+        votes=Votes(expected, total, quorum, of, ring.get("tie_breaker", "")),
         voters={node.get("name", ""): bool(node.get("member")) for node in nodes.values() if node.get("voter")},
     )

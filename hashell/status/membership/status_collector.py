@@ -3,30 +3,20 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 
 from hashell.lightclass import replace
 from hashell.model.survivor_record import STATE_KEY
+from hashell.model.votes import Votes
 from hashell.model.witness import WITNESS_KEY
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync import cmap
-from hashell.stack.wire.corosync.ipc_clients import CfgClient, CorosyncError, VotequorumClient
-from hashell.stack.wire.corosync.votequorum import INFO_AUTO_TIE_BREAKER
+from hashell.stack.wire.corosync.ipc_clients import CfgClient, CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.status.membership.node_lists import node_lists
-from hashell.status.membership.queries import RING_QUERY_TIMEOUT, connected, read_map
-from hashell.status.membership.ring_status import (
-    SHOWN_SETTINGS,
-    WAIT_FOR_ALL,
-    LinkView,
-    RingView,
-    Votes,
-    listed_nodes,
-    view,
-)
+from hashell.status.membership.queries import RING_QUERY_TIMEOUT, connected, read_map, read_vote_table
+from hashell.status.membership.ring_status import SHOWN_SETTINGS, WAIT_FOR_ALL, LinkView, RingView, listed_nodes, view
 
-_TIE_BREAKER = "quorum.auto_tie_breaker_node"
-_SETTINGS = (*SHOWN_SETTINGS, WAIT_FOR_ALL, _TIE_BREAKER, "totem.token", "totem.token_coefficient")
+_SETTINGS = (*SHOWN_SETTINGS, WAIT_FOR_ALL, "totem.token", "totem.token_coefficient")
 _OF_A_LINK = (
     "connected",
     "latency_ave",
@@ -60,8 +50,7 @@ async def collect(settings: NodeSettings) -> RingView:
     ]
     stats = await read_map(settings, measured, "stats.hashell.", cmap.MAP_STATS)
     stats |= await read_map(settings, prefix="stats.srp.", which=cmap.MAP_STATS)
-    votes = await _votes(settings, numbers, str(config.get(_TIE_BREAKER) or "lowest"))
-    found = view(here, config, stats, links, votes)
+    found = view(here, config, stats, links, await _votes(settings, numbers))
     return found if settings.embedded else replace(found, lists=node_lists(settings, found.names.values()))
 
 
@@ -74,19 +63,13 @@ async def read_ring(settings: NodeSettings) -> RingView | None:
         return None
 
 
-async def _votes(settings: NodeSettings, nodes: list[int], tie_breaker: str) -> Votes | None:
+async def _votes(settings: NodeSettings, nodes: list[int]) -> Votes | None:
     """Return the vote counts, or None if votequorum is unavailable."""
-    of: dict[int, int] = {}
     try:
-        async with connected(VotequorumClient(settings)) as client:
-            own = await client.info(0)
-            for node in nodes:
-                with contextlib.suppress(CorosyncError):  # the node has never joined
-                    of[node] = (await client.info(node)).votes
+        votes, _ = await read_vote_table(settings, nodes)
     except (IpcError, CorosyncError):
         return None
-    breaks_ties = own.flags & INFO_AUTO_TIE_BREAKER
-    return Votes(own.expected_votes, own.total_votes, own.quorum, of, tie_breaker if breaks_ties else "")
+    return votes
 
 
 async def _links(client: CfgClient, node: int) -> tuple[LinkView, ...]:

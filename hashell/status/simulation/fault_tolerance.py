@@ -20,6 +20,7 @@ from hashell.lightclass import dataclass, field
 from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.operation import Operation, OperationResult
 from hashell.model.result_codes import ExecStatus, OcfCode
+from hashell.model.votes import Votes
 from hashell.stack.pengine import (
     QuorumPolicy,
     Role,
@@ -197,7 +198,9 @@ class FaultSimulator:
             voters = (name for name in lost if name in self._ring.voters)
             if (counted := self._ring.is_quorate_without({*self.names, *voters} - left)) is not None:
                 return counted
-        return len(left) > len(self.names) // 2 or (len(self.names) == 2 and len(left) == 1)
+        nodes = dict(enumerate(self.names))
+        votes = Votes.of_whole_cluster(dict.fromkeys(nodes, 1), two_node=len(nodes) == 2)
+        return votes.survives_loss(nodes, [number for number, name in nodes.items() if name not in left])
 
     def outcome(self, loss: Loss) -> Outcome:
         """Simulate a node loss or resource failure, and return its effects on quorum, fencing and resources."""

@@ -22,25 +22,22 @@ from hashell.client.factory import open_cluster
 from hashell.client.fencing.devices import find_power_levels
 from hashell.client.fencing.gaps import device_users
 from hashell.client.sources import LiveSource
+from hashell.deploy.corosync.stale_start import allows_stale_quorum, describe_stale_start, list_trusting_replicas
 from hashell.health.results import CIB, Check, State
 from hashell.health.unblock import plan_unblock, read_start_alone, unblock
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.query.fencing import find_fence_devices
-from hashell.model.start_alone import Verdict, list_replicated, read_policy
+from hashell.model.start_alone import Verdict, read_policy
 from hashell.model.survivor_record import START_ALONE_CLIENT, Mode
-from hashell.model.values.scalars import integer
 from hashell.settings import NodeSettings
 from hashell.stack.process_setup import setup_logging
 from hashell.status.membership.start_alone import describe_no_report
 
 if TYPE_CHECKING:
     from hashell.health.context import Context
-    from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 
 _ID = "start-alone"
-#: Agents that do not promote a replica after its restart until they have compared it with its peers.
-_COMPARING_AGENTS = ("drbd", "galera")
 
 log = logging.getLogger(_ID)
 
@@ -89,25 +86,10 @@ def _check_power_reports(context: Context) -> Iterable[Check]:
 
 def check_stale_start(context: Context) -> Iterator[Check]:
     """Note each replicated resource that could be promoted on a node that has missed the latest writes."""
-    if not (context.has_real_hosts and context.conf and _allows_stale_quorum(context.conf)):
-        return
-    for primitive in list_replicated(context.query):
-        if context.query.agent(primitive).type.lower() not in _COMPARING_AGENTS:
-            id = primitive.get("id", "")
-            message = f"a node that was down can gain quorum without the others, and run {id} with outdated data"
-            yield Check("stale-start", State.NOTE, message, "set wait_for_all; see `help Quorum`", resource=id)
-
-
-def _allows_stale_quorum(conf: CorosyncText) -> bool:
-    """Return whether starting nodes can gain quorum although none of them has the CIB of the last quorate partition.
-
-    A quorum device cannot report that a node is outdated. Nor can voters, unless there is only one.
-    """
-    if integer(conf.value("quorum.wait_for_all", conf.value("quorum.two_node")), 0):
-        return False
-    forgetful = conf.voters() if len(conf.voters()) > 1 else []
-    keepers = [number for number, name in enumerate(conf.names()) if name not in forgetful]
-    return conf.count_votes().allows_disjoint_quorums(keepers)
+    if context.has_real_hosts and context.conf and allows_stale_quorum(context.conf):
+        for id in list_trusting_replicas(context.cib):
+            advice = "set wait_for_all; see `help Quorum`"
+            yield Check("stale-start", State.NOTE, describe_stale_start([id]), advice, resource=id)
 
 
 async def start_alone(cluster: Cluster) -> None:

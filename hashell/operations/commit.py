@@ -146,9 +146,11 @@ def announce_risks(context: Context, before: Element, after: Element, *, may_ask
     if not context.checks_risks:
         context.warn_once(*check_data(before, after))
         return
+    from hashell.operations.harm import Harm
     from hashell.operations.risks import find_commit_risks
 
     risks = find_commit_risks(before, after, context.cluster().source)
+    context.needs_wait_for_all |= any(risk.harm is Harm.STALE_START for risk in risks)
     if may_ask:
         context.confirm_risks(risks)
     else:

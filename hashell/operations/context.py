@@ -27,6 +27,7 @@ class Context(ABC):
     #: Receives the pending operations throughout a wait, for a front end that displays them continuously.
     on_operations: Callable[[str], None] | None = None
     is_committed = False  #: the last action or configuration change has been made, although its wait may have failed
+    needs_wait_for_all = False  #: a change has been announced that exposes a replicated resource to a stale start
 
     @abstractmethod
     def tell(self, *diagnostics: Diagnostic) -> None:

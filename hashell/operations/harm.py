@@ -20,6 +20,7 @@ class Harm(Enum):
     OUTAGE = auto()  #: a service has no node left, or an absent node is fenced; needs confirmation in the shell
     DEFERRED = auto()  #: maintenance has held back a stop or a fencing; needs confirmation only at a terminal
     FUTILE = auto()  #: the action is predicted to miss its goal; needs confirmation only at a terminal
+    STALE_START = auto()  #: a new replica could start outdated; the shell offers the remedy after the commit
     STOP = auto()  #: other resources stop as a consequence; needs no confirmation
 
 
@@ -42,7 +43,9 @@ class Risk(NamedTuple):
         """Return whether the shell must ask. `in_scripts` is false for a command that never fails a script."""
         if self.harm is Harm.DATA_LOSS:
             return is_attended and is_typed
-        return self.harm is not Harm.STOP if is_attended else in_scripts and self.harm in (Harm.DUPLICATE, Harm.OUTAGE)
+        if self.harm in (Harm.STALE_START, Harm.STOP):
+            return False
+        return is_attended or in_scripts and self.harm in (Harm.DUPLICATE, Harm.OUTAGE)
 
     def as_diagnostic(self) -> Diagnostic:
         if self.warning is not None:

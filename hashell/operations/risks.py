@@ -14,6 +14,7 @@ from hashell.client.cib_commands import is_acl_filtered
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import Warned
 from hashell.client.sources import LiveSource, Source
+from hashell.deploy.corosync.stale_start import check_exposure, list_trusting_replicas
 from hashell.grammar.editable_cib import Cib
 from hashell.model.cib.node_kinds import NodeKind, RemoteNode, has_remote_node_in_maintenance, remote_nodes
 from hashell.model.data_records import list_outdated
@@ -76,6 +77,7 @@ def find_risks(
 def find_commit_risks(before: _Element, after: _Element, source: Source | None) -> list[Risk]:
     """Return the risks that every commit announces: those that its plan of actions does not show."""
     risks = [*map(Risk.of_data_loss, check_data(before, after)), *find_address_risks(before, after, source)]
+    risks += _find_stale_starts(before, after, source)
     try:
         risks += find_maintenance_risks(before, after)
         risks += _find_deletion_effects(before, after)
@@ -84,6 +86,20 @@ def find_commit_risks(before: _Element, after: _Element, source: Source | None) 
     except HashellError as error:  # the change may be the one that repairs the configuration
         risks.append(_describe_failed_prediction(error))
     return risks
+
+
+def _find_stale_starts(before: _Element, after: _Element, source: Source | None) -> Iterator[Risk]:
+    """Yield a risk if a change adds a replicated resource to a cluster that needs wait_for_all to protect it."""
+    if not isinstance(source, LiveSource) or not (replicated := list_trusting_replicas(after)):
+        return
+    known = list_trusting_replicas(before)
+    if added := [name for name in replicated if name not in known]:
+        from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
+        from hashell.stack.limited_reads import read_text
+
+        with suppress(OSError):  # this user may not be allowed to read the file
+            if warning := check_exposure(CorosyncText(read_text(source.settings.corosync_conf)), added):
+                yield Risk(Harm.STALE_START, warning.text(), warning.remedy())
 
 
 def _describe_failed_prediction(error: HashellError) -> Risk:

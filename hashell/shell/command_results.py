@@ -7,6 +7,7 @@ from contextlib import contextmanager, nullcontext
 
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.shell.command_table import load_handler
 from hashell.shell.session import Session
 
 Work = Callable[[], ExitCode]
@@ -42,14 +43,27 @@ def run_and_wait(session: Session, work: Work, *, always: bool = False) -> ExitC
     """
     session.goals = []
     if not session.options.wait:
-        return work()
+        return _run_with_offer(session, work)
     from hashell.operations.wait import take_baseline, wait_for_transition
 
     baseline, count = take_baseline(session), session.connection.change_count
-    code = work()
+    code = _run_with_offer(session, work)
     if code is ExitCode.OK and (always or session.goals or session.connection.change_count > count):
         with _waiting_for_monitor(session) if session.options.is_from_monitor else nullcontext():
             return wait_for_transition(session, baseline, goals=session.goals)
+    return code
+
+
+def _run_with_offer(session: Session, work: Work) -> ExitCode:
+    """Run a command, and then offer wait_for_all if its commit calls for that.
+
+    The offer cannot be part of the commit, because it takes a lock that the command may hold.
+    """
+    session.needs_wait_for_all, count = False, session.connection.change_count
+    code = work()
+    if session.needs_wait_for_all and code is ExitCode.OK and session.connection.change_count > count:
+        session.needs_wait_for_all = False
+        load_handler("cluster.wait_for_all:offer_after_commit")(session)
     return code
 
 

@@ -130,14 +130,14 @@ def _difference(before: str, text: str) -> list[str]:
     return [line for line in list(found)[2:] if not line.startswith("@@")]
 
 
-def plan_links(
+def plan_live_change(
     progress: ProgressCallback,
     running: LocalCluster,
     hosts: Sequence[Host],
     own: Host,
     work: Callable[[CorosyncEditor], object],
 ) -> Plan:
-    """Return the plan that changes links on all hosts and reloads a running cluster. Raises HashellError."""
+    """Return the plan that edits the file on all hosts and reloads a running cluster. Raises HashellError."""
     return plan_change(
         progress, hosts, own, work, [_reload(running)] if is_running(own.settings) else [], everywhere=True
     )

@@ -35,11 +35,20 @@ def add(
     hosts: Sequence[Host],
     net: Mapping[str, str],
     heuristics: Mapping[str, str],
+    amend: Callable[[CorosyncEditor], None] = lambda text: None,
 ) -> ExitCode:
-    """Add a quorum device to the cluster, with certificates signed by its server unless TLS is off."""
+    """Add a quorum device to the cluster, with certificates signed by its server unless TLS is off.
+
+    `amend` may make further changes to the new corosync.conf before it is written.
+    """
+
+    def work(text: CorosyncEditor) -> None:
+        text.add_device(strip_login(net), heuristics)
+        amend(text)
+
     with lock_node_list(progress, _require_real_hosts(hosts)):
         hosts = hosts_in_conf(local_or_first(hosts).conf(), hosts)  # others may have joined meanwhile
-        execute_plan(plan(hosts, lambda text: text.add_device(strip_login(net), heuristics), net), progress)
+        execute_plan(plan(hosts, work, net), progress)
     return _restart_if_idle(progress, running, hosts, f"the quorum device at {strip_login(net)['host']} is configured")
 
 

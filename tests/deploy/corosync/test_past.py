@@ -59,7 +59,7 @@ def files(monkeypatch: pytest.MonkeyPatch) -> dict[str, str]:
 WAYS: dict[str, Callable[[], Plan]] = {
     "push": lambda: conf_updates.plan_copy(OWN.conf(), OWN, HOSTS[1:]),
     "rename": lambda: conf_updates.plan_name(quiet, RUNNING, HOSTS, OWN, "shop"),
-    "link": lambda: conf_updates.plan_links(
+    "link": lambda: conf_updates.plan_live_change(
         quiet, RUNNING, HOSTS, OWN, lambda text: text.update_link(0, {"node3": "192.0.2.33"}, {})
     ),
     "device": lambda: quorum_device.plan(HOSTS, quiet),

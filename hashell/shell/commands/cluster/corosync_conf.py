@@ -199,7 +199,7 @@ def _parse_link_arguments(words: list[str], usage: str) -> tuple[Mapping[str, st
 @exclusive
 def _change_links(session: Session, work: Callable[[CorosyncEditor], object]) -> None:
     hosts, own = all_hosts(session.environ()), own_host(session)
-    show_and_apply(session, conf_updates.plan_links(session.tell, SessionCluster(session), hosts, own, work))
+    show_and_apply(session, conf_updates.plan_live_change(session.tell, SessionCluster(session), hosts, own, work))
 
 
 def link_add(session: Session, words: list[str]) -> None:

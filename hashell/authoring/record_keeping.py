@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from copy import deepcopy
 from itertools import groupby
 
@@ -34,6 +34,8 @@ from hashell.model.diagnostics import Diagnostic
 from hashell.model.query import CibQuery
 from hashell.model.start_alone import list_replicated
 
+_COMMANDS = {"attribute": "`node attribute`", "property": "`configure property`", "ban": "`configure edit`"}
+
 
 @dataclass
 class KeptRecords:
@@ -52,7 +54,7 @@ class KeptRecords:
         if ignored:
             yield RecordsKept(
                 message=f"ignored records about the data that the cluster does not have: {_join(ignored)}; "
-                "only a command that names a record sets it, such as `node attribute`"
+                f"only a command that names a record sets it: {name_commands(each.key for each in ignored)}"
             )
 
 
@@ -99,6 +101,16 @@ def list_changed_keys(before: Element, after: Element) -> set[RecordKey]:
     reader = RecordReader(before, after)
     old, new = ({(key, record.value) for key, record in reader.read(cib).items()} for cib in (before, after))
     return {key for key, _ in old ^ new}
+
+
+def name_commands(keys: Iterable[RecordKey]) -> str:
+    """Return the commands that set the records in these places."""
+    return " or ".join(sorted({_COMMANDS[key.kind] for key in keys} or _COMMANDS.values()))
+
+
+def advise_restoring(current: Element, wanted: Element) -> str:
+    """Return the remedy for a rollback that would have changed only data records."""
+    return f"to restore a value, name it in {name_commands(list_changed_keys(current, wanted))}"
 
 
 def check_data(before: Element, after: Element) -> list[Diagnostic]:
@@ -148,7 +160,10 @@ def _may_differ(before: Element, after: Element) -> bool:
     bans = "configuration/constraints/rsc_location[starts-with(@id, $drbd) or starts-with(@id, 'cli-ban-')]"
     if any(cib.xpath(bans, drbd=DRBD_BAN_PREFIX) for cib in (before, after)):
         return True
-    old, new = ([(key, pair.get("id"), pair.get("value")) for key, pair in list_pairs(cib)] for cib in (before, after))
+    old, new = (
+        [(key, _parent(pair).get("id"), pair.get("id"), pair.get("value")) for key, pair in list_pairs(cib)]
+        for cib in (before, after)
+    )
     return old != new
 
 
@@ -165,16 +180,18 @@ def _can_adopt(record: Record, current: Element, wanted: Element) -> bool:
 
 def _restore_pair(record: Record, current: Element, root: Element, new: dict[RecordKey, Record]) -> bool:
     """Give a node attribute or property its recorded value, and remove it from `new`. Return whether it differed."""
-    given = new.pop(record.key, None)
+    given, block = new.pop(record.key, None), _parent(record.element)
     if given is not None:
+        # Agents look for a property in a set of their own, and for a node attribute in any set.
+        is_in_place = record.key.kind != "property" or _parent(given.element).get("id") == block.get("id")
         for key, pair in list(list_pairs(root)):
-            if key == record.key and pair is not given.element:
+            if key == record.key and not (pair is given.element and is_in_place):
                 _remove(pair)
-        given.element.set("value", record.value)
-        return given.value != record.value
-    block, ids = _parent(record.element), IdStore.of(root)
+        if is_in_place:
+            given.element.set("value", record.value)
+            return given.value != record.value
+    ids = IdStore.of(root)
     owner = _find_or_add_owner(record, root)
-    # Agents look for a property in a set of their own, and for a node attribute in any set.
     target = next((each for each in owner.iterchildren(block.tag) if each.get("id") == block.get("id")), None)
     if target is None:
         target = etree.SubElement(owner, block.tag, id=ids.new(block.get("id", "")))

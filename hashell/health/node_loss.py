@@ -11,6 +11,7 @@ from hashell.grammar.edit.nodes import set_node_attribute
 from hashell.grammar.editable_cib import Cib
 from hashell.health.context import Context
 from hashell.health.results import Check, State, conclude
+from hashell.model.replica_list import find_current_nodes
 from hashell.model.values.ids import base_name
 from hashell.stack.pengine import Resource, Variant
 from hashell.status.dashboard.inactive_resources import LATE_SCORING_AGENTS
@@ -46,6 +47,9 @@ def _simulate_losses(context: Context) -> Iterator[Check]:
     unfit = [c for c in context.results if c.excludes_node and c.node not in context.board.places(c.resource)]
     root = with_bans(cib.root, ((each.resource, each.node) for each in unfit))
     survival = FaultSimulator(root, 1, context.working_set.now, context.ring)
+    for view in (view for view in context.board.resources if view.unled):
+        message = f"{view.id} has no primary, so its failover cannot be simulated"
+        yield Check(_ID, State.UNKNOWN, message, f"see `why {view.id}`", resource=view.id)
     for loss in (loss for loss in survival.losses if loss.nodes):
         if time.monotonic() < deadline:
             yield from _assess(context, survival, survival.outcome(loss), unfit)
@@ -92,7 +96,10 @@ def _assess(context: Context, survival: FaultSimulator, outcome: Outcome, unfit:
         message = f"if {node} failed now, no node would take over {abbreviate_names(list(stranded))}"
         causes = (each.message for each in unfit if tops.get(each.resource) is tops[first])
         unscored = (each.what for each in context.board.unscored if each.subject == tops[first].id)
-        advice = next(chain(causes, unscored), f"`why {first}` shows what excludes the other nodes")
+        _, listed = find_current_nodes(context.cib, first) or ("", [])
+        is_only_copy = listed == [node] and len(context.board.places(first)) > 1
+        outdated = [f"only {node} is listed as having the current data; see `why {first}`"] if is_only_copy else []
+        advice = next(chain(causes, unscored, outdated), f"`why {first}` shows what excludes the other nodes")
         advice = f"{node} cannot be fenced" if outcome.unfenced else advice
         yield Check(_ID, State.PROBLEM, message, advice, node, first)
 

@@ -165,7 +165,8 @@ def find_successor(resource: str, before: Element, after: Element) -> Element | 
 def find_overridden(before: Element, after: Element, *, transient: bool = False) -> list[Record]:
     """Return the records that a change replaces, deletes or contradicts, or that the agent would no longer find.
 
-    A resource without any record has nothing to override, and a new ban only restricts promotion further.
+    A resource without any record has nothing to override, and a new ban only restricts promotion further. A list of
+    current replicas that no longer applies is a loss only if it bans a node.
     """
     reader = RecordReader(before, after)
     old = reader.read(before, transient=transient)
@@ -180,8 +181,13 @@ def find_overridden(before: Element, after: Element, *, transient: bool = False)
             is_intact = any(
                 each.key.kind == "ban" and (each.resource, each.value) == (heir, record.value) for each in new.values()
             )
+        elif key not in new or new[key].value != record.value:
+            is_intact = False
+        elif record.is_replica_list:
+            is_lifted = successor is not None and replica_list.find_current_nodes(after, heir) is None
+            is_intact = not (is_lifted and replica_list.has_outdated_replica(before, record.resource))
         else:
-            is_intact = key in new and new[key].value == record.value and heir == record.resource
+            is_intact = heir == record.resource
         if not is_intact:
             overridden.append(record)
     recorded = {record.resource for record in old.values() if not record.is_replica_list}

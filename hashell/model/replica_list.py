@@ -12,12 +12,14 @@ from typing import NamedTuple
 
 from lxml import etree
 
+from hashell.model.query import CibQuery
 from hashell.model.release import HASHELL_MARKER
 from hashell.model.text.xml_format import xpath_literal
+from hashell.model.values.scalars import boolean, integer
 
 #: The `dc-version` of a DC that maintains the lists. Under any other, they are void.
 DC_VERSION = f"3.0.0-{HASHELL_MARKER}.2"
-#: The meta attribute of a clone that turns its list off.
+#: The meta attribute that turns a clone's list off. Its primitives inherit it.
 TRACK_REPLICAS = "track-replicas"
 SET_ID = "hashell-replicas"
 PREFIX = "current-replicas-"
@@ -34,6 +36,37 @@ def read_lists(cib: etree._Element) -> dict[str, str]:
         return {}
     values = {pair.get("name", ""): pair.get("value", "") for pair in pairs}
     return {name.removeprefix(PREFIX): value for name, value in values.items() if name.startswith(PREFIX)}
+
+
+def find_current_nodes(cib: etree._Element, resource: str) -> tuple[str, list[str]] | None:
+    """Return the primitive that names the list of a clone or its member, and the listed nodes.
+
+    Return None if no list is in force.
+    """
+    lists, query = read_lists(cib), CibQuery(cib)
+    clone = _find_clone(cib, resource) if lists else None
+    if clone is None or not query.is_promotable(clone):
+        return None
+    primitives = {each.get("id", ""): each for each in clone.iter("primitive")}
+    if any(boolean(v) is False for each in primitives.values() for v in query.meta(each).possible(TRACK_REPLICAS)):
+        return None
+    return next(((name, split_nodes(lists[name])) for name in primitives if name in lists), None)
+
+
+def has_outdated_replica(cib: etree._Element, resource: str) -> bool:
+    """Return whether a clone's list is in force, and lacks a cluster node that has room for a replica."""
+    found, clone = find_current_nodes(cib, resource), _find_clone(cib, resource)
+    if found is None or clone is None:
+        return False
+    _, listed = found
+    nodes = [node.get("uname") for node in cib.iterfind("configuration/nodes/node") if node.get("type") != "remote"]
+    most = integer(CibQuery(cib).meta(clone).get("clone-max"), len(listed) + 1)
+    return len(listed) < most and any(node not in listed for node in nodes)
+
+
+def _find_clone(cib: etree._Element, resource: str) -> etree._Element | None:
+    tops = (top for top in cib.iterfind("configuration/resources/*") if top.tag in ("clone", "master"))
+    return next((top for top in tops if any(each.get("id") == resource for each in top.iter())), None)
 
 
 def format_nodes(nodes: Iterable[str]) -> str:

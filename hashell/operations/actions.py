@@ -142,12 +142,13 @@ def prepare_move(cib: Cib, action: Action) -> MoveRequest:
 
     name, node, force = action.subject, action.argument, action.force
     cib.resource(name)
-    primaries, origins = [], []
+    primaries, origins, places = [], [], []
     if cib.root.find("status/node_state") is not None:
         board = build_board(cib.root)
-        primaries = board.primaries(name)
-        origins = primaries or list(board.places(name))
+        primaries, places = board.primaries(name), list(board.places(name))
+        origins = primaries or places
     request = MoveRequest(action, origins, bool(primaries))
+    _require_current_target(cib, action, primaries, places)
     if not node and not origins:
         raise failed(
             f"{name} is not running, so there is nowhere to move it from",
@@ -167,6 +168,36 @@ def prepare_move(cib: Cib, action: Action) -> MoveRequest:
             reason="ambiguous-target",
         )
     return request
+
+
+def _require_current_target(cib: Cib, action: Action, primaries: list[str], places: list[str]) -> None:
+    """Raise HashellError if the list of current replicas bans the promotion that a move asks for.
+
+    Such a move could demote the primary, but would promote nothing.
+    """
+    from hashell.model.replica_list import find_current_nodes
+
+    name, node = action.subject, action.argument
+    if (found := find_current_nodes(cib.root, name)) is None:
+        return
+    if not node:
+        targets = [each for each in places if each not in primaries] if primaries else []
+    elif primaries or node in places:
+        targets = [node]
+    else:
+        return  # only an unpromoted instance moves
+    primitive, listed = found
+    if not targets or {*listed, *primaries}.intersection(targets):
+        return
+    if node and node not in places:
+        cib.node(node)
+    holders = sorted({*listed, *primaries})
+    raise failed(
+        f"cannot move {name} to {' or '.join(targets)}, where the replica may be outdated: "
+        f"{' and '.join(holders) or 'no node'} {'have' if len(holders) > 1 else 'has'} the current data of {primitive}",
+        f"a replica becomes current by running beside the primary; see `why {name} {targets[0]}`",
+        reason="resource-not-moved",
+    )
 
 
 def _start(cib: Cib, action: Action) -> None:

@@ -43,7 +43,9 @@ from hashell.grammar.syntax_tree import (
     substitute,
     xml_safe,
 )
+from hashell.model.data_records import RecordKey, RecordReader
 from hashell.model.diagnostics import HashellError
+from hashell.model.options.cluster import PROPERTIES
 from hashell.model.text.decoding import encode_text
 
 _CREATION = ("node", "rsc_template", "primitive", "bundle", "group", "ms", "clone", "monitor", "tag", "location",
@@ -262,6 +264,8 @@ class _Applier:
         existing = [e for e in section if e.tag == element.tag]
         ident = element.get("id")
         if ident is None and element.get("id-ref") is None:
+            if statement.keyword == "property" and self.mode is not Mode.EDIT:
+                self._update_records(element)
             ident = DEFAULT_SET_IDS[statement.keyword]
             if existing and all(e.get("id") != ident for e in existing):
                 ident = existing[-1].get("id", ident)
@@ -283,6 +287,15 @@ class _Applier:
         self._merge_pairs(old, element)
         assign(old, self.store)
         return old
+
+    def _update_records(self, properties: Element) -> None:
+        """Move the values of existing data records out of a new property set, because each is read in its own set."""
+        pairs = [pair for pair in properties.findall("nvpair") if pair.get("name") not in PROPERTIES]
+        records = RecordReader(self.config.root).read(self.config.root) if pairs else {}
+        for pair in pairs:
+            if record := records.get(RecordKey("property", pair.get("name", ""))):
+                record.element.set("value", pair.get("value", record.value))
+                properties.remove(pair)
 
     def _claim(self, statement: Statement, ident: str | None) -> None:
         if ident and ident in self.store:

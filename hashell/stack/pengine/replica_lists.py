@@ -24,7 +24,8 @@ def is_tracked(clone: Resource) -> bool:
     # By default `clone-max` is the number of nodes, but a replica stays outdated when its only peer is removed.
     has_replicas = clone.clone.clone_max > 1 or "clone-max" not in clone.meta
     has_one_primary = clone.clone.promoted_max == 1 and has_replicas and not clone.unique
-    return has_one_primary and boolean(clone.meta.get(TRACK_REPLICAS)) is not False
+    primitives = (clone.children[0] if clone.children else clone).leaves()  # they inherit the clone's value
+    return has_one_primary and all(boolean(each.meta.get(TRACK_REPLICAS)) is not False for each in primitives)
 
 
 def list_primitives(clone: Resource) -> list[str]:

@@ -11,7 +11,7 @@ from typing import Protocol
 
 from lxml.etree import _Element as Element
 
-from hashell.authoring.record_keeping import is_same_configuration
+from hashell.authoring.record_keeping import advise_restoring, is_same_configuration
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import Refused, failed
 from hashell.client.factory import connect
@@ -110,10 +110,9 @@ class _MonitorContext(Context):
         """Roll back a change, and wait until the resources that it concerns are in their configured state."""
         self.connection.purpose = "monitor: undo"
         cib = self.cib().root
-        if change.matters(cib) and is_same_configuration(cib, edit_copy(cib, rollback_edit(change))):
+        if change.matters(cib) and is_same_configuration(cib, wanted := edit_copy(cib, rollback_edit(change))):
             message = "nothing was rolled back: this change concerns only records about the data"
-            hint = "to restore a value, name it in a command such as `node attribute`"
-            raise failed(message, hint, reason="nothing-to-undo")
+            raise failed(message, advise_restoring(cib, wanted), reason="nothing-to-undo")
         baseline = take_baseline(self)
         commit_edit(self, rollback_edit(change), takes_back=[change.ident])
         wait_for_goals(self, baseline, None, ())

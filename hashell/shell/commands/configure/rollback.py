@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from hashell.authoring.record_keeping import advise_restoring
 from hashell.client.diagnostics import Note, Warned, failed
 from hashell.client.undo.change import Change, revert_changes
 from hashell.client.user_identity import describe_user
@@ -100,6 +101,7 @@ def _revert(session: Session, changes: list[Change], *, plan_only: bool, force: 
             "a higher number, see `rollback list`"
         )
     _, known = space.findings(everything=True)
+    advice = advise_restoring(space.config.root, before)
     space.config.root = before
     is_in_effect = space.pending
     space.keep_records()
@@ -107,9 +109,7 @@ def _revert(session: Session, changes: list[Change], *, plan_only: bool, force: 
     try:
         if is_in_effect and not space.pending:
             message = "nothing was rolled back: these changes concern only records about the data"
-            session.tell(
-                Warned(message=message, hint="to restore a value, name it in a command such as `node attribute`")
-            )
+            session.tell(Warned(message=message, hint=advice))
             return
         if not space.pending:
             session.note(

@@ -173,7 +173,8 @@ def prepare_move(cib: Cib, action: Action) -> MoveRequest:
 def _require_current_target(cib: Cib, action: Action, primaries: list[str], places: list[str]) -> None:
     """Raise HashellError if the list of current replicas bans the promotion that a move asks for.
 
-    Such a move could demote the primary, but would promote nothing.
+    A move that only prefers a node while a primary runs is allowed, because that node can still catch up. Any other
+    would leave the clone without a primary.
     """
     from hashell.model.replica_list import find_current_nodes
 
@@ -182,10 +183,10 @@ def _require_current_target(cib: Cib, action: Action, primaries: list[str], plac
         return
     if not node:
         targets = [each for each in places if each not in primaries] if primaries else []
-    elif primaries or node in places:
+    elif action.force if primaries else node in places:
         targets = [node]
     else:
-        return  # only an unpromoted instance moves
+        return
     primitive, listed = found
     if not targets or {*listed, *primaries}.intersection(targets):
         return

@@ -52,10 +52,8 @@ def list_primaries(site: Site) -> list[str]:
 @pytest.mark.parametrize(
     ("running", "words"),
     [
-        (ALL, "dbs node2"),
-        (ALL, "db node2 --keep"),
         (ALL, "dbs node2 force"),
-        (ALL, "dbs node2 PT1H"),
+        (ALL, "db node2 PT1H force"),
         (ALL, "dbs force"),
         ("node1 node3", "dbs node2 force"),
         ("node2 node3", "dbs node2"),
@@ -69,8 +67,17 @@ def test_a_move_to_an_outdated_replica_is_refused(site: Site, running: str, word
     assert site.path.read_bytes() == before
 
 
-def test_the_api_and_the_monitor_refuse_that_move_too(site: Site) -> None:
+@pytest.mark.parametrize("words", ["db node2 --keep", "dbs node2 PT1H"])
+def test_a_preferred_replica_is_promoted_once_it_is_current(site: Site, words: str) -> None:
     run_database(site, "node1")
+    site.run("resource", "move", *words.split())
+    assert list_primaries(site) == ["node1"]
+    site.write(prop(SET_ID, f"{PREFIX}db", "node1 node2"))
+    assert list_primaries(site) == ["node2"]
+
+
+def test_the_api_and_the_monitor_refuse_that_move_too(site: Site) -> None:
+    run_database(site, "node1", "node2 node3")
     with api.Cluster(Caller({}, FileSource(site.path))) as cluster, pytest.raises(HashellError, match="node1 has"):
         cluster.plan_action("move", "dbs", "node2")
     with pytest.raises(HashellError, match="node1 has"):

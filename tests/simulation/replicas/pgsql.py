@@ -72,8 +72,9 @@ class PgsqlReplica(PairedReplica):
 
     @property
     def is_eligible(self) -> bool:
-        if self._is_locked and not self._world.writer.is_current(self):
-            return False
+        writer = self._world.writer
+        if self._is_locked and not (writer.is_current(self) or self.node.name in writer.forced):
+            return False  # The administrator removes the lock file only on the node that is to have the data.
         return self._read_status(self.node) in ("", _LATEST, _SYNC)
 
     @property

@@ -154,9 +154,10 @@ class Commits:
         return self._ask(_Poll(change))
 
     @property
-    def holds_ticket_change(self) -> bool:
-        """Whether the reply to a ticket change is being withheld."""
-        return any(poll.change is not None and poll.change.has_tickets for poll in self._polls.values())
+    def holds_revocation(self) -> bool:
+        """Whether the reply to a change that may revoke a ticket is being withheld."""
+        patches = (poll.change.patch for poll in self._polls.values() if poll.change is not None)
+        return any(patch is not None and patchset_checks.may_revoke_ticket(patch) for patch in patches)
 
     def recheck(self, cib: etree._Element) -> list[Effect]:
         """Fail the unacknowledged client changes that were lost when a peer's CIB replaced the local one."""

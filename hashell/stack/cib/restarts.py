@@ -61,7 +61,7 @@ def find_lost_tickets(greeting: etree._Element, other: etree._Element) -> etree.
 
     Two nodes that are cut apart both advance the term by one. The one that is fenced can thus return with the newer
     configuration, which may hold a commit or an agent's record about data and must not be discarded. A commit puts it
-    one term ahead of its peer. The caller must ignore the result if that node had changed a ticket alone.
+    one term ahead of its peer. The caller must ignore the result if that node had revoked a ticket alone.
     """
     lead = CibVersion.of(greeting).admin_epoch - CibVersion.of(other).admin_epoch
     return other.find("tickets") if 0 <= lead < LEAD and _LOADED_EPOCH in greeting.attrib else None

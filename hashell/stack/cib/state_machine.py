@@ -99,7 +99,7 @@ class CibCore:
 
     If the CIB is unusable, `status` is a nonzero error code with which requests are answered. `is_provisional` means
     that the CIB loaded from disk has changes that a partition merge may still discard, and `has_changed_tickets` that
-    this node had changed a ticket without a majority.
+    this node may have revoked a ticket without a majority.
 
     Callbacks supply information about the host. `clock_text(now)` formats the time for `cib-last-written`.
     `groups(user)` returns a user's UNIX groups. `unguarded()` returns the reason why watchdog fencing must not be
@@ -541,7 +541,7 @@ class CibCore:
         elif outcome.config_changed and element.get("cib_clientname") not in CONTROLLER_NAMES:
             self._is_provisional |= not self._commits.partition.has_majority
         if outcome.patch is not None and not request.is_update and not self._commits.partition.has_majority:
-            self._has_changed_tickets |= patchset_checks.touches_tickets(outcome.patch)
+            self._has_changed_tickets |= patchset_checks.may_revoke_ticket(outcome.patch)
         writes = outcome.patch is not None and (outcome.config_changed or (kind is not None and kind.writes))
         if writes or before[:2] != after[:2] or markers != (self._is_provisional, self._has_changed_tickets):
             effects.append(self._write())
@@ -591,8 +591,8 @@ class CibCore:
         return [self._write()]
 
     def _write(self) -> WriteDisk:
-        # A ticket change may have been applied before this node noticed that it was cut off.
-        self._has_changed_tickets |= self._commits.holds_ticket_change and not self._commits.partition.has_majority
+        # A revocation may have been applied before this node noticed that it was cut off.
+        self._has_changed_tickets |= self._commits.holds_revocation and not self._commits.partition.has_majority
         serial = self._issuer.start_write()
         self._term_reports.start_write(serial, self.document)
         return WriteDisk(self.document, serial, self._is_provisional, self._has_changed_tickets)

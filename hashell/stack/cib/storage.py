@@ -35,7 +35,7 @@ SERIES = 100
 _LIVE, _SIGNATURE, _SEQUENCE = "cib.xml", "cib.xml.sig", "cib.last"
 #: Exists while cib.xml has changes that no majority of the nodes has seen.
 _PROVISIONAL = "cib.provisional"
-#: Exists while this node may have changed a ticket that no majority of the nodes has seen.
+#: Exists while this node may have revoked a ticket without a majority of the nodes.
 _CHANGED_TICKETS = "cib.tickets-changed"
 #: Not "cib-": such files are loaded as backups.
 _DISCARDED = "discarded-"

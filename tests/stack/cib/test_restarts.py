@@ -102,6 +102,21 @@ def test_revocation_by_the_loser_of_a_fence_race_wins():
     assert not is_granted(net)
 
 
+@pytest.mark.parametrize(
+    ("state", "stays"),
+    [
+        ('id="T" granted="true" last-granted="5"', True),
+        ('id="U" granted="true"', True),
+        ('id="T" standby="true"', False),
+    ],
+)
+def test_only_a_grant_by_the_loser_of_a_fence_race_keeps_the_tickets_of_the_winner(state, stays):
+    net = start(2)
+    status = f"<status><tickets><ticket_state {state}/></tickets></status>"
+    split_and_restart_n1(net, lambda node: update_status(node, status))
+    assert is_granted(net) == stays
+
+
 def test_revocation_that_began_before_the_split_wins():
     net = start(2)
     revoker = net["n1"]

@@ -236,7 +236,7 @@ class TransitionEngine:
         if graph.complete:
             return
         if self._awaits_results():
-            if not self.overlap.is_due(graph):
+            if self._only_notifies_after_failed_fencing() or not self.overlap.is_due(graph):
                 return
             self._supersede()
         if self._remote_batch.waiting:
@@ -251,6 +251,14 @@ class TransitionEngine:
                 fired = True
                 for action in synapse.actions:
                     self._fire(action)
+
+    def _only_notifies_after_failed_fencing(self) -> bool:
+        """Return whether the transition awaits only the notifications of a fencing that is to be retried later.
+
+        Such a transition is not superseded, because its late results would repeat the fencing at once.
+        """
+        awaits_retry = bool(self.fencing_retries) and self.graph.completion is Completion.WAIT
+        return awaits_retry and all(action.task == "notify" for action in self.graph.pending())
 
     def _supersede(self) -> None:
         """Let the transition end while its actions are still running, so that they do not delay a recovery."""

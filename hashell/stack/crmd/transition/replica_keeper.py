@@ -72,8 +72,9 @@ class ReplicaKeeper:
             if plan.candidates and has_passed and (listed := self._values.get(plan.resource)):
                 self._commit(plan.resource, format_nodes([*listed.split(), *plan.candidates]))
         names = {name for plan in graph.replica_plans if plan.needs_review for name in plan.primitives}
-        executed = (action for action in graph.actions.values() if action.executed) if names else ()
-        return any(action.removes_node or base_name(action.resource_id) in names for action in executed)
+        # A failed fencing and the notifications before it change nothing, and its retry has its own interval.
+        changes = (a for a in graph.actions.values() if a.executed and not a.failed and a.task != "notify")
+        return bool(names) and any(a.removes_node or base_name(a.resource_id) in names for a in changes)
 
     def _delay_promotion(self, plan: ListPlan, node: str, release: Release) -> bool:
         listed = self._values.get(plan.resource)

@@ -34,7 +34,6 @@ from hashell.stack.boots import FencingTiming
 from hashell.stack.crmd.compat.inherited_resources import INHERITANCE_TIMER
 from hashell.stack.crmd.compat.rejoin import REJOIN_TIMER
 from hashell.stack.crmd.context import CIB_TIMER, CibCallback
-from hashell.stack.crmd.dc_role import QUORUM_TIMER
 from hashell.stack.crmd.effects import AttrdRefresh
 from hashell.stack.crmd.election import Member
 from hashell.stack.crmd.executor.pending_monitors import PENDING_MONITORS_TIMER
@@ -53,7 +52,7 @@ from hashell.stack.crmd.messages import HOLD_TIMER
 from hashell.stack.crmd.remote.connection import TIMER as REMOTE_TIMER
 from hashell.stack.crmd.remote.connection import Connection
 from hashell.stack.crmd.remote.join_reconciliation import RECONCILIATION_TIMER
-from hashell.stack.crmd.scheduler_client.invocation import RETRY_TIMER
+from hashell.stack.crmd.scheduler_client.invocation import QUORUM_TIMER, RETRY_TIMER
 from hashell.stack.crmd.startup import OPTIONS_TIMER
 from hashell.stack.crmd.state_machine import SHUTDOWN_REQUEST_TIMER, StateMachine
 from hashell.stack.crmd.state_tables import State

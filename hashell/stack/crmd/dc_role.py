@@ -16,11 +16,10 @@ from hashell.stack.crmd.fencing.requests import Fencing
 from hashell.stack.crmd.join.dc_side import DcJoin
 from hashell.stack.crmd.membership.peers import OURS, JoinPhase
 from hashell.stack.crmd.node_state import write_own_shutdown
-from hashell.stack.crmd.scheduler_client.invocation import Scheduling
+from hashell.stack.crmd.scheduler_client.invocation import QUORUM_TIMER, Scheduling
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.effects import CancelTimer
 
-QUORUM_TIMER = "quorum-gained"
 _WATCHDOG = "have-watchdog"
 
 

@@ -34,6 +34,8 @@ from hashell.stack.crmd.transition.graph import Completion, GraphError, Transiti
 from hashell.stack.effects import CancelTimer, SetTimer
 
 RETRY_TIMER = "scheduler-retry"
+#: Runs on the DC after it has gained quorum, while the controllers of the new members start.
+QUORUM_TIMER = "quorum-gained"
 _RETRY = 10.0
 # Seconds for a crashed controller to return before its node, still a member, counts as failed. The supervisor restarts
 # it at once, and waiting is better than fencing a node whose resources are healthy.
@@ -146,8 +148,13 @@ class Scheduling:
     def _wait_for_merge(self, cib: etree._Element) -> Delay | None:
         """Return a reason to postpone the scheduler after partitions have merged, or None if it can run now.
 
-        The DC waits briefly for late nodes to arrive, and for the nodes' attributes to be written to the CIB.
+        The DC waits briefly for late nodes to arrive, and for the nodes' attributes to be written to the CIB. A booting
+        node brings quorum before its controller has started, and would be fenced as unseen.
         """
+        settling = self.ctx.timers.get(QUORUM_TIMER)
+        booting = tuple(p.name for p in self.ctx.peers.all() if p.member and not p.online and not p.expected)
+        if settling and booting and settling.deadline > self.ctx.now:
+            return self._pause(WaitReason.JOIN, settling.deadline - self.ctx.now, booting)
         down = (peer.node_id for peer in self.ctx.peers.all() if peer.expected == "down")
         if seconds := self.ctx.quorum_grace.wait(self.ctx.now, down):
             return self._pause(WaitReason.QUORUM_GRACE, seconds)

@@ -101,7 +101,7 @@ def _is_healthy(history: etree._Element) -> bool:
 
 
 def end_abandoned_migrations(ctx: Context, cib: etree._Element) -> None:
-    """Show a remote connection's migration as dangling if its target is lost or has forgotten it.
+    """Show a remote connection's migration as dangling if either host is lost, or its target has forgotten it.
 
     The scheduler would take the connection for failed and fence the remote node, or keep using a source that the target
     has displaced. Instead, it stops the connection on the source and starts it again, and fences only if it cannot.
@@ -135,7 +135,8 @@ def _find_departure(history: etree._Element) -> etree._Element | None:
 def _is_abandoned(ctx: Context, cib: etree._Element, resource: str, departure: etree._Element) -> bool:
     """Return whether a migration has no result on its target, and the scheduler cannot continue it there.
 
-    The scheduler continues a migration only on an online target whose state is known and has not changed since.
+    The scheduler continues a migration only on an online target whose state is known and has not changed since. If
+    the source is lost, it omits `migrate_from` and takes the target for connected.
     """
     source, target = departure.get("migrate_source"), departure.get("migrate_target", "")
     state = f"status/node_state[@uname={xpath_literal(target)}]"
@@ -147,7 +148,8 @@ def _is_abandoned(ctx: Context, cib: etree._Element, resource: str, departure: e
             return is_lost and _is_pending(entry)
     departed_at = integer_of(departure, "last-rc-change")
     has_changed = any(_is_pending(entry) or integer_of(entry, "last-rc-change") > departed_at for entry in entries)
-    return is_lost or not entries or has_changed
+    origin = ctx.peers.get(source or "")
+    return is_lost or origin is None or not origin.active or not entries or has_changed
 
 
 def _is_pending(entry: etree._Element) -> bool:

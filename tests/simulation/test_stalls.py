@@ -42,6 +42,18 @@ def choose(stalls, role):
     return next(node for node in stalls.cluster.nodes.values() if (node is dc) == (role == "dc"))
 
 
+def move_free_address_to_primary(stalls):
+    """Run `vip` beside `b` without tying it there, and return that node."""
+    cluster, home = stalls.cluster, stalls.find_holder("b")
+    cluster.judge.touch(*cluster.nodes)
+    location = '<constraints><rsc_location id="l" rsc="vip" node="{}" score="{}"/></constraints>'
+    for score in ("INFINITY", "0"):
+        cluster.configure(home.id, "constraints", location.format(home.name, score))
+        stalls.net.run(3.0)
+    assert "vip" in home.machine.active
+    return home
+
+
 def list_stateful_actions(stalls):
     return [action for action in stalls.actions if action.split()[1] not in ("vip", "web")]
 
@@ -69,12 +81,7 @@ def test_a_short_stall_of_any_node_fences_and_restarts_nothing(site, layout, tok
 )
 def test_a_slow_stop_of_the_moved_address_restarts_no_dependent(base):
     stalls = start(base)
-    cluster, home = stalls.cluster, stalls.find_holder("b")
-    cluster.judge.touch(*cluster.nodes)
-    location = '<constraints><rsc_location id="l" rsc="vip" node="{}" score="{}"/></constraints>'
-    for score in ("INFINITY", "0"):
-        cluster.configure(home.id, "constraints", location.format(home.name, score))
-        stalls.net.run(3.0)
+    home = move_free_address_to_primary(stalls)
     home.machine.takes["vip", "stop"] = 4.0
     stalls.stall(home, "cut", 2.0)
     stalls.settle()
@@ -102,8 +109,7 @@ def test_a_stall_during_maintenance_restarts_no_dependent(scope):
 @pytest.mark.parametrize("fault", FAULTS)
 def test_a_free_address_moves_during_the_hold_and_a_tied_one_resumes_on_return(fault):
     stalls = start()
-    home = stalls.find_holder("b")
-    assert "vip" in home.machine.active
+    home = move_free_address_to_primary(stalls)
     stalls.stall(home, fault, 3.0)
     assert any(node.machine.filter.speaks("vip") for node in stalls.cluster.nodes.values() if node is not home)
     assert not home.machine.filter.speaks("b")

@@ -98,7 +98,9 @@ class FencingHold:
                 self._end(peer, reason)
             else:
                 self._candidates[peer.name] = _find_tied_resources(cib, peer.node_id)
-        returned = (peer for peer in self._ctx.peers.active() if peer.has_deferred_join and peer.away.was_harmless)
+        deferring = (peer for peer in self._ctx.peers.active() if peer.has_deferred_join)
+        # The returned node may have won the election, and has no record of its own absence.
+        returned = (peer for peer in deferring if peer.away.was_harmless or peer.name == self._ctx.name)
         covered = self._ctx.input_preparer.covered
         self._deferred = {peer.name: _find_tied_resources(cib, peer.node_id) - covered for peer in returned}
         self._failed = find_failed_resources(cib) if self._candidates or self._deferred else set()

@@ -109,7 +109,7 @@ class ListPlan(NamedTuple):
     candidates: tuple[str, ...] = ()  #: the nodes to add once the `checks` have succeeded
     checks: tuple[int, ...] = ()  #: ids of monitor actions
     needs_review: bool = False  #: the list may have to change again after the transition
-    misplaced_score: tuple[str, ...] = ()  #: a node attribute's name, its value, its node and the node to give it to
+    misplaced_score: tuple[str, ...] = ()  #: a node attribute's name, its value, any node to take it from, its new node
 
     def add_to(self, graph: etree._Element) -> None:
         etree.SubElement(graph, _PLAN_TAG, id=self.resource, plan=json.dumps(self._asdict()))

@@ -144,6 +144,7 @@ class ReplicaKeeper:
             ctx.cib("cib_modify", build_path(resource, former), update, CallOption.XPATH, handle_reply)
 
     def _move_score(self, name: str, value: str, outdated: str, current: str) -> None:
-        self._ctx.log("notice", f"moving {name} from {outdated}, which is not a current replica, to {current}")
+        self._ctx.log("notice", f"setting {name} on {current}, which is a current replica")
         self._ctx.emit(AttrdUpdate(current, ((name, value),)))
-        self._ctx.emit(AttrdUpdate(outdated, ((name, None),)))
+        if outdated:
+            self._ctx.emit(AttrdUpdate(outdated, ((name, None),)))

@@ -24,6 +24,7 @@ _SCORING_AGENTS = ("drbd",)
 _RECORDING_AGENTS = ("pgsql",)
 #: Agents that score only the winner of an election, and break a tie without regard to the list.
 _ELECTING_AGENTS = ("mariadb",)
+_ELECTED_SCORE = "100"
 
 
 def plan_replica_lists(ws: WorkingSet) -> None:
@@ -139,13 +140,19 @@ class _Replicas:
         return promotion_score(instance, node)[0] < 0 and not self._has_agent(_RECORDING_AGENTS)
 
     def _find_misplaced_score(self) -> tuple[str, ...]:
-        """Return the score of an unlisted node that an agent has elected, and a listed node to give it to."""
+        """Return the score of an unlisted node that an agent has elected, and a listed node to give it to.
+
+        The only listed node gets a score without an election, for which the agent would await an outdated replica.
+        """
         if self._stored is None or not self._has_agent(_ELECTING_AGENTS) or _list_actions(self._clone):
             return ()
         healthy = {node: each for node, each in self._instances.items() if find_healthy_node(each) is node}
         scores = {node.name: promotion_score(each, node)[0] for node, each in healthy.items()}
         listed = [name for name in scores if name in self._stored.split()]
         elected = [name for name, score in scores.items() if score > 0]
+        is_only_candidate = listed == [self._stored] and scores[self._stored] <= 0
+        if is_only_candidate and not elected:
+            return f"master-{self._name}", _ELECTED_SCORE, "", self._stored
         if not (listed and elected) or set(listed) & set(elected):
             return ()
         return f"master-{self._name}", str(scores[elected[0]]), elected[0], listed[0]

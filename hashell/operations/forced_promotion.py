@@ -6,6 +6,7 @@ from hashell.client.diagnostics import failed
 from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import detach
 from hashell.model.data_records import RecordReader, find_holders, list_outdated
+from hashell.model.paf_holds import find_last_primary, is_held
 from hashell.status.dashboard.board_builder import build_board
 
 
@@ -24,14 +25,18 @@ def force_promotion(cib: Cib, resource: str, node: str) -> None:
     if primaries := board.primaries(name):
         message = f"{name} is promoted on {' '.join(primaries)}, which has the current data"
         raise failed(message, f"see `why {name} {node}`", reason="resource-running")
-    if node not in board.places(name):
+    primitives = [each.get("id", "") for each in clone.iter("primitive")]
+    members = [each.name for each in board.nodes if each.state != "offline"]
+    held = [each for each in members if is_held(cib.root, primitives[0], each)]
+    if node not in board.places(name) and node not in held:
         raise failed(f"{name} is not running on {node}", f"see `why {name} {node}`", reason="resource-not-running")
     if board.maintenance or any(not view.managed for view in board.resources if view.id == name):
         raise failed(f"{name} is not managed, so it cannot be promoted", f"see `why {name}`", reason="not-promotable")
-    primitives = {each.get("id") for each in clone.iter("primitive")}
     records = [each for each in RecordReader(cib.root).read(cib.root).values() if each.resource in primitives]
     listed = {word for record in records if record.is_replica_list for word in record.value.split()}
     listed = listed or {holder for record in records for holder in find_holders(cib.root, record.resource)}
+    if listed.intersection(held):  # the other standbys may lack its commits
+        listed = {find_last_primary(cib.root, primitives[0])}
     disowned = {each.key.node for each in list_outdated(cib.root) if each.key.name.endswith("-data-status")}
     if running := sorted(listed.intersection(board.places(name)) - disowned - {node}):
         message = f"{running[0]} has the current data of {name} and is running it, so no write needs to be lost"

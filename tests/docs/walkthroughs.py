@@ -86,7 +86,12 @@ class Walkthrough(Enum):
     UNINSTALL = (Excerpt(_UNINSTALLING, "Removing nodes"), Excerpt(_UNINSTALLING, "Remaining files"))
     POSTGRESQL_SHARED = (Excerpt(_POSTGRESQL, "Shared storage", "console"),)
     PGSQL = (*_list_database_excerpts(_PGSQL), Excerpt(_PGSQL, "Recovering without a standby", "console"))
-    PAF = (*_list_database_excerpts(_PAF), Excerpt(_PAF, "After a power loss of all nodes", "console"))
+    PAF = (
+        *_list_database_excerpts(_PAF),
+        Excerpt(_PAF, "After a power loss of all nodes", "console"),
+        Excerpt(_PAF, "Recovering without the last primary", "console"),
+        Excerpt(_PAF, "After a power loss without a list of current replicas", "console"),
+    )
     MARIADB = _list_database_excerpts("docs/recipes/mariadb.md")
     REDIS = _list_database_excerpts("docs/recipes/redis.md")
     GALERA = (*_list_database_excerpts(_GALERA), Excerpt(_GALERA, "Starting without a node", "console"))

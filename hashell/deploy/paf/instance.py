@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from hashell.atomicfile import sync_directory
+from hashell.atomicfile import sync_directory, write_atomically
 from hashell.client.diagnostics import failed
 from hashell.lightclass import dataclass
 from hashell.model.query import CibQuery
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
 AGENT = "ocf:heartbeat:pgsqlms"
 _QUERY_SECONDS = 15.0
+_HOLD_TEXT = b"# `hashell resource guard` holds this crashed instance, and will delete this file.\n"
 _PASSWORD = re.compile(r"(?:^|\s)password\s*=\s*(?:'((?:[^'\\]|\\.)*)'|((?:[^\s\\]|\\.)+))")
 
 
@@ -36,6 +37,7 @@ class Instance:
     host: str
     port: str
     start_options: str
+    hold_file: Path  #: PAF's recovery template
 
     @classmethod
     def from_parameters(cls, id: str, params: Mapping[str, str]) -> Instance:
@@ -50,6 +52,7 @@ class Instance:
             host=params.get("pghost") or "/var/run/postgresql",
             port=params.get("pgport") or "5432",
             start_options=params.get("start_opts", ""),
+            hold_file=Path(params.get("recovery_template") or pgdata / "recovery.conf.pcmk"),
         )
 
     @property
@@ -125,6 +128,27 @@ class Instance:
         if self.control_file.exists():
             self.control_file.rename(self.control_file.with_suffix(".old"))
             sync_directory(self.control_file.parent)
+
+    def hold(self) -> None:
+        """Keep the cluster from starting the instance, without a change to its data.
+
+        PostgreSQL 12 or later ignores a recovery template, while PAF's probe returns "invalid parameter" if one exists.
+        """
+        if not self.hold_file.exists():
+            write_atomically(self.hold_file, _HOLD_TEXT, mode=0o644)
+
+    def is_held(self) -> bool:
+        return self.hold_file.is_file() and self.hold_file.read_bytes() == _HOLD_TEXT
+
+    def release(self) -> None:
+        """End a hold, if there is one."""
+        if self.is_held():
+            self.hold_file.unlink()
+            sync_directory(self.hold_file.parent)
+
+    def was_primary(self) -> bool:
+        """Return whether the instance last ran as a primary. PAF starts every instance as a standby."""
+        return not any((self.datadir / name).exists() for name in ("standby.signal", "backup_label"))
 
     def run_client(
         self, program: str, conninfo: str, *words: str, seconds: float | None

@@ -132,10 +132,14 @@ def _paf() -> tuple[Command, ...]:
                 "repeat it.",
                 changes=True, changes_hosts=True, example="rebuild db node1", needs="paf", crmsh="new"),
         Command("guard", "resource.rebuild:guard", "check this node's PostgreSQL before the cluster starts", (),
-                "guard\n\nFor resources of PAF (ocf:heartbeat:pgsqlms), as ExecStartPre of the cluster's service. "
-                "Does nothing\nunless an instance has crashed. Then it waits up to 60 s for a primary on another "
-                "node, and fails if\nnone answers. A crashed standby is recovered. A crashed primary is disabled "
-                "until `rebuild`, so that\nthe node can join without being fenced.",
+                "guard [--watch]\n\nFor resources of PAF (ocf:heartbeat:pgsqlms), as ExecStartPre of the cluster's "
+                "service. Does nothing\nunless an instance has crashed. If a primary answers on another node, a "
+                "crashed standby is recovered,\nand a crashed primary is disabled until `rebuild`, so that the node "
+                "can join without being fenced.\n\nIf none answers within 10 s, the instance is held and the "
+                "node joins. The unit hashell-guard then\nrecovers the last primary, and the other instances once it "
+                "runs. If the cluster has no list of current\nreplicas, the command instead waits up to 60 s for a "
+                "primary, and fails if none answers.",
+                options=(Option("--watch", "wait until each held instance can be released, as hashell-guard does"),),
                 changes_hosts=True, example="guard", needs="paf", crmsh="new"),
     )  # fmt: skip
 

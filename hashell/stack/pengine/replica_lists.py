@@ -5,8 +5,10 @@ docs/internals/replicas.md gives the rules, and tests/spin/replicas.pml checks t
 
 from __future__ import annotations
 
+from itertools import islice
 from typing import TYPE_CHECKING
 
+from hashell.model import paf_holds
 from hashell.model.replica_list import TRACK_REPLICAS
 from hashell.model.values.scalars import boolean
 from hashell.stack.pengine.enums import Role, Variant
@@ -63,6 +65,28 @@ def is_outdated(ws: WorkingSet, instance: Resource, node: Node) -> bool:
     if not ws.replica_lists or not is_tracked(clone):
         return False
     _, listed = find_list(ws, clone)
-    if listed is None or node.name in listed.split():
+    if listed is None:
         return False
+    if node.name in listed.split():
+        return is_withheld(ws, clone, node)
     return not (find_primary(clone) is instance and find_healthy_node(instance) is node)
+
+
+def is_withheld(ws: WorkingSet, clone: Resource, node: Node) -> bool:
+    """Return whether a standby of PAF must leave the promotion to the last primary.
+
+    Another current replica may have commits that it lacks, and take no part in PAF's election because it is held. A
+    node gives its vote before its probe shows that.
+    """
+    if not is_paf(clone) or find_primary(clone) is not None:
+        return False
+    name, listed = find_list(ws, clone)
+    members = [each for each in ws.nodes if each.online and each.name in (listed or "").split()]
+    is_unknown = any(each.pending or not paf_holds.is_probed(ws.cib, name, each.name) for each in members)
+    is_held = any(paf_holds.is_held(ws.cib, name, each.name) for each in members)
+    return (is_unknown or is_held) and node.name != paf_holds.find_last_primary(ws.cib, name)
+
+
+def is_paf(clone: Resource) -> bool:
+    """Return whether the agent of a clone's first primitive, after which its list is named, is PAF."""
+    return any(leaf.xml.get("type") == paf_holds.AGENT_TYPE for leaf in islice(clone.leaves(), 1))

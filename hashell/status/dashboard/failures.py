@@ -9,13 +9,14 @@ from lxml import etree
 
 from hashell.model.operation.failure_records import read_output, read_reason
 from hashell.model.operation.timeouts import Timeouts
+from hashell.model.paf_holds import describe_wait
 from hashell.model.query.agent import read_agent
 from hashell.model.result_codes import ExecStatus, OcfCode, describe_agent_result
 from hashell.model.secrets import HIDDEN, SECRET_PARAMETERS, is_secret, redact_named_values
 from hashell.model.values.durations import readable_interval
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer, integer_of
-from hashell.stack.pengine import INF, Entry, Resource, WorkingSet, find_resource, parameters, threshold_reached
+from hashell.stack.pengine import INF, Entry, Resource, Role, WorkingSet, find_resource, parameters, threshold_reached
 from hashell.status.dashboard.board import FailureView
 from hashell.status.service_logs import find_service_log
 
@@ -59,6 +60,16 @@ def find_rebuild_cause(reason: str) -> str:
     if reason.startswith("PG_VERSION does not exist"):  # as an interrupted rebuild leaves it
         return f"{reason} (first check that the path is right and its volume is mounted)"
     return ""
+
+
+def describe_hold(ws: WorkingSet, rsc: Resource) -> str:
+    """Return a clause that says what a held PAF instance waits for."""
+    if any(leaf.orig_role == Role.PROMOTED for leaf in rsc.top().leaves()):
+        return "`resource guard` holds it until it has reached the primary and recovered"
+    if not ws.quorate:  # the CIB may be outdated
+        return "`resource guard` holds it while there is no quorum"
+    name = next(rsc.leaves()).xml_id()
+    return f"`resource guard` holds it; {describe_wait(ws.cib, name)}"
 
 
 def infer_exit_reason(entry: etree._Element) -> str:

@@ -6,8 +6,9 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
+from hashell.model.paf_holds import is_hold
 from hashell.model.values.ids import base_name
-from hashell.status.dashboard.failures import find_rebuild_cause
+from hashell.status.dashboard.failures import describe_hold, find_rebuild_cause
 from hashell.status.dashboard.fencing_problems import STARTING
 from hashell.status.dashboard.problem import Problem
 from hashell.status.membership.absent_nodes import Membership
@@ -65,9 +66,13 @@ def find_excluded_nodes(ws: WorkingSet, board: Board) -> Iterator[Problem]:
     members = [each.name for each in board.nodes if each.kind == "member" and each.state != "offline"]
     active = {base_name(view.id) for view in board.resources if view.nodes}
     for (name, node), failure in refusals.items():
+        top = tops.get(name)
+        if top is not None and is_hold(failure.reason):
+            what = f"{name} has crashed on {node}, and {describe_hold(ws, top)}"
+            yield Problem(what, f"why {top.id}", "; {} shows details", "resource", top.id, node, severe=False)
+            continue
         if name not in active and all((name, member) in refusals for member in members):
             continue  # reported as not running, with the same failures
-        top = tops.get(name)
         if top is not None and node in eligible[top.id] and any(leaf.active_nodes for leaf in top.leaves()):
             effect = f"{top.id} lacks an instance" if node in missing.get(top, ()) else "it cannot fail over there"
             reason = f": {failure.reason}" if failure.reason else ""

@@ -7,12 +7,13 @@ from typing import TYPE_CHECKING
 from hashell.distribution import format_install
 from hashell.grammar.agent_metadata import package_of
 from hashell.model.operation.failure_records import read_reason
+from hashell.model.paf_holds import is_hold
 from hashell.model.query.agent import read_agent
 from hashell.model.result_codes import describe_agent_result
 from hashell.model.values.scalars import integer
 from hashell.stack.pengine import INF, failcount
 from hashell.stack.pengine.decision_log import Entry, Kind
-from hashell.status.dashboard.failures import find_rebuild_cause, infer_exit_reason
+from hashell.status.dashboard.failures import describe_hold, find_rebuild_cause, infer_exit_reason
 from hashell.status.why.explanation import Answer, Cause
 
 if TYPE_CHECKING:
@@ -40,6 +41,9 @@ def failure_causes(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: 
     if entry.kind == Kind.FAILURE_BAN and (cause := find_rebuild_cause(reason)):
         text = f"it needs a rebuild on{at}: {cause}"
         return [Cause(kind=entry.kind, id=id, node=said, text=text, remedy=f"resource rebuild {name}{at}")]
+    if entry.kind == Kind.FAILURE_BAN and is_hold(reason):
+        text = f"it has crashed on{at}, and {describe_hold(case.ws, rsc)}"
+        return [Cause(kind=entry.kind, id=id, node=said, text=text)]
     if entry.kind == Kind.FAILED_STOP:
         text = f"{what}, so it may still be running there"
     elif entry.kind == Kind.FATAL_FAILURE:

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
+from hashell.model.paf_holds import describe_wait
 from hashell.model.replica_list import split_nodes
 from hashell.model.values.scores import clip, score_text
 from hashell.stack.pengine import Role, current_node, find_list, is_outdated, parse_role, promotion_score
@@ -168,6 +169,9 @@ def _outdated_cause(case: SchedulerDecisions, clone: Resource, node: Node) -> Ca
     """Return the cause for an instance that is not in the list of current replicas."""
     name, listed = find_list(case.ws, clone)
     holders = split_nodes(listed or "")
+    if node.name in holders:
+        reason = f"a replica that has crashed or is not probed yet may have commits that {node.name} lacks"
+        return Cause(kind="outdated-data", node=node.name, text=f"{describe_wait(case.original, name)}: {reason}")
     text = f"{' and '.join(holders) or 'no node'} {'have' if len(holders) > 1 else 'has'} the current data of {name}"
     text += f", while the replica on {node.name} may be outdated"
     because = tuple(cause for each in case.ws.nodes if each.name in holders for cause in node_causes(case, each))

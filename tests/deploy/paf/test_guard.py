@@ -4,15 +4,37 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.deploy.paf.guard import guard_instance
+from hashell.deploy.paf.guard import guard_instance, release_beside_primary, release_for_promotion
 from hashell.deploy.paf.instance import Instance
 from hashell.model.diagnostics import HashellError
 from tests.deploy.paf.conftest import Site
 from tests.support.patience import wait_until
 
 
-def guard(instance: Instance) -> None:
-    guard_instance(lambda _event: None, instance, seconds=0)
+def ignore(_event: object) -> None:
+    pass
+
+
+def guard(instance: Instance, *, may_hold: bool = False) -> None:
+    guard_instance(ignore, instance, seconds=0, may_hold=may_hold)
+
+
+def hold_primary(site: Site) -> Instance:
+    node = site.crash_as_primary(site.clone(is_debian=True))
+    site.stop(site.primary)
+    guard(node, may_hold=True)
+    return node
+
+
+def hold_standby(site: Site) -> Instance:
+    node = site.clone()
+    site.follow(node)
+    site.query(site.primary, "INSERT INTO rows VALUES ('replicated')")
+    wait_until(lambda: "replicated" in site.query(node, "TABLE rows"), "the row's replication")
+    site.stop(node, "immediate")
+    site.stop(site.primary)
+    guard(node, may_hold=True)
+    return node
 
 
 def test_crashed_primary_is_disabled_and_cannot_start(site: Site) -> None:
@@ -69,3 +91,68 @@ def test_new_running_and_cleanly_stopped_instances_pass_without_a_primary(site: 
     site.stop(node)
     guard(node)
     assert node.read_state() == "shut down"
+
+
+def test_last_primary_is_held_intact_and_recovers_with_its_rows(site: Site) -> None:
+    node = hold_primary(site)
+    assert node.is_held() and node.was_primary() and node.read_state() == "in production"
+    release_for_promotion(ignore, node)
+    assert not node.hold_file.exists() and node.read_state() == "shut down"
+    site.start(node)
+    assert site.query(node, "TABLE rows") == ["shared", "unreplicated"]
+
+
+def test_held_primary_is_disabled_beside_a_successor(site: Site) -> None:
+    node = hold_primary(site)
+    release_beside_primary(ignore, node)
+    assert not node.is_held() and not node.control_file.exists()
+
+
+def test_last_primary_that_cannot_recover_stays_held_and_is_not_disabled(site: Site) -> None:
+    node = hold_primary(site)
+    (node.datadir / "pg_wal").rename(node.datadir / "unmounted")
+    with pytest.raises(HashellError):
+        release_for_promotion(ignore, node)
+    assert node.is_held() and node.control_file.exists()
+
+
+def test_held_standby_is_recovered_beside_a_primary(site: Site) -> None:
+    node = hold_standby(site)
+    assert node.is_held() and not node.was_primary()
+    site.start(site.primary)
+    release_beside_primary(ignore, node)
+    assert not node.is_held() and node.read_state() == "shut down in recovery"
+
+
+@pytest.mark.parametrize("mode", ["immediate", "fast"])
+def test_hold_outlasts_a_power_loss_during_or_after_the_recovery(site: Site, mode: str) -> None:
+    node = hold_primary(site)
+    site.start(node)
+    site.stop(node, mode)
+    guard(node, may_hold=True)
+    assert node.is_held() and node.was_primary()
+
+
+def test_held_instance_is_kept_out_once_the_cluster_has_no_list(site: Site) -> None:
+    node = hold_standby(site)
+    with pytest.raises(HashellError):
+        guard(node)
+    site.start(site.primary)
+    guard(node)
+    assert not node.is_held() and node.read_state() == "shut down in recovery"
+
+
+def test_recovery_template_of_the_user_is_kept(site: Site) -> None:
+    node = site.clone()
+    node.hold_file.write_text("standby_mode = on")
+    node.hold()
+    node.release()
+    assert node.hold_file.read_text() == "standby_mode = on"
+
+
+def test_restarted_standby_reports_only_its_wal_segment_to_the_election(site: Site) -> None:
+    node = hold_standby(site)
+    site.start(node)
+    offset = "SELECT (pg_last_wal_receive_lsn() - '0/0') % (16 << 20)"
+    wait_until(lambda: site.query(node, offset) == ["0"], "the start of a segment")
+    assert site.query(node, "SELECT pg_last_wal_receive_lsn() < pg_last_wal_replay_lsn()") == ["t"]

@@ -5,31 +5,40 @@ from __future__ import annotations
 import os
 import shlex
 import subprocess
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import chosen_hosts, last_line, read_local_node_name
 from hashell.client.on_disk_cib_reader import read_member_cib
 from hashell.client.sources import LiveSource
 from hashell.deploy.host_setup.system import run_hashell_on
-from hashell.deploy.paf.guard import guard_instance
+from hashell.deploy.paf.guard import guard_instance, release_beside_primary, release_for_promotion, start_watcher
 from hashell.deploy.paf.instance import AGENT, Instance, find_instances
 from hashell.deploy.paf.rebuild import Rebuild
 from hashell.deploy.polling import attempts
+from hashell.grammar.editable_cib import Cib
+from hashell.model.paf_holds import is_held
+from hashell.model.replica_list import PREFIX, read_lists, split_nodes
 from hashell.model.values.ids import base_name
 from hashell.operations.actions import Action
+from hashell.operations.commit import commit_edit
 from hashell.settings import NodeSettings
+from hashell.shell.command_options import Arguments
 from hashell.shell.commands.actions import run_actions
 from hashell.shell.session import Session
 from hashell.status.dashboard.board import FailureView, failure_text
+from hashell.status.dashboard.board_builder import build_board
 
 _PROBE_SECONDS, _STREAMING_SECONDS, _POLL_SECONDS = 120.0, 300.0, 0.5
+_WATCH_SECONDS = 2.0
 #: The limit for a rebuild over SSH, which itself detects a lost host.
 _REMOTE_SECONDS = 7 * 24 * 3600.0
 
 
-def guard(session: Session, _words: list[str]) -> None:
+def guard(session: Session, words: Arguments) -> None:
     """Prepare the crashed instances of the PAF resources in this node's saved CIB for the start of the cluster."""
     settings = NodeSettings()
     path = settings.cib_dir / "cib.xml"
@@ -38,8 +47,58 @@ def guard(session: Session, _words: list[str]) -> None:
         if cib is None and path.exists() and settings.corosync_conf.exists():
             message = f"cannot check PostgreSQL: {path} is not a CIB"
             raise failed(message, "copy that file and cib.xml.sig from another node", reason="invalid-file")
-        for instance in find_instances(cib, read_local_node_name(settings)) if cib is not None else []:
-            guard_instance(session.tell, instance)
+        if cib is None:
+            return
+        node = read_local_node_name(settings)
+        instances = find_instances(cib, node)
+        if words.has("--watch"):
+            while [each for each in instances if _review_hold(session, each, node)]:
+                time.sleep(_WATCH_SECONDS)
+            return
+        tracked = read_lists(cib) if os.path.isdir("/run/systemd/system") else {}
+        for instance in instances:
+            guard_instance(session.tell, instance, may_hold=instance.id in tracked)
+        if any(instance.is_held() for instance in instances):
+            start_watcher()
+
+
+def _review_hold(session: Session, instance: Instance, node: str) -> bool:
+    """Take the next step towards the end of an instance's hold, and return whether another may follow."""
+    if not is_held(session.cib().root, instance.id, node):
+        return instance.is_held()  # an earlier release could be followed by the result of a probe in progress
+    if not instance.is_held():
+        run_actions(session, Action("refresh", instance.id, node))
+    elif instance.is_running():
+        pass  # an administrator has started it
+    elif not instance.check_primary(instance.read_conninfo()):
+        release_beside_primary(session.tell, instance)
+    # A quorum is reported before the CIBs are merged, and this node's own may be outdated.
+    elif _is_to_be_promoted(session.cib(), instance, node) and session.connection.run(session.cluster().wait_idle(30)):
+        commit_edit(session, partial(_claim_promotion, instance=instance, node=node))
+        cib = session.cib()
+        if _is_to_be_promoted(cib, instance, node) and read_lists(cib.root)[instance.id] == node:
+            release_for_promotion(session.tell, instance)
+    return True
+
+
+def _is_to_be_promoted(cib: Cib, instance: Instance, node: str) -> bool:
+    """Return whether a held instance is the last primary or the only current replica, in a cluster with quorum.
+
+    Another node's promotion would have removed it from the list.
+    """
+    listed = split_nodes(read_lists(cib.root).get(instance.id, ""))
+    if listed != [node] and not (node in listed and instance.was_primary()):
+        return False
+    board = build_board(cib.root)
+    has_primary = any(base_name(view.id) == instance.id and view.role == "Promoted" for view in board.resources)
+    return board.have_quorum and not has_primary and all(each.state != "pending" for each in board.nodes)
+
+
+def _claim_promotion(cib: Cib, instance: Instance, node: str) -> None:
+    """Make the last primary the only current replica, so that no other is promoted while it recovers."""
+    if _is_to_be_promoted(cib, instance, node):
+        for pair in cib.root.iterfind(f"configuration/crm_config/*/nvpair[@name='{PREFIX}{instance.id}']"):
+            pair.set("value", node)
 
 
 def rebuild(session: Session, words: list[str]) -> None:
@@ -122,6 +181,7 @@ def _list_failures(session: Session, name: str, node: str) -> list[FailureView]:
 def _disable(session: Session, instance: Instance, node: str) -> None:
     """Have a probe ban the instance from the node, because a start on an incomplete backup would end in fencing."""
     instance.disable()
+    instance.release()
     if not any(each.refused for each in _list_failures(session, instance.id, node)):
         run_actions(session, Action("refresh", instance.id, node))
     for _ in attempts(_PROBE_SECONDS, _POLL_SECONDS):

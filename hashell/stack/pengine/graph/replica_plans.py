@@ -7,11 +7,21 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from hashell.model.cib.feature_set import VERSION_ATTRIBUTE
+from hashell.model.release import VERSION
 from hashell.model.replica_list import DC_VERSION, ListPlan, format_nodes
 from hashell.stack.pengine.assign.promotable import promotion_score
 from hashell.stack.pengine.constructors.orderings import relate
 from hashell.stack.pengine.enums import Act, QuorumPolicy, Rel
-from hashell.stack.pengine.replica_lists import find_healthy_node, find_list, find_primary, is_tracked, list_primitives
+from hashell.stack.pengine.replica_lists import (
+    find_healthy_node,
+    find_list,
+    find_primary,
+    is_paf,
+    is_tracked,
+    is_withheld,
+    list_primitives,
+)
 from hashell.stack.pengine.resource_queries import ACTIVE, ASSIGNED, location_nodes
 
 if TYPE_CHECKING:
@@ -25,6 +35,8 @@ _RECORDING_AGENTS = ("pgsql",)
 #: Agents that score only the winner of an election, and break a tie without regard to the list.
 _ELECTING_AGENTS = ("mariadb",)
 _ELECTED_SCORE = "100"
+#: The releases that ignore the lists. Pacemaker and the releases before 1.4.1 report none.
+_OLDER_RELEASES = {None, "1.4.1"} - {VERSION}
 
 
 def plan_replica_lists(ws: WorkingSet) -> None:
@@ -44,6 +56,12 @@ def _is_obsolete(ws: WorkingSet, name: str, value: str) -> bool:
     """Return whether to delete a list that no clone uses. One that bans a node outlasts a deletion of its resource."""
     is_configured = any(name in list_primitives(top) for top in ws.resources if not top.removed)
     return is_configured or all(node.name in value.split() for node in ws.nodes if not node.is_pacemaker_remote())
+
+
+def _has_older_release(node: Node) -> bool:
+    """Return whether a node is known to ignore the lists. A lost or joining node has no attributes."""
+    is_joined = node.online and not node.unclean and not node.pending
+    return is_joined and not node.is_pacemaker_remote() and node.attrs.get(VERSION_ATTRIBUTE) in _OLDER_RELEASES
 
 
 def _list_actions(resource: Resource) -> list[Action]:
@@ -87,7 +105,11 @@ class _Replicas:
         if not may_change:
             return plan._replace(assigned=tuple(self._stored.split()) if self._stored else assigned)
         if primary is None or (primary_node := find_healthy_node(primary)) is None:
+            if any(is_withheld(self._ws, clone, node) for node in location_nodes(clone, ASSIGNED)):
+                return plan._replace(needs_review=True)  # a probe with the expected result starts no transition
             return plan._replace(misplaced_score=self._find_misplaced_score())
+        if is_paf(clone) and any(map(_has_older_release, self._instances)):
+            return plan._replace(wanted=None)  # `resource guard` concludes from a list that any DC respects its holds
         listed = self._list_remaining(primary_node)
         plan = plan._replace(wanted=format_nodes(listed), primary=primary_node.name if self._is_primary_staying else "")
         is_standby_lost = any(node.unclean and node.name in listed for node in self._ws.nodes)

@@ -1,0 +1,144 @@
+"""What the scheduler, the guard and the commands conclude from held instances."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+from lxml import etree
+
+from hashell.deploy.paf.instance import Instance
+from hashell.grammar.editable_cib import Cib
+from hashell.model.cib.feature_set import VERSION_ATTRIBUTE
+from hashell.model.diagnostics import HashellError
+from hashell.model.release import VERSION
+from hashell.model.replica_list import DC_VERSION, build_list, read_lists
+from hashell.model.values.dates import from_epoch
+from hashell.operations.forced_promotion import force_promotion
+from hashell.shell.commands.resource.rebuild import _claim_promotion
+from hashell.stack.pengine import Role, WorkingSet, schedule
+from tests.shell.runningcib import let_run
+
+REASON = 'Recovery template file "/etc/postgresql/17/main/recovery.conf.pcmk" is forbidden for PostgreSQL 12 and above'
+RESULTS = {"held": {"rc-code": "2", "exit-reason": REASON}, "standby": {"rc-code": "0"}, "primary": {"rc-code": "8"}}
+DOWN = {"in_ccm": "false", "crmd": "offline", "join": "down", "expected": "down"}
+
+
+@pytest.fixture
+def build(hashell, cib_file: Path):
+    """Return a function that writes a CIB with the states of node1, the last primary, and of node2 and node3."""
+
+    def build(states: str, listed: str = "node1 node2 node3", scores: str = "1001 1000 990") -> etree._Element:
+        assert hashell("-F", "configure", "load", "update", "examples/postgresql-paf.crm").code == 0
+        assert hashell("-F", "configure", "primitive", "power", "stonith:fence_dummy").code == 0
+        assert hashell("-F", "configure", "property", "stonith-enabled=true").code == 0
+        for number, score in enumerate(scores.split(), 1):
+            assert hashell("node", "attribute", f"node{number}", "set", "master-db-server", score).code == 0
+        let_run(cib_file, **{"db-server": "", "db-ip": ""})
+        cib = etree.parse(cib_file).getroot()
+        cib.find("configuration/crm_config").extend(build_list("db-server", listed))
+        etree.SubElement(cib.find("configuration/crm_config/*"), "nvpair", id="dc", name="dc-version", value=DC_VERSION)
+        for entry, state in zip(cib.iterfind("status/node_state"), states.split(), strict=True):
+            entry.find(".//lrm_rsc_op").attrib.update(RESULTS.get(state, {}))
+            if state in ("down", "pending", "unprobed"):
+                entry.remove(entry.find("lrm"))
+            entry.attrib.update({"down": DOWN, "pending": DOWN | {"in_ccm": "true"}}.get(state, {}))
+        cib_file.write_bytes(etree.tostring(cib))
+        return cib
+
+    return build
+
+
+def decide(cib: etree._Element) -> WorkingSet:
+    return schedule(cib, now=from_epoch(1700000000, 0)).working_set
+
+
+def find_promoted(cib: etree._Element) -> list[str]:
+    leaves = (leaf for top in decide(cib).resources for leaf in top.leaves())
+    return [leaf.assigned_node.node.name for leaf in leaves if leaf.next_role == Role.PROMOTED]
+
+
+@pytest.mark.parametrize(
+    ("states", "promoted"),
+    [
+        ("down standby standby", ["node2"]),
+        ("down held standby", []),
+        ("down standby unprobed", []),
+        ("down unprobed standby", []),
+        ("down pending standby", []),
+        ("held standby standby", []),
+        ("stopped held held", ["node1"]),
+        ("stopped held standby", ["node1"]),
+    ],
+)
+def test_only_the_last_primary_is_promoted_while_a_current_replica_may_be_held(build, states, promoted):
+    assert find_promoted(build(states)) == promoted
+
+
+def test_held_former_primary_does_not_delay_a_failover(build):
+    assert find_promoted(build("held standby standby", "node2 node3")) == ["node2"]
+
+
+def test_former_primary_is_not_promoted_for_its_old_score(build):
+    assert find_promoted(build("standby down held", "node2 node3", "1001 1001 1000")) == []
+
+
+def test_probe_that_withholds_the_promotion_is_followed_by_another_transition(build):
+    (plan,) = decide(build("down unprobed standby")).replica_plans
+    assert plan.needs_review
+
+
+@pytest.mark.parametrize(
+    ("release", "is_lost", "is_kept"), [(VERSION, False, True), (None, False, False), (None, True, True)]
+)
+def test_list_is_deleted_only_beside_an_older_release(build, release, is_lost, is_kept):
+    cib = build("primary standby standby")
+    if is_lost:
+        cib.find("status/node_state[@uname='node3']").attrib.update(DOWN | {"expected": "member"})
+    for state, version in zip(cib.iterfind("status/node_state"), (VERSION, VERSION, release)):
+        attributes = etree.SubElement(etree.SubElement(state, "transient_attributes"), "instance_attributes")
+        if version:
+            etree.SubElement(attributes, "nvpair", id=state.get("uname"), name=VERSION_ATTRIBUTE, value=version)
+    (plan,) = decide(cib).replica_plans
+    assert plan.wanted == ("node1 node2 node3" if is_kept else None)
+
+
+@pytest.mark.parametrize("states", ["down held held", "down held standby"])
+@pytest.mark.parametrize("words", ["status", "why db"])
+def test_reports_name_the_last_primary(build, hashell, states, words):
+    build(states)
+    text = " ".join(hashell(*words.split()).out.split())
+    assert "waits for the last primary, node1" in text
+    assert "rebuild" not in text
+
+
+@pytest.mark.parametrize("node", ["node2", "node3"])
+def test_held_or_withheld_standby_can_be_promoted_by_force(build, node):
+    cib = Cib(build("down held standby"))
+    force_promotion(cib, "db", node)
+    assert read_lists(cib.root) == {"db-server": node}
+
+
+def test_force_is_refused_while_the_last_primary_runs(build):
+    with pytest.raises(HashellError):
+        force_promotion(Cib(build("standby held held")), "db", "node2")
+
+
+@pytest.mark.parametrize(
+    ("states", "listed", "fault", "claims"),
+    [
+        ("held held down", "node1 node2 node3", "", True),
+        ("held held down", "node1 node2 node3", "no quorum", False),
+        ("held held down", "node1 node2 node3", "was a standby", False),
+        ("held pending down", "node1 node2 node3", "", False),
+        ("held held down", "node2 node3", "", False),
+        ("held primary down", "node1 node2", "", False),
+    ],
+)
+def test_only_a_listed_primary_claims_the_promotion(build, tmp_path, states, listed, fault, claims):
+    cib = Cib(build(states, listed))
+    cib.root.set("have-quorum", "0" if fault == "no quorum" else "1")
+    if fault == "was a standby":
+        (tmp_path / "standby.signal").touch()
+    _claim_promotion(cib, Instance.from_parameters("db-server", {"pgdata": str(tmp_path)}), "node1")
+    assert read_lists(cib.root) == {"db-server": "node1" if claims else listed}

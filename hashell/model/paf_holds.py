@@ -31,14 +31,14 @@ def is_held(cib: etree._Element, resource: str, node: str) -> bool:
 
 
 def find_last_primary(cib: etree._Element, resource: str) -> str:
-    """Return the only current replica, or the only one with the score of PAF's primary, or else "".
+    """Return the only current replica, or the first one if it has the score of PAF's primary, or else "".
 
-    An earlier primary keeps that score while it is down, but is no longer listed.
+    The score alone would not do, because an earlier primary keeps it until its successor's first monitor.
     """
     nodes = split_nodes(read_lists(cib).get(resource, ""))
     if len(nodes) > 1:
         name = f"master-{resource}"
-        nodes = [node for node in nodes if cib.xpath(_SCORED, node=node, name=name, score=_PRIMARY_SCORE)]
+        nodes = [node for node in nodes[:1] if cib.xpath(_SCORED, node=node, name=name, score=_PRIMARY_SCORE)]
     return nodes[0] if len(nodes) == 1 else ""
 
 

@@ -69,9 +69,9 @@ def _find_clone(cib: etree._Element, resource: str) -> etree._Element | None:
     return next((top for top in tops if any(each.get("id") == resource for each in top.iter())), None)
 
 
-def format_nodes(nodes: Iterable[str]) -> str:
-    """Return the value of a list with these nodes."""
-    return " ".join(sorted(set(nodes))) or _NO_NODE
+def format_nodes(nodes: Iterable[str], first: str = "") -> str:
+    """Return the value of a list with these nodes, which begins with `first` if that is among them."""
+    return " ".join(sorted(set(nodes), key=lambda node: (node != first, node))) or _NO_NODE
 
 
 def split_nodes(value: str) -> list[str]:
@@ -109,6 +109,7 @@ class ListPlan(NamedTuple):
     candidates: tuple[str, ...] = ()  #: the nodes to add once the `checks` have succeeded
     checks: tuple[int, ...] = ()  #: ids of monitor actions
     needs_review: bool = False  #: the list may have to change again after the transition
+    starts_with_primary: bool = False  #: the list names the node of the latest promotion first
     misplaced_score: tuple[str, ...] = ()  #: a node attribute's name, its value, any node to take it from, its new node
 
     def add_to(self, graph: etree._Element) -> None:

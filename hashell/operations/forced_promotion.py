@@ -35,7 +35,7 @@ def force_promotion(cib: Cib, resource: str, node: str) -> None:
     records = [each for each in RecordReader(cib.root).read(cib.root).values() if each.resource in primitives]
     listed = {word for record in records if record.is_replica_list for word in record.value.split()}
     listed = listed or {holder for record in records for holder in find_holders(cib.root, record.resource)}
-    if listed.intersection(held):  # the other standbys may lack its commits
+    if held:  # the other standbys may lack its commits
         listed = {find_last_primary(cib.root, primitives[0])}
     disowned = {each.key.node for each in list_outdated(cib.root) if each.key.name.endswith("-data-status")}
     if running := sorted(listed.intersection(board.places(name)) - disowned - {node}):

@@ -75,7 +75,7 @@ def is_outdated(ws: WorkingSet, instance: Resource, node: Node) -> bool:
 def is_withheld(ws: WorkingSet, clone: Resource, node: Node) -> bool:
     """Return whether a standby of PAF must leave the promotion to the last primary.
 
-    Another current replica may have commits that it lacks, and take no part in PAF's election because it is held. A
+    Another replica may have commits that it lacks, and take no part in PAF's election because it is held. A
     node gives its vote before its probe shows that.
     """
     if not is_paf(clone) or find_primary(clone) is not None:
@@ -83,7 +83,8 @@ def is_withheld(ws: WorkingSet, clone: Resource, node: Node) -> bool:
     name, listed = find_list(ws, clone)
     members = [each for each in ws.nodes if each.online and each.name in (listed or "").split()]
     is_unknown = any(each.pending or not paf_holds.is_probed(ws.cib, name, each.name) for each in members)
-    is_held = any(paf_holds.is_held(ws.cib, name, each.name) for each in members)
+    # An unlisted standby may already have confirmed commits for the primary.
+    is_held = any(paf_holds.is_held(ws.cib, name, each.name) for each in ws.nodes if each.online)
     return (is_unknown or is_held) and node.name != paf_holds.find_last_primary(ws.cib, name)
 
 

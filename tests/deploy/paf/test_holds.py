@@ -75,8 +75,25 @@ def test_only_the_last_primary_is_promoted_while_a_current_replica_may_be_held(b
     assert find_promoted(build(states)) == promoted
 
 
-def test_held_former_primary_does_not_delay_a_failover(build):
-    assert find_promoted(build("held standby standby", "node2 node3")) == ["node2"]
+def test_held_former_primary_does_not_delay_the_last_one(build):
+    assert find_promoted(build("held standby standby", "node2 node3", "1001 1001 1000")) == ["node2"]
+
+
+def test_held_standby_that_is_not_listed_yet_may_have_commits(build):
+    assert find_promoted(build("down held standby", "node1 node3")) == []
+
+
+def test_former_primary_is_not_promoted_right_after_a_switchover(build):
+    assert find_promoted(build("standby held held", "node2 node1 node3")) == []
+
+
+def test_list_begins_with_the_running_primary(build):
+    cib = build("standby primary standby", scores="1000 1001 990")
+    for state in cib.iterfind("status/node_state"):
+        attributes = etree.SubElement(etree.SubElement(state, "transient_attributes"), "instance_attributes")
+        etree.SubElement(attributes, "nvpair", id=state.get("uname"), name=VERSION_ATTRIBUTE, value=VERSION)
+    (plan,) = decide(cib).replica_plans
+    assert plan.wanted == "node2 node1 node3"
 
 
 def test_former_primary_is_not_promoted_for_its_old_score(build):

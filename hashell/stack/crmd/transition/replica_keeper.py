@@ -70,7 +70,8 @@ class ReplicaKeeper:
             checks = [graph.actions.get(number) for number in plan.checks]
             has_passed = all(action is not None and action.confirmed and not action.failed for action in checks)
             if plan.candidates and has_passed and (listed := self._values.get(plan.resource)):
-                self._commit(plan.resource, format_nodes([*listed.split(), *plan.candidates]))
+                first = listed.split()[0] if plan.starts_with_primary else ""
+                self._commit(plan.resource, format_nodes([*listed.split(), *plan.candidates], first))
         names = {name for plan in graph.replica_plans if plan.needs_review for name in plan.primitives}
         # A failed fencing and the notifications before it change nothing, and its retry has its own interval.
         changes = (a for a in graph.actions.values() if a.executed and not a.failed and a.task != "notify")
@@ -78,7 +79,8 @@ class ReplicaKeeper:
 
     def _delay_promotion(self, plan: ListPlan, node: str, release: Release) -> bool:
         listed = self._values.get(plan.resource)
-        value = format_nodes(name for name in plan.assigned if listed is None or name in listed.split())
+        remaining = (name for name in plan.assigned if listed is None or name in listed.split())
+        value = format_nodes(remaining, node if plan.starts_with_primary else "")
         if node not in value.split():  # the list has changed since the scheduler ran
             release(False)
             return True

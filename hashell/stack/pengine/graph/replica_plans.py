@@ -102,6 +102,7 @@ class _Replicas:
         needs_commit = all(leaf.needs_fencing for leaf in clone.leaves()) or not self._ws.fencing_enabled
         plan = ListPlan(self._name, self._stored, self._stored, tuple(list_primitives(clone)))
         plan = plan._replace(assigned=assigned, needs_commit=needs_commit, needs_review=_has_action(clone, "promote"))
+        plan = plan._replace(starts_with_primary=is_paf(clone))
         if not may_change:
             return plan._replace(assigned=tuple(self._stored.split()) if self._stored else assigned)
         if primary is None or (primary_node := find_healthy_node(primary)) is None:
@@ -111,7 +112,8 @@ class _Replicas:
         if is_paf(clone) and any(map(_has_older_release, self._instances)):
             return plan._replace(wanted=None)  # `resource guard` concludes from a list that any DC respects its holds
         listed = self._list_remaining(primary_node)
-        plan = plan._replace(wanted=format_nodes(listed), primary=primary_node.name if self._is_primary_staying else "")
+        wanted = format_nodes(listed, primary_node.name if plan.starts_with_primary else "")
+        plan = plan._replace(wanted=wanted, primary=primary_node.name if self._is_primary_staying else "")
         is_standby_lost = any(node.unclean and node.name in listed for node in self._ws.nodes)
         is_complete = set(assigned) <= set(listed)
         if is_standby_lost or (not is_complete and _list_actions(clone)):

@@ -184,7 +184,8 @@ def find_overridden(before: Element, after: Element, *, transient: bool = False)
         elif key not in new or new[key].value != record.value:
             is_intact = False
         elif record.is_replica_list:
-            is_lifted = successor is not None and replica_list.find_current_nodes(after, heir) is None
+            applying = replica_list.find_current_nodes(after, heir)  # it may be a leftover of the heir's name
+            is_lifted = successor is not None and (applying is None or applying[0] != record.resource)
             is_intact = not (is_lifted and replica_list.has_outdated_replica(before, record.resource))
         else:
             is_intact = heir == record.resource

@@ -45,12 +45,20 @@ def find_current_nodes(cib: etree._Element, resource: str) -> tuple[str, list[st
     """
     lists, query = read_lists(cib), CibQuery(cib)
     clone = _find_clone(cib, resource) if lists else None
-    if clone is None or not query.is_promotable(clone):
+    if clone is None or not query.is_promotable(clone) or not _has_one_primary(query, clone):
         return None
     primitives = {each.get("id", ""): each for each in clone.iter("primitive")}
     if any(boolean(v) is False for each in primitives.values() for v in query.meta(each).possible(TRACK_REPLICAS)):
         return None
     return next(((name, split_nodes(lists[name])) for name in primitives if name in lists), None)
+
+
+def _has_one_primary(query: CibQuery, clone: etree._Element) -> bool:
+    """Return whether a promotable clone has one primary among several interchangeable instances."""
+    meta = query.meta(clone)
+    is_unique = meta.flag("globally-unique", default=integer(meta.get("clone-node-max")) > 1)
+    primaries = integer(meta.get("promoted-max") or meta.get("master-max"), 1)
+    return primaries == 1 and integer(meta.get("clone-max"), 2) > 1 and not is_unique
 
 
 def has_outdated_replica(cib: etree._Element, resource: str) -> bool:

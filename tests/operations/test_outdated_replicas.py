@@ -16,7 +16,7 @@ from hashell.health.context import Context, Scope
 from hashell.health.node_loss import check_failover
 from hashell.health.results import State
 from hashell.model.diagnostics import HashellError
-from hashell.model.replica_list import DC_VERSION, PREFIX, SET_ID, read_lists
+from hashell.model.replica_list import DC_VERSION, PREFIX, SET_ID, build_pair, read_lists
 from hashell.operations.actions import Action
 from hashell.operations.caller import Caller
 from hashell.status.dashboard.board_builder import build_board
@@ -96,6 +96,10 @@ LIFTS = [
     "primitive db ocf:pacemaker:Stateful meta track-replicas=false",
     "configure rsc_defaults track-replicas=false",
     "configure rename db store",
+    "configure rename db former",
+    "resource meta dbs set clone-max 1",
+    "resource meta dbs set promoted-max 2",
+    "resource meta dbs set globally-unique true",
 ]
 
 
@@ -107,6 +111,7 @@ def test_lifting_a_list_is_an_override_only_if_it_bans_a_replica(site: Site, com
     site.load(f"primitive db ocf:pacemaker:Stateful\nclone dbs db meta promotable=true {meta}\n")
     site.load(f"property dc-version={DC_VERSION}\n")
     site.write(prop(SET_ID, f"{PREFIX}db", listed))
+    site.write(lambda cib: cib.root.find(f".//*[@id='{SET_ID}']").append(build_pair("former", "node3")))
     before = site.cib()
     if command.startswith("primitive"):
         site.load(command)

@@ -7,6 +7,7 @@ from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import detach
 from hashell.model.data_records import RecordReader, find_holders, list_outdated
 from hashell.model.paf_holds import find_last_primary, is_held
+from hashell.model.values.ids import base_name
 from hashell.status.dashboard.board_builder import build_board
 
 
@@ -28,7 +29,8 @@ def force_promotion(cib: Cib, resource: str, node: str) -> None:
     primitives = [each.get("id", "") for each in clone.iter("primitive")]
     members = [each.name for each in board.nodes if each.state != "offline"]
     held = [each for each in members if is_held(cib.root, primitives[0], each)]
-    if node not in board.places(name) and node not in held:
+    instances = (view for view in board.resources if base_name(view.id) in primitives and node in view.nodes)
+    if node not in held and not any(view.serves for view in instances):  # a pending start may still find no data
         raise failed(f"{name} is not running on {node}", f"see `why {name} {node}`", reason="resource-not-running")
     if board.maintenance or any(not view.managed for view in board.resources if view.id == name):
         raise failed(f"{name} is not managed, so it cannot be promoted", f"see `why {name}`", reason="not-promotable")

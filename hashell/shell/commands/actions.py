@@ -27,6 +27,11 @@ def force_promotion(session: Session, words: list[str]) -> None:
     if risks and not session.terminal:
         session.confirm(f"Promote {action.subject} on {action.argument}, and lose the writes that it lacks")
     run_actions(session, action)
+    if risks:
+        session.note(
+            f"{action.argument} now counts as the current replica of {action.subject}; "
+            "rebuild the former primary before it rejoins"
+        )
 
 
 def run_actions(session: Session, *actions: Action) -> Runner:

@@ -17,6 +17,7 @@ from hashell.cli import main
 from hashell.model.release import VERSION
 from hashell.model.votes import Votes
 from hashell.shell.session import Session
+from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.status.history.history_files import Records
 from hashell.status.history.log_parser import LogLine
 from tests.support.hashellcommand import Result
@@ -257,6 +258,22 @@ def test_reload_refuses_members_with_different_votes(cluster: Path) -> None:
     finally:
         file.write_text(before)
     assert refused.code != 0 and "quorum.expected_votes" in refused.err
+
+
+def test_reload_warns_of_a_deleted_member_and_reports_the_refusal(cluster: Path) -> None:
+    files = {file: file.read_text() for file in cluster.glob("embedded/node*/**/corosync.conf")}
+    for file, before in files.items():
+        text = CorosyncEditor(before)
+        text.remove_node("node2")
+        file.write_text(str(text))
+    try:
+        refused = run("corosync", "reload")
+    finally:
+        for file, before in files.items():
+            file.write_text(before)
+    warning, _, error = refused.err.partition("error: ")
+    assert refused.code != 0 and "running nodes" in warning and "second cluster" in error, refused.err
+    assert run("corosync", "reload").code == 0
 
 
 def test_a_reload_says_what_it_could_not_bring_into_force(cluster: Path) -> None:

@@ -225,6 +225,23 @@ def _read_loaded_config(session: Session, settings: NodeSettings) -> list[object
     return [query_membership(session, read_map(settings, prefix=section)) for section in sections]
 
 
+def _confirm_deleted_members(session: Session, settings: NodeSettings) -> None:
+    """Ask at a terminal, or warn a script, if corosync.conf lacks nodes that are members now."""
+    from hashell.status.membership.queries import quorum
+
+    try:
+        listed = CorosyncText(read_text(settings.corosync_conf)).nodes()
+    except OSError:
+        return  # The daemon reads the file itself.
+    kept = {node.get(key) for node in listed for key in ("nodeid", "name", "ring0_addr")}
+    members = (node for node in query_membership(session, quorum(settings)).nodes if node.state == "member")
+    if deleted := [node.name for node in members if not kept & {str(node.nodeid), node.name}]:
+        message = f"corosync.conf lacks running nodes, which will be cut off and fenced: {' '.join(deleted)}"
+        session.tell(Warned(message=message, hint="restore the file, and use `cluster remove`"))
+        if session.is_typed:
+            session.confirm("Reload it anyway")
+
+
 def reload(session: Session, words: list[str]) -> None:
     from hashell.deploy.corosync.conf_updates import check_files, restart_hint
     from hashell.shell.timing_warnings import warn_of_unsafe_timing
@@ -235,9 +252,10 @@ def reload(session: Session, words: list[str]) -> None:
     known = {(name, address) for name, found in ring_addresses(session).items() for address in found}
     ring = [] if session.options.force else list_members(session)
     check_files(session.tell, all_hosts(session.environ()), known, ring, is_reload=True)
+    _confirm_deleted_members(session, settings)
     before = _read_loaded_config(session, settings)
     if refusal := query_membership(session, queries.reload(settings)):
-        message = f"this node did not reload corosync.conf: {refusal}"
+        message = f"this node did not reload corosync.conf: {refusal.removeprefix('error: ')}"
         raise failed(message, "fix the cause, then run `corosync reload` again", reason="invalid-file")
     if _read_loaded_config(session, settings) != before:
         session.connection.count_change()

@@ -38,3 +38,15 @@ def test_only_a_running_current_replica_gets_the_score(hashell, cib_file, agent,
     (plan,) = schedule(site.cib(), now=from_epoch(1700000000, 0)).working_set.replica_plans
 
     assert plan.misplaced_score == (("master-db", "100", *moved) if moved else ())
+
+
+def test_the_start_of_a_server_is_followed_by_another_transition(hashell, cib_file):
+    site = Site(hashell, cib_file)
+    site.run("-F", "configure", "primitive", "db", "ocf:heartbeat:mariadb")
+    site.load(f"{FENCING}clone dbs db meta promotable=true\nproperty dc-version={DC_VERSION}\n")
+    site.write(prop(SET_ID, f"{PREFIX}db", "node1"))
+    let_run(cib_file, db="")
+
+    (plan,) = schedule(site.cib(), now=from_epoch(1700000000, 0)).working_set.replica_plans
+
+    assert plan.needs_review and not plan.misplaced_score

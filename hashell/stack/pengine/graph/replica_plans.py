@@ -108,6 +108,8 @@ class _Replicas:
         if primary is None or (primary_node := find_healthy_node(primary)) is None:
             if any(is_withheld(self._ws, clone, node) for node in location_nodes(clone, ASSIGNED)):
                 return plan._replace(needs_review=True)  # a probe with the expected result starts no transition
+            if self._has_agent(_ELECTING_AGENTS) and _list_actions(clone):
+                return plan._replace(needs_review=True)  # the only listed node gets its score once it has started
             return plan._replace(misplaced_score=self._find_misplaced_score())
         if is_paf(clone) and any(map(_has_older_release, self._instances)):
             return plan._replace(wanted=None)  # `resource guard` concludes from a list that any DC respects its holds
@@ -168,7 +170,7 @@ class _Replicas:
 
         The only listed node gets a score without an election, for which the agent would await an outdated replica.
         """
-        if self._stored is None or not self._has_agent(_ELECTING_AGENTS) or _list_actions(self._clone):
+        if self._stored is None or not self._has_agent(_ELECTING_AGENTS):
             return ()
         healthy = {node: each for node, each in self._instances.items() if find_healthy_node(each) is node}
         scores = {node.name: promotion_score(each, node)[0] for node, each in healthy.items()}

@@ -236,7 +236,7 @@ def _confirm_deleted_members(session: Session, settings: NodeSettings) -> None:
     kept = {node.get(key) for node in listed for key in ("nodeid", "name", "ring0_addr")}
     members = (node for node in query_membership(session, quorum(settings)).nodes if node.state == "member")
     if deleted := [node.name for node in members if not kept & {str(node.nodeid), node.name}]:
-        message = f"corosync.conf lacks running nodes, which will be cut off and fenced: {' '.join(deleted)}"
+        message = f"corosync.conf lacks running nodes ({' '.join(deleted)}), and a node that a reload deletes is fenced"
         session.tell(Warned(message=message, hint="restore the file, and use `cluster remove`"))
         if session.is_typed:
             session.confirm("Reload it anyway")

@@ -5,14 +5,21 @@ from __future__ import annotations
 import pytest
 
 from tests.lab.deploy.test_cluster_join import online, shell
-from tests.lab.harness import admin
-from tests.lab.harness.peerlab import wait_for
+from tests.lab.harness import admin, peerlab
+from tests.lab.harness.peerlab import Host, wait_for
 
 pytestmark = pytest.mark.timeout(900)
 
 
-def test_a_server_that_was_removed_joins_again(lab: None) -> None:
-    one, two, voter = admin.boot(3)
+@pytest.fixture
+def hosts(lab: None) -> list[Host]:
+    """Boot three hosts without a cluster, in place of the previous test's."""
+    peerlab.down()
+    return admin.boot(3)
+
+
+def test_a_server_that_was_removed_joins_again(hosts: list[Host]) -> None:
+    one, two, voter = hosts
     shell(two, "cluster", "init", "-y", "-n", "office")
     shell(one, "cluster", "join", "-y", "-c", "node2")
     shell(voter, "cluster", "join", "-y", "-c", "node2", "--voter")
@@ -34,8 +41,8 @@ def test_a_server_that_was_removed_joins_again(lab: None) -> None:
     assert "Started node1" in shell(two, "status")
 
 
-def test_a_voter_joins_while_a_node_is_down_and_a_replaced_node_is_no_current_replica(lab: None) -> None:
-    one, two, voter = admin.boot(3)
+def test_a_voter_joins_while_a_node_is_down_and_a_replaced_node_is_no_current_replica(hosts: list[Host]) -> None:
+    one, two, voter = hosts
     shell(one, "cluster", "init", "-y", "-n", "office")
     shell(two, "cluster", "join", "-y", "-c", "node1")
     shell(one, "-F", "configure", "property", "stonith-enabled=false")

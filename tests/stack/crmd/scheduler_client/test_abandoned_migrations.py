@@ -22,10 +22,11 @@ def entry(task: str, time: int, rc: int = 0, status: int = 0) -> str:
 DEPARTED = entry("start", 1) + entry("migrate_to", 5)
 
 
-def is_corrected(source: str, target: str, *, is_online: bool = True, agent: str = REMOTE) -> bool:
-    context = Context(1, "n1")
-    peer = context.peers.ensure("n2", 2)
-    peer.member = peer.online = is_online
+def is_corrected(source: str, target: str, *, lost: str = "", agent: str = REMOTE) -> bool:
+    context = Context(3, "n3")
+    for number in (1, 2):
+        peer = context.peers.ensure(f"n{number}", number)
+        peer.member = peer.online = peer.name != lost
     states = "".join(
         f'<node_state uname="{node}"><lrm><lrm_resources><lrm_resource id="r1" {agent}>{entries}'
         "</lrm_resource></lrm_resources></lrm></node_state>"
@@ -51,7 +52,11 @@ def is_corrected(source: str, target: str, *, is_online: bool = True, agent: str
 )
 def test_state_of_target_decides(target: str, if_online: bool, if_lost: bool) -> None:
     assert is_corrected(DEPARTED, target) == if_online
-    assert is_corrected(DEPARTED, target, is_online=False) == if_lost
+    assert is_corrected(DEPARTED, target, lost="n2") == if_lost
+
+
+def test_migration_that_has_not_begun_on_its_target_ends_with_its_source() -> None:
+    assert is_corrected(DEPARTED, entry("monitor", 1, rc=7), lost="n1")
 
 
 @pytest.mark.parametrize(

@@ -452,7 +452,7 @@ class Controller(StateMachine):
         self._turn(now)
         self.ctx.timers.pop(name, None)
         if name.startswith(ACTION_TIMER):
-            self.te.action_timeout(name)
+            self.te.action_timeout(name, self.router.hold)
         elif name.startswith(REMOTE_TIMER):
             self.hosting.timer(name)
         elif name in _TIMEOUTS:

@@ -267,7 +267,7 @@ class Router:
             self.ctx.raise_input("STOP")
 
     def hold(self) -> None:
-        """Suspend new actions after this process was paused, until the node is known to still be a cluster member.
+        """Suspend new actions until this node is known to still be a cluster member.
 
         The node sends itself a message, which arrives after all queued events, including any exclusion from the
         membership. It is resent until it arrives, because a controller that waits forever would never request fencing.
@@ -287,12 +287,13 @@ class Router:
     def retry_membership_check(self) -> None:
         """Repeat an unanswered check of whether this node is still a cluster member.
 
-        The controller makes this check after its process has stalled, and delays its actions until the check succeeds.
+        The controller makes this check after its process has stalled or a result is late, and delays its actions until
+        the check succeeds.
         """
         if self.ctx.membership_check:
             self.ctx.log(
                 "warning",
-                f"this node's membership was not confirmed within {_HOLD_AGAIN:.0f} s after a controller stall; "
+                f"this node's membership was not confirmed within {_HOLD_AGAIN:.0f} s; "
                 f"actions stay delayed while the check is repeated",
             )
             self._send_membership_check(self.ctx.membership_check)  # any copy that comes back will do

@@ -46,6 +46,8 @@ FENCING_RETRY = 60.0
 LOST_ACTION = "cib_action_update"
 # Seconds to wait after a refused action. The node refuses until its state changes, so retrying at once would spin.
 _REFUSED_PAUSE = 1.0
+# Seconds for a delayed result to pass through the CIB manager, once messages are delivered again.
+_RESULT_DELIVERY = 2.0
 _INTEGRATED = "Pacemaker Remote node integrated"
 _DEAF_STATES = frozenset({State.STA, State.PEN, State.NDC, State.HLT, State.STO, State.TER})
 
@@ -517,13 +519,19 @@ class TransitionEngine:
 
     # Timeouts and node changes
 
-    def action_timeout(self, timer: str) -> None:
-        """Fail an action that got no result in time, and record the timeout in the CIB."""
+    def action_timeout(self, timer: str, check_membership: Callable[[], None]) -> None:
+        """Fail an action that got no result in time, and record the timeout in the CIB.
+
+        A series of membership changes can hold back a result for any length of time. The action therefore fails only
+        after `check_membership()` has shown that messages are delivered.
+        """
         sent = next((sent for sent in self.in_flight[SentAction].values() if sent.timer == timer), None)
         if sent is None or not self.owns(sent.action):
             return
-        if self.ctx.membership_check:
-            sent.period = self._start_timer(timer, self.graph.cluster_delay)
+        if self.ctx.membership_check or not sent.is_overdue:
+            sent.period = self._start_timer(timer, max(self.graph.cluster_delay, _RESULT_DELIVERY))
+            check_membership()
+            self.ctx.run_when_confirmed(partial(self._mark_overdue, sent))
             return
         action, graph = sent.action, self.get_graph(sent.action)
         self.ctx.log("error", f"{action.key} on {action.node}: timed out waiting for the result")
@@ -532,6 +540,11 @@ class TransitionEngine:
         self._record_lost(action)
         graph.abort(INFINITY, Completion.RESTART, "Action lost")
         self.advance()
+
+    def _mark_overdue(self, sent: SentAction) -> None:
+        if self.in_flight[SentAction].get(sent.action) is sent:
+            sent.is_overdue = True
+            sent.period = self._start_timer(sent.timer, _RESULT_DELIVERY)
 
     def _record_lost(self, action: Action) -> None:
         target, node = action.resource, self.ctx.identity(action.node)

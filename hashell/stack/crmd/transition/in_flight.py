@@ -39,6 +39,7 @@ class SentAction(InFlight):
     was_online: bool = False  #: connection starts: the remote node appeared online before, so that proves no success
     recorded: bool = False  #: connection starts: a scheduler input has shown it as pending
     timer: str = ""  #: the name of the timer for its deadline
+    is_overdue: bool = False  #: its deadline has passed, and the membership has delivered messages since
 
 
 @dataclass(slots=True)

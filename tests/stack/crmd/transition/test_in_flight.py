@@ -86,7 +86,8 @@ def test_a_stop_that_finishes_while_its_node_joins_does_not_time_out(dc: Control
     dc.te.handle_join_offered()
     result = {"transition-key": str(TransitionKey(1, 7, 0, UUID)), "op-status": "0", "rc-code": "0"}
     dc.results.record("1", etree.Element("lrm_rsc_op", result))
-    dc.te.action_timeout(timer)
+    dc.te.action_timeout(timer, lambda: None)
+    dc.te.action_timeout(timer, lambda: None)
     assert not stop.failed and not dc.te.graph.complete
 
 

@@ -12,7 +12,7 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption, shallow_copy
 from hashell.model.fencing_lease_policy.early_failover import starting_histories
-from hashell.model.fencing_lease_policy.unclean_nodes import has_lost_controller, is_member
+from hashell.model.fencing_lease_policy.unclean_nodes import has_lost_controller, is_member, is_safely_down
 from hashell.model.operation.history import drop_resolved_failure, has_failed, needs_cleanup, was_active
 from hashell.model.query import CibQuery
 from hashell.model.result_codes import ExecStatus
@@ -156,6 +156,36 @@ def _is_pending(entry: etree._Element) -> bool:
     return integer_of(entry, "op-status") == ExecStatus.PENDING
 
 
+def postpone_disconnections(ctx: Context, cib: etree._Element) -> None:
+    """Hide `target-role=Stopped` of a remote connection that ended with its host while its node had active resources.
+
+    The scheduler would fence the remote node for lack of a connection. Instead, the cluster reconnects, and then stops
+    the resources and the connection in order.
+    """
+    for state in cib.iterfind("status/node_state[@remote_node='true']") if ctx.options.stonith_enabled else ():
+        name = xpath_literal(state.get("uname", ""))
+        if not is_member(state) or not any(map(was_active, state.iterfind("lrm/lrm_resources/lrm_resource"))):
+            continue
+        path = f"configuration/resources//primitive[@id={name}]/meta_attributes/nvpair[@name='target-role']"
+        if (roles := cib.findall(path)) and _has_lost_host(ctx, cib, name):
+            for pair in roles:
+                pair.set("value", "Started")
+
+
+def _has_lost_host(ctx: Context, cib: etree._Element, quoted_id: str) -> bool:
+    """Return whether a connection has not failed, and is active nowhere or on a node that awaits fencing."""
+    hosts = []
+    for state in cib.iterfind("status/node_state"):
+        history = state.find(f"lrm/lrm_resources/lrm_resource[@id={quoted_id}]")
+        if history is None or is_safely_down(state):
+            continue
+        if has_failed(history):
+            return False
+        if was_active(history):
+            hosts.append(ctx.peers.by_id(state.get("id", "")))
+    return not hosts or any(host is not None and not host.active for host in hosts)
+
+
 def drop_unrequested_shutdowns(ctx: Context, cib: etree._Element) -> None:
     """Clear the `shutdown` attribute of each active node whose controller has not requested a shutdown.
 
@@ -266,6 +296,7 @@ STATUS_PASSES = (
     hide_removed_remotes,
     hide_unanswered_probes,
     end_abandoned_migrations,
+    postpone_disconnections,
     clear_orphan_failures,
     drop_unrequested_shutdowns,
     correct_unproven_departures,

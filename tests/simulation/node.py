@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from hashell.stack.effects import CancelTimer, Effect, Exit, LogLine, SetTimer
 from hashell.stack.supervisor import state_machine
-from hashell.stack.supervisor.state_machine import Kill, Panic, ReportState, Spawn, Supervisor, Terminate
+from hashell.stack.supervisor.state_machine import COMPLETE, Kill, Panic, ReportState, Spawn, Supervisor, Terminate
 from tests.simulation.daemons.attributes import AttributeManager
 from tests.simulation.daemons.cib import CibManager
 from tests.simulation.daemons.controller import ControllerProcess
@@ -46,6 +46,7 @@ class Node:
         self.up = False
         self.frozen_until = 0.0
         self.started = 0.0  #: when it was booted
+        self.has_completed_stop = False  #: its controller has moved all resources away, and exited
         self.boots_at = 0.0  #: the end of its last delayed boot
         self._losses = 0  #: of its power
         self._died = False  #: a daemon has died, so that others have to look after what runs here
@@ -56,7 +57,7 @@ class Node:
             Spawn: lambda asked: self._spawn(asked.name),
             Terminate: lambda asked: self._signal(asked.name, lambda process: process.shutdown()),
             Kill: lambda asked: self.kill(asked.name),
-            ReportState: nothing,
+            ReportState: self._record_state,
             Panic: lambda asked: self._panic(asked.reason),
             Exit: lambda asked: self._stopped(asked.code),
             SetTimer: self._timers.set,
@@ -139,6 +140,9 @@ class Node:
         self.frozen_until = max(self.frozen_until, self.world.net.now + seconds)
         for process in self.processes.values():
             process.freeze(seconds)
+
+    def _record_state(self, asked: ReportState) -> None:
+        self.has_completed_stop = asked.state == COMPLETE
 
     def _panic(self, reason: str) -> None:
         self.world.note(f"panic of {self.name}: {reason}")

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import re
 
-from hashell.stack.supervisor.state_machine import Phase
 from hashell.stack.watchdog.feed_policy import FeedPolicy
 from tests.simulation.cluster_scenario import ClusterScenario
 from tests.simulation.judge import Disruption
@@ -29,8 +28,8 @@ class Watchdog:
     def _turn(self) -> None:
         node, now = self._node, self._world.net.now
         controller = node.processes.get("crmd")
-        ended = node.supervisor.phase is Phase.STOPPING and controller is None
-        if not node.up or ended or node.started != self._booted:  # what ran here before runs no more
+        # After any other end of the daemons, the watchdog stays armed, because resources may still run.
+        if not node.machine.has_power or node.has_completed_stop or node.started != self._booted:
             self._keeper, self._booted = FeedPolicy(SECONDS), node.started
         elif now >= node.frozen_until:
             well = controller is not None and controller.ready and self._has_majority()

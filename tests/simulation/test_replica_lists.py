@@ -64,6 +64,35 @@ def test_a_replica_that_was_stopped_waits_for_the_current_one(start, layout):
     assert run.wait_for_primary("n2")
 
 
+def lose_n1_during_the_return_of_n2(run, has_cib_manager):
+    run.perform("fault dead_host node=n2 wait=15", "fault repaired_host node=n2 wait=0")
+    net, n2 = run.cluster.net, run.cluster.nodes[2]
+    assert net.run_until(lambda: n2.ring_is_up and net.node(2).quorate, 30.0)
+    if has_cib_manager:
+        assert net.run_until(
+            lambda: (cib := n2.processes.get("cib")) and cib.ready and cib.core.peer_versions.behind, 5
+        )
+    run.perform("fault dead_host node=n1 wait=0")
+
+
+@pytest.mark.parametrize("has_cib_manager", [False, True])
+def test_a_returning_node_waits_again_if_its_peer_is_lost_before_it_has_the_cib(start, has_cib_manager):
+    run = start()
+    lose_n1_during_the_return_of_n2(run, has_cib_manager)
+    assert not run.wait_for_primary("n2", 30.0) and not run.cluster.net.node(2).quorate
+    run.perform("fault repaired_host node=n1")
+    assert run.wait_for_primary("n1")
+
+
+def test_an_operator_can_end_that_wait(start):
+    run = start()
+    lose_n1_during_the_return_of_n2(run, has_cib_manager=True)
+    net = run.cluster.net
+    assert net.run_until(lambda: not net.node(2).quorate, 5.0)
+    net.do(2, lambda ring: ring.call(ring.votes.cancel_wait_for_all))
+    assert net.run_until(lambda: net.node(2).quorate, 1.0)
+
+
 def test_without_the_list_that_replica_loses_writes(start, monkeypatch):
     run = start()
     monkeypatch.setattr("hashell.stack.pengine.assign.promotable.is_outdated", lambda *_: False)

@@ -19,7 +19,7 @@ from hashell.model.text.xml_format import compact
 from hashell.settings import NodeSettings
 from hashell.stack.cib import xpath_limits
 from hashell.stack.cib.disk_writer import DiskWriter, report
-from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, ReportTerm, WriteDisk
+from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, ReportCaughtUp, ReportTerm, WriteDisk
 from hashell.stack.cib.snapshot import Snapshot
 from hashell.stack.cib.state_machine import CibCore
 from hashell.stack.cib.storage import CibDirectory, CibStorage
@@ -65,6 +65,7 @@ class CibDaemon(Daemon[CibCore]):
         self.actions |= {
             NotifyClients: self._notify,
             WriteDisk: self._write,
+            ReportCaughtUp: lambda _effect: self._witness.report_caught_up(),
             ReportTerm: lambda effect: self._witness.report(effect.term),
             KeepDiscarded: lambda effect: self._writer.keep_discarded(effect.document),
         }

@@ -42,3 +42,8 @@ class ReportTerm(Effect):
     """A request to pass the term on this node's disk to the membership daemon. It supersedes earlier requests."""
 
     term: int
+
+
+@dataclass(frozen=True, slots=True)
+class ReportCaughtUp(Effect):
+    """A request to notify the membership daemon that the local CIB is at least as new as a peer's."""

@@ -9,6 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from lxml import etree
+
 from hashell.model.cib.version import CibVersion
 
 
@@ -16,6 +18,8 @@ class PeerVersions:
     def __init__(self) -> None:
         self._met: dict[str, CibVersion] = {}  # by peer, the local version when it joined
         self._ahead: dict[str, CibVersion] = {}  # the peer's version, if that was newer
+        self._awaited: dict[str, tuple[int, int]] = {}  # the `admin_epoch` and `epoch` with which to catch up
+        self._has_caught_up = False
 
     @property
     def behind(self) -> bool:
@@ -30,7 +34,20 @@ class PeerVersions:
         new = [name for name in peers if name not in self._met]
         self._met = {name: self._met.get(name, ours) for name in peers}
         self._ahead = {name: version for name, version in self._ahead.items() if name in self._met}
+        self._awaited = {name: version for name, version in self._awaited.items() if name in self._met}
         return new
+
+    def await_version(self, peer: str, version: CibVersion) -> None:
+        """Record the version that a peer has announced, which the local CIB must reach to have caught up."""
+        if peer in self._met:
+            self._awaited[peer] = version[:2]
+
+    def check_caught_up(self, cib: etree._Element) -> bool:
+        """Return True once: when the local CIB is first known to be at least as new as that of a present peer."""
+        if self._has_caught_up or self.behind or not self._awaited:
+            return False
+        self._has_caught_up = CibVersion.of(cib)[:2] >= min(self._awaited.values())
+        return self._has_caught_up
 
     def get_version_at_join(self, peer: str) -> CibVersion | None:
         """Return the local CIB version at the time the peer joined, or None if it has left."""

@@ -24,7 +24,7 @@ Input methods, all returning effects in the order in which they are to be carrie
     timer(name, now)                        a timer has expired
     shutdown(now)                           stop gracefully; ends with Exit
 
-Effects specific to this core: KeepDiscarded, NotifyClients, ReportTerm, WriteDisk.
+Effects specific to this core: KeepDiscarded, NotifyClients, ReportCaughtUp, ReportTerm, WriteDisk.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ from hashell.model.witness import WitnessState
 from hashell.stack.cib import admin_epoch, modify_epoch, patchset_checks, receipts, transactions
 from hashell.stack.cib.commits import SETTLE_TIMER, TICK_TIMER, Commits, HeldChange
 from hashell.stack.cib.digest_survey import SURVEY_TIMER, DigestSurvey
-from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, WriteDisk
+from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, ReportCaughtUp, WriteDisk
 from hashell.stack.cib.legacy_copies import REPEAT_TIMER, LegacyCopies
 from hashell.stack.cib.legacy_resyncs import LegacyResyncs
 from hashell.stack.cib.peer_versions import PeerVersions
@@ -320,10 +320,12 @@ class CibCore:
         return self._term_reports.handle_witness(state) + self._commits.set_witness(state, current_term)
 
     def peer_message(self, sender: str, element: etree._Element, now: float) -> list[Effect]:
-        """Dispatch a message from a CIB manager in the cluster, taking ownership of the XML element.
+        """Handle a message from a CIB manager in the cluster, taking ownership of the XML element."""
+        effects = self._dispatch_peer_message(sender, element, now)
+        return [*effects, ReportCaughtUp()] if self.peer_versions.check_caught_up(self.document) else effects
 
-        The rules are in docs/reference/daemons.md 2.3.
-        """
+    def _dispatch_peer_message(self, sender: str, element: etree._Element, now: float) -> list[Effect]:
+        """Dispatch a message by the rules in docs/reference/daemons.md 2.3."""
         element.set("src", sender)
         op = element.get("cib_op", "")
         kind = operation_kind(op)
@@ -736,7 +738,9 @@ class CibCore:
         if ours is None:
             return []
         own_greeting = self._build_greeting(ours)
-        if must_yield(greeting, own_greeting):
+        is_peer_yielding = must_yield(greeting, own_greeting)
+        self.peer_versions.await_version(sender, ours if is_peer_yielding else theirs)
+        if is_peer_yielding:
             return []
         if must_yield(own_greeting, greeting):
             ours = min(ours, theirs._replace(epoch=theirs.epoch - 1))
@@ -810,6 +814,7 @@ class CibCore:
             CibVersion.of(self.document),
             self.peer_versions.get_version_at_join(sender),
         )
+        self.peer_versions.await_version(sender, theirs)
         if sender in self._legacy_resyncs:
             return self._legacy_resyncs.handle_version_reply(sender, theirs, self.document)
         peer_has_dc, has_dc = "dc-uuid" in root.attrib, "dc-uuid" in self.document.attrib

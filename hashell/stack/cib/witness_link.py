@@ -7,7 +7,7 @@ import logging
 from collections.abc import Callable
 
 from hashell.model.faults import RECURRING
-from hashell.model.witness import TERM_KEY, WITNESS_KEY, WitnessState
+from hashell.model.witness import CAUGHT_UP_KEY, TERM_KEY, WITNESS_KEY, WitnessState
 from hashell.settings import NodeSettings
 from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.wire.corosync import cmap
@@ -21,7 +21,7 @@ log = logging.getLogger("cib")
 
 
 class WitnessLink:
-    """Passes the latest `WitnessState` to `on_state`, and the latest reported term to the membership daemon.
+    """Passes the latest `WitnessState` to `on_state`, and the CIB manager's reports to the membership daemon.
 
     The state is None if the cluster has no voter, or if the node runs Corosync.
     """
@@ -31,12 +31,17 @@ class WitnessLink:
         self._tasks = BackgroundTasks(vital=True)
         self._has_work = asyncio.Event()
         self._unsent: int | None = None
+        self._has_caught_up = False
 
     def start(self) -> None:
         self._tasks.start(self._stay_connected())
 
     def report(self, term: int) -> None:
         self._unsent = term
+        self._has_work.set()
+
+    def report_caught_up(self) -> None:
+        self._has_caught_up = True
         self._has_work.set()
 
     async def close(self) -> None:
@@ -57,8 +62,12 @@ class WitnessLink:
             await asyncio.sleep(_RETRY_SECONDS)
 
     async def _exchange(self, client: CmapClient) -> None:
+        reported = None
         while True:
             self._has_work.clear()
+            if reported != self._has_caught_up:
+                reported = self._has_caught_up
+                await client.set(CAUGHT_UP_KEY, cmap.CmapType.U8, int(reported))
             term, self._unsent = self._unsent, None
             if term is not None:
                 await client.set(TERM_KEY, cmap.CmapType.I64, term)

@@ -152,6 +152,8 @@ class RingNode:
         self.totem.start(now)
         self._in_sync_step = True
         if self.votes:
+            if self.survivor.record.is_binding:
+                self.votes.trust_cib()
             self.votes.start()
         self._in_sync_step = False
         return self._take()

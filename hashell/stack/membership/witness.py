@@ -58,7 +58,7 @@ class Witness:
         self.on_change: Callable[[], None] = lambda: None  #: called when that changes within a membership
         self._node_id, self._out, self._send, self._cmap = node_id, out, send, cmap
         self._voter = 0
-        self._nodes: tuple[int, ...] = ()  # the configured nodes other than the voter
+        self.nodes: tuple[int, ...] = ()  #: the configured nodes other than the voter
         self._members: tuple[int, ...] = ()
         self._ring = 0
         self._is_synchronizing = True
@@ -71,7 +71,7 @@ class Witness:
     def configure(self, nodes: tuple[int, ...], voters: tuple[int, ...]) -> None:
         """Apply the node list of corosync.conf, in which `nodes` includes the voters."""
         before, self._voter = self._voter, voters[0] if len(voters) == 1 else 0
-        self._nodes = tuple(node for node in nodes if node not in voters)
+        self.nodes = tuple(node for node in nodes if node not in voters)
         if before != self._voter and self._members:
             self.announce()
         self._update()
@@ -142,7 +142,7 @@ class Witness:
 
     def _list_terms(self) -> list[int | None]:
         """Return the terms of the members that are full nodes."""
-        return [self._get_announcement(node).term for node in self._nodes if node in self._members]
+        return [self._get_announcement(node).term for node in self.nodes if node in self._members]
 
     def _change(self, own: Announcement) -> None:
         if own != self._own:
@@ -172,7 +172,7 @@ class Witness:
         required = self._get_announcement(self._voter).term
         is_waived = required == ANY_TERM or ANY_TERM in known
         is_current = required is not None and any(term >= required for term in known)
-        needs_vote = 0 < 2 * len(terms) <= len(self._nodes)
+        needs_vote = 0 < 2 * len(terms) <= len(self.nodes)
         self.abstainer = self._voter if needs_vote and not (is_waived or is_current) else 0
         self._publish()
 
@@ -181,7 +181,7 @@ class Witness:
         own = self._own.term
         if ANY_TERM in known:
             self._set_term(ANY_TERM)
-        elif len(known) == len(self._nodes):  # This may lower it, as after a restore: no node is any newer.
+        elif len(known) == len(self.nodes):  # This may lower it, as after a restore: no node is any newer.
             self._set_term(max(known))
         elif own is not None and own != ANY_TERM:
             self._set_term(max(own, *known))

@@ -9,7 +9,7 @@ from lxml import etree
 from hashell.model.cib.document import copy_tree, empty_cib
 from hashell.model.cib.version import CibVersion
 from hashell.stack.cib.disk_writer import RETRY_SECONDS
-from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, ReportTerm, WriteDisk
+from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, ReportCaughtUp, ReportTerm, WriteDisk
 from hashell.stack.cib.state_machine import CibCore
 from hashell.stack.effects import Effect, ReplyClient
 from hashell.stack.wire.peers.peer_cache import GroupChange
@@ -52,6 +52,8 @@ class CibManager(Process):
         self.actions[KeepDiscarded] = lambda asked: self._discarded.append(asked.document)
         witness = self.node.processes["membership"].witness
         self.actions[ReportTerm] = lambda asked: witness.report(asked.term)
+        self.actions[ReportCaughtUp] = lambda _asked: witness.report_cib(has_caught_up=True)
+        witness.report_cib(has_caught_up=False)
         self.link.follow_quorum()
         self.link.join()
         self.ready = True

@@ -36,6 +36,10 @@ class WitnessIo:
         """Deliver a report from the CIB manager."""
         self._after(_IPC_SECONDS, lambda: self._call(lambda ring: ring.witness.report(term)))
 
+    def report_cib(self, *, has_caught_up: bool) -> None:
+        """Deliver the CIB manager's report on whether it has caught up with a peer."""
+        self._after(_IPC_SECONDS, lambda: self._call(lambda ring: ring.votes.report_cib(has_caught_up=has_caught_up)))
+
     def effect(self, effect: Effect) -> None:
         if isinstance(effect, StoreWitnessTerm):
             disk, take = self._node.machine.disk, self._process.take

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from hashell.model.survivor_record import REPORT_KEY, PeerReport
-from hashell.model.witness import ANY_TERM, TERM_KEY
+from hashell.model.witness import ANY_TERM, CAUGHT_UP_KEY, TERM_KEY
 from hashell.stack.effects import Effect
 from hashell.stack.membership.effects import KeyChanged, Refused
 from hashell.stack.membership.ipc.callers import Callers
@@ -109,6 +109,8 @@ class CmapService(Service):
             if not isinstance(term, int) or not ANY_TERM <= term <= MAX_TERM:
                 raise Refused(CsError.INVALID_PARAM)
             self.host.perform(node.call(lambda: node.witness.report(term)))
+        elif name == CAUGHT_UP_KEY and (votes := node.votes):
+            self.host.perform(node.call(lambda: votes.report_cib(has_caught_up=bool(store.number_of(name)))))
         elif name == "totem.config_version":
             self.host.perform(node.call(lambda: store.new_version(store.number_of(name))))
 

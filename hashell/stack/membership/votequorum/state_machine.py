@@ -3,6 +3,9 @@
 Every node announces its votes and expected votes in nodeinfo messages, so all nodes compute the same result from the
 same table. Supported options: two_node, wait_for_all, auto_tie_breaker, last_man_standing, expected_votes_tracking,
 allow_downscale and a quorum device. The witness can withhold a voter's vote.
+
+Between two nodes, wait_for_all exists to give a starting node the CIB of its peer. Unlike in Corosync, the wait
+therefore resumes if the peer leaves before the CIB manager has caught up with it.
 """
 
 from __future__ import annotations
@@ -81,6 +84,8 @@ class VoteQuorum:
         self.lowest = self.highest = config.node_id
         self._in_sync = True
         self._device_waited = False
+        self._lacks_peer_cib = False  # as hashell's CIB manager has reported; Pacemaker's reports nothing
+        self._is_cib_trusted = False  # the CIB has caught up once, or needs no peer
         if self.tracks and self.tracking_barrier:
             self.us.expected = max(self.us.expected, self.tracking_barrier)
 
@@ -156,6 +161,9 @@ class VoteQuorum:
         if not quorate and self.config.device and self.config.device.master_wins:
             both = Flag.MASTER_WINS | Flag.CAST_VOTE
             quorate = any(n.flags & both == both for n in self._members())
+        if quorate and self._lacks_peer_cib and not self._is_cib_trusted and self._is_without_peer():
+            quorate = False
+            self.out.append(LogLine("notice", "the peer left before this node had its CIB; waiting for it to return"))
         changed = quorate != self.quorate
         self.quorate = quorate
         self._flag(Flag.QUORATE, quorate)
@@ -165,6 +173,15 @@ class VoteQuorum:
         self._publish()
         if changed and not self._in_sync:
             self._announce()
+
+    def _waits_for_peer(self) -> bool:
+        """Return whether wait_for_all applies to exactly two nodes, apart from voters."""
+        return self.config.waits_for_all and len(self._witness.nodes) == 2
+
+    def _is_without_peer(self) -> bool:
+        """Return whether this is one of two nodes under wait_for_all, and the other is absent."""
+        present = [node.nodeid for node in self._members() if node.nodeid in self._witness.nodes]
+        return self._waits_for_peer() and present == [self.us.nodeid]
 
     def _tie_break(self) -> bool:
         current = [n.nodeid for n in self._members()]
@@ -211,6 +228,17 @@ class VoteQuorum:
         self._recalculate(False, False)
         self._flag(Flag.QUORATE, False)
         self._send_info(self.us)
+
+    def report_cib(self, *, has_caught_up: bool) -> None:
+        """Record whether the local CIB has been at least as new as a peer's since the CIB manager started."""
+        self._lacks_peer_cib = not has_caught_up
+        self._is_cib_trusted |= has_caught_up
+        if self.quorate and self._is_without_peer():
+            self._recalculate(False, False)
+
+    def trust_cib(self) -> None:
+        """Let the local CIB count as current without a peer's, because this node ran last."""
+        self._is_cib_trusted = True
 
     def timer(self, name: str) -> None:
         if name == _LMS:
@@ -294,6 +322,7 @@ class VoteQuorum:
             self.wfa_status = False
 
     def _apply_reconfigure(self, change: m.Reconfigure) -> None:
+        self._is_cib_trusted |= self._is_without_peer()  # an operator has decided to start this node alone
         if change.param == Param.EXPECTED_VOTES:
             for node in self._members():
                 node.expected = change.value
@@ -400,6 +429,7 @@ class VoteQuorum:
         """Apply the settings that can change at runtime: votes, expected votes, two_node and the quorum device."""
         if config.device is None and self.us.flags & Flag.QDEVICE_REGISTERED:
             self.device_unregister(self.device_name)
+        self._is_cib_trusted |= not self._waits_for_peer()  # a running node must not wait for one that is being added
         votes, expected = config.votes != self.us.votes, config.expected != self.config.expected
         self.config = config
         self.two_node = config.two_node and not config.auto_tie_breaker

@@ -27,7 +27,7 @@ def find_tolerant_resources(configuration: _Element) -> frozenset[str]:
     """Return the ids of the primitives whose stop may be postponed after a loss of quorum."""
     query = CibQuery(configuration)
     policies = {policy.lower() for policy in query.options().possible("no-quorum-policy")}
-    if not policies <= {"stop", "demote"} or not _fences_before_recovery(query) or has_fabric_fencing(query):
+    if not policies <= {"stop", "demote"} or not fences_before_recovery(query) or has_fabric_fencing(query):
         return frozenset()
     chains = Chains(configuration)
     return frozenset(chains.primitives.keys() - chains.find_connected(_find_unprotected(configuration, chains)))
@@ -56,7 +56,7 @@ def may_fence_for_flapping(query: CibQuery) -> bool:
     )
 
 
-def _fences_before_recovery(query: CibQuery) -> bool:
+def fences_before_recovery(query: CibQuery) -> bool:
     """Return whether every partition fences a missing node before it recovers that node's resources."""
     options = query.options()
     values = (*options.possible("stonith-enabled"), *options.possible("startup-fencing"))

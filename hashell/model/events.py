@@ -32,7 +32,7 @@ class EventId(StrEnum):
         member.kind, member.field_names, member.description = kind, tuple(names.split()), description
         return member
 
-    TOKEN_LOST = "membership.token-lost", "cluster", "elapsed_ms", "The token timed out, or a peer closed its port"
+    TOKEN_LOST = "membership.token-lost", "cluster", "elapsed_ms", "The token timed out, or a peer is known to be down"
     MEMBERSHIP_FORMED = "membership.formed", "cluster", "ring joined left", "A new membership was formed"
     MEMBERS_FAILED = "membership.failed", "cluster", "node_ids", "Nodes left that membership without a leave message"
     SYNCHRONIZED = "membership.synchronized", "cluster", "", "The new membership is ready for use"

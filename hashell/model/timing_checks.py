@@ -14,12 +14,9 @@ from hashell.model.dropout_tolerance import read_hold_tolerance
 from hashell.model.operation.timeouts import find_timeout
 from hashell.model.options.self_fencing import parse_option
 from hashell.model.query import CibQuery
-from hashell.model.query.fencing import FenceDevice, find_fence_devices, is_fencing_enabled
+from hashell.model.query.fencing import SBD_AGENTS, FenceDevice, find_fence_devices, is_fencing_enabled
 from hashell.model.release import HASHELL_MARKER
 from hashell.model.values.durations import milliseconds
-
-#: The fence agents that use sbd disks, and the parameter that names the disks.
-_SBD_AGENTS = (("fence_sbd", "devices"), ("external/sbd", "sbd_device"))
 
 
 class UnsafeTiming(Diagnostic):
@@ -109,7 +106,7 @@ def _read_device_timeout(query: CibQuery, device: FenceDevice) -> tuple[float, s
 
 def _find_sbd_devices(query: CibQuery) -> Iterator[SbdDevice]:
     for device in find_fence_devices(query):
-        parameter = dict(_SBD_AGENTS).get(device.agent)
+        parameter = SBD_AGENTS.get(device.agent)
         if parameter and not device.stopped:
             disks = tuple(re.findall(r"[^;,\s]+", device.params.get(parameter, "")))
             yield SbdDevice(device.id, disks, *_read_device_timeout(query, device))

@@ -6,11 +6,13 @@ runs while either outlet is on. Fabric fencing leaves a host running, but its se
 The delay `favourite` lets one node win every fence race. A device with the flaw `one_session` refuses all other calls
 while it answers a power query, even if that agent is killed. With `cycle`, a reboot is one call. With `reset_only`, the
 device refuses `off` and `on` for a host that it alone can fence, and with `failing_on` it refuses every other `on`.
-Neither refuses an unfencing, without which a node cannot run anything.
+Neither refuses an unfencing, without which a node cannot run anything. With `suspends`, it reports a frozen host as
+off, as hypervisors do for a suspended guest.
 """
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable
 from dataclasses import dataclass
 
@@ -37,6 +39,7 @@ _DELAYS = {
 }
 _SESSION_SECONDS = 2.0
 _SLOW_SECONDS = 6.0
+_ANSWER_AGE = 3.1  #: the seconds for which a fencer relies on the "off" that got a node excluded
 _REPORT_SECONDS = 0.6  #: by then, the fencers have a device's result
 _SLOW_BOOT = (20.0, 60.0)
 
@@ -94,6 +97,7 @@ class Devices(Power):
         self._flaw, self._has_base_delay = settings.device, settings.fence_delay == "base"
         self._sessions: dict[tuple[str, str], float] = {}  #: until when a query occupies each device
         self._open: set[tuple[str, str]] = set()  #: the outlets that are off, by host and device
+        self._mistaken: dict[str, float] = {}  #: when each host was last reported as off although it was only frozen
         self._fenced: set[str] = set()  #: the hosts whose known boot a fencing has ended
         self._exclusions: dict[Node, _Exclusion] = {}
         self._refused_on: set[tuple[str, str]] = set()  #: the devices and hosts whose latest `on` was refused
@@ -140,7 +144,8 @@ class Devices(Power):
         for order in orders:
             delay = 0 if order.requested_delay < 0 else order.requested_delay + base
             waited = (self._world.now - order.received) * by.rate
-            if victim is None or victim.started > order.received or waited > delay - 0.001:
+            is_mistaken = self._mistaken.get(target, -math.inf) > order.received - _ANSWER_AGE
+            if victim is None or victim.started > order.received or waited > delay - 0.001 or is_mistaken:
                 return
         self._world.violated(f"{by.name} cuts the fencing delay short, although {target} is running: {orders}")
 
@@ -156,7 +161,14 @@ class Devices(Power):
         part, name = job.params["part"], job.params["plug"]
         if part == "fabric":
             return any(node.name == name and not node.machine.has_storage for node in self._world.nodes.values())
-        return (name, part) in self._open if part in ("pdu", "left", "right") else super()._is_off(job)
+        if part in ("pdu", "left", "right"):
+            return (name, part) in self._open
+        node = next((node for node in self._world.nodes.values() if node.name == name and node.up), None)
+        if self._flaw == "suspends" and node is not None and node.frozen_until > self._world.now:
+            self._mistaken[name] = self._world.now
+            self._world.judge.misreported(node)
+            return True
+        return super()._is_off(job)
 
     def _check_fencing(self, victim: Node | RemoteNode) -> None:
         super()._check_fencing(victim)

@@ -251,6 +251,14 @@ class Judge:
             if node.id not in members and node.machine.filter.deadline is not None and not node.machine.filter.late:
                 self._world.violated(f"{told_by.name} hears that {node.name} is lost, which has a lease")
 
+    def misreported(self, node: Node) -> None:
+        """Expect the next loss of a node before its lease has expired, because a device has wrongly called it off.
+
+        `silence` and the check for two owners of an address still apply to it.
+        """
+        for met in self._met.values():
+            met.discard(node.id)
+
     def stopping(self, resource: str, node: Node, verb: str = "stopped") -> None:
         if not self.at_risk:
             self._check_stop_order(resource, node)

@@ -34,7 +34,7 @@ FENCING_SETUPS = ("one_device", "two_levels", "two_supplies", "fabric", "watchdo
 REPLICATIONS = ("pgsql", "drbd")
 EXPORT_METHODS = ("apply", "prune", "update", "replace", "push", "restore")
 FENCE_DELAYS = ("base", "random", "favourite")
-DEVICE_FLAWS = ("slow", "stateless", "hung_status", "one_session", "cycle", "reset_only", "failing_on")
+DEVICE_FLAWS = ("slow", "stateless", "hung_status", "one_session", "cycle", "reset_only", "failing_on", "suspends")
 #: What the simulation reports as it happens, so that a fault can be timed to it.
 EVENTS = (
     *("start", "stop", "promote", "demote", "notify", "migrate_to", "handover", "migrated"),

@@ -34,6 +34,7 @@ bool is_fencing_stale[NODES];     /* the DC has since met a later boot of the ta
 /* The DC. */
 mtype state[NODES] = joined, known_role[NODES] = unpromoted;
 bool is_in_flight[NODES], is_inherited[NODES], is_leaving[NODES];
+bool has_lease[NODES];  /* it was excluded early, and its lease has not expired yet */
 byte faults;
 
 #define IS_ACTIVE(n) (role[n] == promoted || operation[n] != none)
@@ -41,7 +42,12 @@ byte faults;
 #define IS_SERVING(n) (state[n] == joined && is_connected[n])
 #define IS_UNCLEAN(n) (state[n] == held || state[n] == lost)
 #define IS_AWAY(n) (IS_UNCLEAN(n) || state[n] == down)
-#define LACKS_ADDRESS(n) (IS_AWAY(n) || (state[n] == joined && address[n] == stopped))
+#ifdef WITHOUT_LEASE_AFTER_OFF
+#define IS_BLOCKED(n) IS_AWAY(n)
+#else
+#define IS_BLOCKED(n) (IS_AWAY(n) && !has_lease[n])
+#endif
+#define LACKS_ADDRESS(n) (IS_BLOCKED(n) || (state[n] == joined && address[n] == stopped))
 
 #if defined(WITHOUT_FENCING)
 #define IS_IGNORED(n) (state[n] == lost)
@@ -87,7 +93,7 @@ byte faults;
 inline set_state(n, new_state) {
     state[n] = new_state;
     action[n] = none;
-    known_role[n] = unknown;
+    known_role[n] = unknown; has_lease[n] = false;
     is_in_flight[n] = false; is_inherited[n] = false; is_leaving[n] = false
 }
 
@@ -102,6 +108,13 @@ inline fence() {
     role[self] = unpromoted; operation[self] = none;
     address[self] = stopped; may_resume[self] = false;
     is_connected[self] = false; has_history[self] = false
+}
+
+inline expire_lease() {
+#ifndef WITHOUT_RESUME_EXPIRY
+    may_resume[self] = false;
+#endif
+    address[self] = (address[self] == stopped -> stopped : blocked)
 }
 
 inline restart_join(n) {
@@ -190,12 +203,19 @@ active [NODES] proctype node() {
 #endif
         printf("node %d joins\n", self)
     }
-    :: d_step {  /* The node's lease expires before its loss is reported. */
+    :: d_step {  /* The answer may be wrong, and the node then still transmits. */
         !is_connected[self] && !IS_AWAY(self) ->
-        address[self] = (address[self] == stopped -> stopped : blocked);
-#ifndef WITHOUT_RESUME_EXPIRY
-        may_resume[self] = false;
+#ifdef WITHOUT_FENCING_AFTER_EXCLUSION
+        set_state(self, down);
+#else
+        set_state(self, held); has_lease[self] = true;
 #endif
+        printf("silent node %d is excluded early, because its fence device reports that it is off\n", self)
+    }
+    :: d_step { has_lease[self] -> expire_lease(); has_lease[self] = false; printf("the lease of node %d expires\n", self) }
+    :: d_step {  /* Otherwise the node's lease expires before its loss is reported. */
+        !is_connected[self] && !IS_AWAY(self) ->
+        expire_lease();
         set_state(self, (HAS_SHUT_DOWN(self) -> down : held));
         printf("the DC records node %d as %e\n", self, state[self])
     }
@@ -236,6 +256,7 @@ active [NODES] proctype node() {
     :: d_step {
         fencing[self] == executed ->
         state[self] = (IS_FENCING_VALID(self) -> down : state[self]);
+        has_lease[self] = has_lease[self] && state[self] != down;
         assert(!is_fencing_stale[self] || has_outlived_fencing[self]);
         fencing[self] = idle; is_fencing_stale[self] = false; has_outlived_fencing[self] = false;
         printf("the DC gets the fencing result of node %d\n", self)

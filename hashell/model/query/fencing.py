@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from types import MappingProxyType
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass
@@ -20,6 +21,8 @@ WATCHDOG_DEVICE = "watchdog"
 FABRIC_AGENTS = frozenset(
     {"fence_brocade", "fence_cisco_mds", "fence_ifmib", "fence_mpath", "fence_sanbox2", "fence_scsi"}
 )
+#: The agents that fence through an SBD disk, each with the parameter that names the disks.
+SBD_AGENTS = MappingProxyType({"fence_sbd": "devices", "external/sbd": "sbd_device"})
 
 
 @dataclass(frozen=True)

@@ -16,6 +16,7 @@ from hashell.model.cib.version import CibVersion, counter
 from hashell.model.diagnostics import quote_for_log
 from hashell.model.schema import schema_names
 from hashell.model.text.xml_format import compact
+from hashell.model.witness import CAUGHT_UP_KEY, TERM_KEY, WITNESS_KEY, WitnessState
 from hashell.settings import NodeSettings
 from hashell.stack.cib import xpath_limits
 from hashell.stack.cib.disk_writer import DiskWriter, report
@@ -23,7 +24,6 @@ from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, ReportCaught
 from hashell.stack.cib.snapshot import Snapshot
 from hashell.stack.cib.state_machine import CibCore
 from hashell.stack.cib.storage import CibDirectory, CibStorage
-from hashell.stack.cib.witness_link import WitnessLink
 from hashell.stack.core_inbox import Started
 from hashell.stack.daemon_base import Daemon
 from hashell.stack.effects import ReplyClient
@@ -32,6 +32,7 @@ from hashell.stack.watchdog import self_fencing
 from hashell.stack.wire.access.gate import Gate
 from hashell.stack.wire.access.permission_rules import Verdict
 from hashell.stack.wire.cib import messages
+from hashell.stack.wire.corosync.key_link import KeyLink
 from hashell.stack.wire.pacemaker.ipc_server import Client, Request
 from hashell.stack.wire.pacemaker.unix_accounts import cluster_ids, unix_groups
 from hashell.stack.wire.peers.peer_cache import Peer
@@ -60,13 +61,14 @@ class CibDaemon(Daemon[CibCore]):
         self._reachable = 0
         self.link = self.join("cib", on_quorum=self._quorum_changed, peers_follow_quorum=False)
         self.own(self._writer)
-        self._witness = self.own(WitnessLink(settings, lambda state: self.deliver(lambda core: core.witness(state))))
+        self._witness = self.own(KeyLink(settings, WITNESS_KEY, self._handle_witness, self.log))
+        self._witness.set(CAUGHT_UP_KEY, 0)
         self.serve(*SERVICES, gate=Gate("cib", self._permit))
         self.actions |= {
             NotifyClients: self._notify,
             WriteDisk: self._write,
-            ReportCaughtUp: lambda _effect: self._witness.report_caught_up(),
-            ReportTerm: lambda effect: self._witness.report(effect.term),
+            ReportCaughtUp: lambda _effect: self._witness.set(CAUGHT_UP_KEY, 1),
+            ReportTerm: lambda effect: self._witness.set(TERM_KEY, effect.term),
             KeepDiscarded: lambda effect: self._writer.keep_discarded(effect.document),
         }
 
@@ -100,6 +102,11 @@ class CibDaemon(Daemon[CibCore]):
         self.deliver(lambda core: core.shutdown(self.now()))
 
     # -- input -----------------------------------------------------------------------------------------------
+
+    def _handle_witness(self, text: str | None) -> None:
+        """Pass on the voter's state, which does not exist without a voter or on Corosync."""
+        state = None if text is None else WitnessState.decode(text)
+        self.deliver(lambda core: core.witness(state))
 
     def opened(self, client: Client) -> None:
         read_only = client.service == "cib_ro"

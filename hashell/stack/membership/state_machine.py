@@ -12,7 +12,7 @@ from typing import Any, Protocol
 
 from hashell.model.events import EventId
 from hashell.stack.effects import Effect, LogLine, SetTimer
-from hashell.stack.membership import token_hold, witness
+from hashell.stack.membership import silence_watch, token_hold, witness
 from hashell.stack.membership.cfg.service import Cfg
 from hashell.stack.membership.cmap.store import Cmap
 from hashell.stack.membership.cpg.messages import Mcast
@@ -126,6 +126,7 @@ class RingNode:
         self.totem = Totem(config.totem, self, ring_seq, self._out)
         self.packer = Packer(config.totem.net_mtu)
         self.cmap = Cmap(self.node_id, self._out, self._mcast, config.config_version)
+        self.silence_watch = silence_watch.SilenceWatch(self.totem, self._out, self.cmap)
         self.cfg = Cfg(self.node_id, self._out, self._mcast, config.shutdown_timeout)
         self.cpg = Cpg(self.node_id, self._out, self._mcast)
         self.quorum = Quorum(self._out, config.votes is not None)
@@ -182,6 +183,8 @@ class RingNode:
             self.survivor.timer(name)
         elif name == witness.RETRY_TIMER:
             self.witness.store()
+        elif name == silence_watch.TIMER:
+            self.silence_watch.timer(now)
         elif name == _TIMER_SILENCE:
             # If the ring has dissolved in the meantime, skip it and report the next one.
             if self.totem.state is State.OPERATIONAL:
@@ -249,6 +252,7 @@ class RingNode:
 
     def _apply_timing(self) -> None:
         self.totem.reconfigure(self.timing.with_lease_timing() if self._brisk else self.timing)
+        self.silence_watch.resume()
 
     # ------------------------------------------------------------------ state
 
@@ -340,11 +344,13 @@ class RingNode:
             # as new, and losing it again does not extend the delay. Otherwise a flapping node would block all others.
             members, left = (tuple(x for x in nodes if x in self._trans) for nodes in (members, left))
         self._trans = members
-        if any(x not in self.totem.leave_list for x in left):
+        # A node that is off may still hold a lease, but nothing counts on its expiry before that time has passed.
+        if any(x not in self.totem.leave_list and x not in self.silence_watch.powered_off for x in left):
             self._silent_until = max(self._silent_until, self.parted + self.silence)
 
     def regular(self, members: tuple[int, ...], joined: tuple[int, ...], ring: RingId) -> None:
         self.survivor.handle_ring(members, ring.seq)
+        self.silence_watch.handle_ring([x for x in members if x not in joined])
         self._park_unsent()
         self._early_holders.clear()
         self.totem.is_early_hold_agreed = False

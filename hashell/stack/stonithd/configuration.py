@@ -9,10 +9,19 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
+from hashell.model.dropout_tolerance import fences_before_recovery, has_fabric_fencing
+from hashell.model.fencing_lease_policy.overrides import Overrides
 from hashell.model.options.self_fencing import read_watchdog_option_ms
 from hashell.model.query import CibQuery
-from hashell.model.query.fencing import find_watchdog_targets, has_fence_device
+from hashell.model.query.fencing import (
+    SBD_AGENTS,
+    find_fence_primitives,
+    find_watchdog_targets,
+    has_fence_device,
+    has_watchdog_fencing,
+)
 from hashell.model.values.dates import from_epoch
+from hashell.model.values.scalars import is_true
 from hashell.model.values.scores import score
 from hashell.stack.stonithd.agent_arguments import agent_action
 from hashell.stack.stonithd.device_placement import device_id, find_allowed_node, locate_devices
@@ -45,6 +54,7 @@ class FencingConfiguration:
     waiting_ms: int = 0  # time to wait for watchdog self-fencing
     have_watchdog: bool = False
     self_fencing: frozenset[str] | None = None  # nodes that self-fence; None for all
+    allows_power_watch: bool = False  # a silent node that is off may be excluded ahead of the token timeout
 
 
 def concerns_fencing(notification: etree._Element) -> bool:
@@ -77,6 +87,7 @@ def read_configuration(cib: etree._Element, local: str, wall: float) -> FencingC
         if (level := read_level(element)) is not None:
             found.levels.append(level)
     if has_fence_device(query):
+        found.allows_power_watch = _allows_power_watch(query)
         _read_devices(copy, local, wall, found)
     return found
 
@@ -94,6 +105,20 @@ def _read_self_fencing(query: CibQuery, found: FencingConfiguration) -> None:
     found.waiting_ms = read_watchdog_option_ms(query.options().sources())
     found.have_watchdog = query.options().flag("have-watchdog")
     found.self_fencing = find_watchdog_targets(query)
+
+
+def _allows_power_watch(query: CibQuery) -> bool:
+    """Return whether every recovery waits for a power fencing, so that a node may be excluded at any time.
+
+    A node that is excluded early may believe for long that it has quorum, so nothing may rely on that time.
+    """
+    agents = {query.agent(device).type for device in find_fence_primitives(query)}
+    has_sbd = not agents.isdisjoint(SBD_AGENTS) or any(map(is_true, query.options().possible("have-watchdog")))
+    if has_sbd or has_watchdog_fencing(query) or has_fabric_fencing(query) or not fences_before_recovery(query):
+        return False
+    overrides = Overrides(query.root)
+    services = (resource for resource in query.primitives() if not query.is_fence_device(resource))
+    return all(overrides.requires(resource) <= {"fencing"} for resource in services)
 
 
 def _read_devices(cib: etree._Element, local: str, wall: float, found: FencingConfiguration) -> None:

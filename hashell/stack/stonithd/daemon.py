@@ -22,6 +22,7 @@ from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.faults import Fault, FaultId
 from hashell.model.result_codes import ExecStatus
+from hashell.model.silent_nodes import OFF_KEY, SILENT_KEY, WATCHED_KEY, decode_silences
 from hashell.model.text.xml_format import parse
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent_types import AgentId, AgentJob, FenceResult
@@ -41,6 +42,7 @@ from hashell.stack.stonithd.configuration import concerns_fencing, read_configur
 from hashell.stack.stonithd.device import FENCING_ACTIONS
 from hashell.stack.stonithd.input_context import InputContext
 from hashell.stack.stonithd.power_on import SavePowerOns
+from hashell.stack.stonithd.power_watch import ReportPowerOff, WatchNodes
 from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.stonithd.secret_sync import keep_secrets_synced
 from hashell.stack.stonithd.self_fencing import MustLeave, SaveWatchdogTimeouts
@@ -49,6 +51,7 @@ from hashell.stack.watchdog import self_fencing as watchdog_self_fencing
 from hashell.stack.wire.access.gate import Gate
 from hashell.stack.wire.access.permission_rules import Verdict, classify_request
 from hashell.stack.wire.cib.permissions import AclChecker
+from hashell.stack.wire.corosync.key_link import KeyLink
 from hashell.stack.wire.corosync.timing_tracker import TimingTracker
 from hashell.stack.wire.pacemaker.ipc_server import Client, Request
 from hashell.stack.wire.peers.peer_cache import Peer
@@ -91,6 +94,8 @@ class FencerDaemon(Daemon[Fencer]):
         self._keeping = asyncio.Lock()
         self._timing = self.own(TimingTracker(settings))
         self.link = self.join("stonith-ng", on_quorum=self._handle_quorum, before_joining=self._timing.connect)
+        self._keys = self.own(KeyLink(settings, SILENT_KEY, self._handle_silences, self.log))
+        self._keys.set(WATCHED_KEY, "")  # an earlier fencer may have left a list
         rules = self.own(AclChecker(settings, "stonith-ng"))
         self.serve("stonith-ng", gate=Gate("stonith-ng", rules.permit))
         self.actions |= {
@@ -100,6 +105,8 @@ class FencerDaemon(Daemon[Fencer]):
             MustLeave: lambda _effect: self._leave(),
             SaveWatchdogTimeouts: lambda effect: self.tasks.start(self._save_watchdog_timeouts(effect.told)),
             SavePowerOns: lambda effect: self._save_power_ons(effect.records),
+            WatchNodes: lambda effect: self._keys.set(WATCHED_KEY, " ".join(map(str, effect.node_ids))),
+            ReportPowerOff: lambda effect: self._keys.set(OFF_KEY, " ".join(map(str, effect.numbers))),
         }
 
     async def start_core(self) -> Started[Fencer]:
@@ -113,6 +120,7 @@ class FencerDaemon(Daemon[Fencer]):
 
     async def start_serving(self) -> None:
         await self.listen()
+        self._keys.start()
         self.tasks.start(self.keep_cib("stonith-ng", self._configure, self._cib_lost, self._handle_cib_change))
         self.tasks.start(self._poll_watchdog())
         self.tasks.start(keep_secrets_synced(self.settings, self.link.name, self._get_cib_copy))
@@ -210,6 +218,9 @@ class FencerDaemon(Daemon[Fencer]):
         self.deliver(lambda core: core.set_timing(self._timing.current, self.now()))
         names = [self.link.peers.name_of(nodeid) for nodeid in members]
         self.deliver(lambda core: core.set_membership(names, quorate=quorate, now=self.now().now))
+
+    def _handle_silences(self, text: str | None) -> None:
+        self.deliver(lambda core: core.handle_silences(decode_silences(text), self.now()))
 
     def opened(self, client: Client) -> None:
         self.deliver(lambda core: core.client_opened(client.id, client.pid, privileged=client.privileged))

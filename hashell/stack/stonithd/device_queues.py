@@ -67,6 +67,7 @@ class Run:
     yields: bool = False  # deferred in case a more urgent action arrives
     is_optional: bool = False  # never retried or logged as a failure
     precedes: Run | None = None  # the delayed action, on any device, before which an optional call must end
+    fencing_due: float = math.inf  # when a fencing that has not been requested yet may need the device
     on_split: Callable[[float], list[Effect]] | None = None  # set while a reboot runs as `off`; called on its success
     is_fallback: bool = False  # a split reboot's `off` has failed
     is_skipped: bool = False  # it has become redundant
@@ -111,6 +112,7 @@ class RunQueue:
         yields: float = 0.0,
         is_optional: bool = False,
         precedes: Run | None = None,
+        fencing_due: float = math.inf,
         while_delayed: Callable[[Run, float], list[Effect]] | None = None,
         on_split: Callable[[float], list[Effect]] | None = None,
     ) -> list[Effect]:
@@ -127,7 +129,7 @@ class RunQueue:
         self._next += 1
         run = Run(self._next, device, action, target, nodeid, timeout, done, needless)
         run.delayed, run.yields, run.is_optional = delay > 0, yields > 0, is_optional
-        run.due, run.precedes = now + delay, precedes
+        run.due, run.precedes, run.fencing_due = now + delay, precedes, fencing_due
         run.on_split = None if target in device.slow_to_fail else on_split
         if on_split is not None:
             device.slow_to_fail.discard(target)
@@ -173,9 +175,9 @@ class RunQueue:
         return effects + [effect for run in (*running, *queued) for effect in run.done(ABANDONED, now)]
 
     def _find_next_due(self, call: Run) -> float:
-        """Return when the first fencing delay that concerns an optional call ends, or infinity if there is none."""
+        """Return when fencing may first need the device of an optional call, or infinity if none is in sight."""
         actions = (*self._waiting.get(call.device.id, ()), call.precedes)
-        return min((action.due for action in actions if action is not None and action.delayed), default=math.inf)
+        return min([call.fencing_due, *(action.due for action in actions if action is not None and action.delayed)])
 
     def _is_contended(self, device: Device) -> bool:
         """Return whether an action other than a monitor is waiting because the device is at its concurrency limit."""

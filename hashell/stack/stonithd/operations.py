@@ -27,6 +27,7 @@ from hashell.stack.stonithd.node_ids import NodeIds
 from hashell.stack.stonithd.owned_operation import TIMEOUT_SHARE, TIMERS, OwnedOperation, end
 from hashell.stack.stonithd.power_on import PowerOns
 from hashell.stack.stonithd.power_state import PowerStates
+from hashell.stack.stonithd.power_watch import PowerWatch
 from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED, TARGET_REJOINED, RedundancyTracker
 from hashell.stack.stonithd.self_fencing import SelfFencing
@@ -50,6 +51,7 @@ class Operations:
         self.nodes = NodeIds()
         self.topology = Topology()
         self._power = PowerStates(self.table, self.topology, self.history, self._ring, self.nodes)
+        self._power_watch = PowerWatch(local, self._power, self.nodes)
         self._power_ons = PowerOns(self.table, self.history, self.nodes, self._build_greeting)
         self._execution = Execution(
             self.table, self._redundancy, self.history, self.nodes, self._power, self._power_ons

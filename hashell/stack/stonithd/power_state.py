@@ -1,4 +1,4 @@
-"""Finds out whether a node is off, for the fencing hold, `start-alone` and the fencing delays. No I/O.
+"""Finds out whether a node is off, for silent members, the fencing hold, `start-alone` and fencing delays. No I/O.
 
 A node is off if all power devices of one fencing level say so in the same round of queries. `list_power_levels` selects
 the devices. The levels are asked independently, because a management controller often loses power with its host. An
@@ -9,6 +9,7 @@ The answer only lets fencing begin sooner, and never replaces it. See docs/inter
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
@@ -33,6 +34,11 @@ _FIRST_PAUSE = 1.0
 _PAUSE_FACTOR = 4.0
 # The rounds after which a client gets the answer "unknown".
 _CLIENT_ROUNDS = 2
+# For a silent member, a level gets this many rounds at once, and then one for each such interval in seconds. A flapping
+# link must not use up a management controller's sessions, or the request quota of a cloud.
+_WATCH_BURST, _WATCH_INTERVAL = 8, 30.0
+# Seconds for which the "off" that got a node excluded saves another query. No host boots that quickly.
+_OFF_VALIDITY = 3.0
 
 # Takes whether the node is on, or None if that is unknown, and the time.
 Report = Callable[[bool | None, float], list[Effect]]
@@ -48,10 +54,14 @@ class _Level:
     answers: list[bool | None] = field(default_factory=list)  # of the latest round
     is_settled: bool = False  # a client need not wait for another round
 
+    @property
+    def ids(self) -> tuple[str, ...]:
+        return tuple(device.id for device in self.devices)
+
 
 @dataclass
 class _Inquiry:
-    """The queries about one node, for a client or during the delay of the action `delayed`."""
+    """The queries about one node, for a client, a silent member, or during the delay of the action `delayed`."""
 
     target: str
     levels: list[_Level]
@@ -59,6 +69,7 @@ class _Inquiry:
     report: Callable[[_Level, bool | None, float], list[Effect]]
     delayed: Run | None = None
     operation: str = ""  # the id of the fencing operation that `delayed` belongs to
+    is_watch: bool = False  # the node is a silent member, which the timeouts exclude at `deadline`
     is_on: bool | None = None
     is_reported: bool = False
 
@@ -77,6 +88,34 @@ class PowerStates:
         self._table, self._topology, self._history, self._ring, self._nodes = table, topology, history, ring, nodes
         self._next = 0
         self._paused: dict[int, tuple[_Inquiry, _Level]] = {}  # by timer number
+        self._budgets: dict[tuple[str, ...], float] = {}  # by target and devices: when all their rounds are restored
+        self._seen_off: dict[tuple[str, ...], float] = {}  # by the same key: when a silent member was found off
+
+    def can_ask(self, target: str) -> bool:
+        """Return whether this node has the devices to find out whether a node is off."""
+        return bool(self._list_levels(target))
+
+    def watch(
+        self, target: str, seconds: float, now: float, on_off: Callable[[list[str]], list[Effect]]
+    ) -> tuple[Callable[[], None], list[Effect]]:
+        """Ask about a silent member until it is off, and then call `on_off` with the ids of the devices that say so.
+
+        No query reaches into the fencing that follows the member's exclusion after `seconds`. Return a function that
+        ends the inquiry, and the effects that start it.
+        """
+
+        def end() -> None:
+            inquiry.is_reported = True
+
+        def report(level: _Level, is_on: bool | None, then: float) -> list[Effect]:
+            if is_on is not False:
+                return []
+            end()
+            self._seen_off[target, *level.ids] = then
+            return on_off(list(level.ids))
+
+        inquiry = _Inquiry(target, self._list_levels(target), now + seconds, report, is_watch=True)
+        return end, [effect for level in inquiry.levels for effect in self._ask_level(inquiry, level, now)]
 
     def query(
         self, target: str, timeout: float, now: float, send: Callable[[bool | None], list[Effect]]
@@ -134,8 +173,17 @@ class PowerStates:
     def _ask_level(self, inquiry: _Inquiry, level: _Level, now: float) -> list[Effect]:
         if not inquiry.is_open:
             return []
+        key = (inquiry.target, *level.ids)
+        is_pointless = self._is_pointless(inquiry)
+        if inquiry.is_watch and not is_pointless:
+            restored_at = max(now, self._budgets.get(key, now)) + _WATCH_INTERVAL
+            if (pause := restored_at - _WATCH_BURST * _WATCH_INTERVAL - now) > 0:
+                return self._pause(inquiry, level, max(pause, _FIRST_PAUSE), now)
+            self._budgets[key] = restored_at
         level.rounds, level.asked_at, level.answers = level.rounds + 1, now, []
-        if self._is_pointless(inquiry):
+        if not inquiry.is_watch and now - self._seen_off.get(key, -math.inf) < _OFF_VALIDITY:
+            level.answers = [False]
+        if level.answers or is_pointless:
             return self._end_round(inquiry, level, now)
         collect = partial(self._collect, inquiry, level)
         return [effect for device in level.devices for effect in self._ask_device(inquiry, device, collect, now)]
@@ -184,6 +232,7 @@ class PowerStates:
             needless=lambda: None if inquiry.is_open else ABANDONED,
             is_optional=True,
             precedes=inquiry.delayed,
+            fencing_due=inquiry.deadline if inquiry.is_watch else math.inf,
         )
 
     def _collect(self, inquiry: _Inquiry, level: _Level, is_on: bool | None, now: float) -> list[Effect]:
@@ -198,12 +247,15 @@ class PowerStates:
         pause = max(_FIRST_PAUSE * 2 ** (level.rounds - 1), _PAUSE_FACTOR * (now - level.asked_at))
         has_time = now + pause < inquiry.deadline
         level.is_settled |= is_on is not None or is_pointless or level.rounds >= _CLIENT_ROUNDS or not has_time
-        effects = inquiry.report(level, is_on, now)
-        if inquiry.is_open and has_time:
-            self._next += 1
-            self._paused[self._next] = inquiry, level
-            effects.append(SetTimer(f"{TIMER}:{self._next}", pause))
-        return effects
+        return inquiry.report(level, is_on, now) + self._pause(inquiry, level, pause, now)
+
+    def _pause(self, inquiry: _Inquiry, level: _Level, seconds: float, now: float) -> list[Effect]:
+        """Schedule a level's next round, if its answer would still be of use."""
+        if not inquiry.is_open or now + seconds >= inquiry.deadline:
+            return []
+        self._next += 1
+        self._paused[self._next] = inquiry, level
+        return [SetTimer(f"{TIMER}:{self._next}", seconds)]
 
 
 def _combine(answers: list[bool | None]) -> bool | None:
@@ -214,7 +266,7 @@ def _combine(answers: list[bool | None]) -> bool | None:
 
 
 def _log_end(run: Run, level: _Level, now: float) -> LogLine:
-    devices, remaining = [device.id for device in level.devices], max(0.0, run.due - now)
+    devices, remaining = level.ids, max(0.0, run.due - now)
     text = (
         f"ending the delay of fence device {run.device.id} {remaining:.1f} s early: "
         f"{run.target} is off according to {' and '.join(devices)}"

@@ -25,6 +25,7 @@ from hashell.model.agent_metadata import AgentMetadata
 from hashell.model.diagnostics import quote_for_log
 from hashell.model.result_codes import ExecStatus
 from hashell.model.ring_timing import RingTiming
+from hashell.model.silent_nodes import Silence
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent_types import AgentId, FenceResult
 from hashell.stack.effects import AckClient, Effect, LogLine, ReplyClient, SendPeer
@@ -147,7 +148,11 @@ class Fencer(Operations):
         self._self_fencing.only = found.self_fencing
         removed = [name for name in self._configured_nodes if name not in found.nodeids]
         self._configured_nodes = list(found.nodeids)
-        return self._replace_devices(now) + self._power_ons.handle_removal(removed)
+        self._power_watch.is_allowed = found.allows_power_watch
+        return self._replace_devices(now) + self._power_ons.handle_removal(removed) + self._update_watch()
+
+    def _update_watch(self) -> list[Effect]:
+        return self._power_watch.update(self._configured_nodes)
 
     def _replace_devices(self, now: float) -> list[Effect]:
         own = self._self_fencing.device()
@@ -181,7 +186,7 @@ class Fencer(Operations):
         effects = [*done.effects, self._answer(call, messages.reply(call.element, done.outcome))]
         op = call.element.get("st_op") or ""
         told = self._clients.notify(op, SUCCESS, etree.Element(op, st_device_id=done.name)) if done.name else []
-        return effects + told
+        return effects + told + self._update_watch()
 
     # --- commands of clients
 
@@ -284,6 +289,10 @@ class Fencer(Operations):
     def _is_excluded(self, node: str) -> bool:
         """Return whether the local partition has quorum and the given node is not part of it."""
         return self._quorate and node not in self._ring
+
+    def handle_silences(self, silences: Sequence[Silence], at: InputContext) -> list[Effect]:
+        """Handle the list of members that have stopped answering the membership daemon."""
+        return self._power_watch.handle_silences(silences, at.now)
 
     def set_timing(self, ring: RingTiming, at: InputContext) -> None:
         """Update the membership timeouts, which determine how long to wait for a peer's result or a watchdog."""
@@ -511,7 +520,7 @@ class Fencer(Operations):
 
     def metadata(self, agent: AgentId, meta: AgentMetadata | None, at: InputContext) -> list[Effect]:
         """Handle a fence agent's fetched metadata."""
-        return self.table.agent_metadata(agent.type, meta, at.now)
+        return self.table.agent_metadata(agent.type, meta, at.now) + self._update_watch()
 
     def timer(self, name: str, at: InputContext) -> list[Effect]:
         if name == history_sync.TIMER:

@@ -16,6 +16,7 @@ from hashell.stack.stonithd.configuration import concerns_fencing
 from hashell.stack.stonithd.device import FENCING_ACTIONS
 from hashell.stack.stonithd.input_context import InputContext
 from hashell.stack.stonithd.power_on import SavePowerOns
+from hashell.stack.stonithd.power_watch import ReportPowerOff, WatchNodes
 from hashell.stack.stonithd.self_fencing import AGENT, SaveWatchdogTimeouts
 from hashell.stack.stonithd.state_machine import Fencer
 from hashell.stack.wire.cib import messages as cib_messages
@@ -57,6 +58,7 @@ class FencerProcess(Process):
         self.core = Fencer(self.node.name, self.node.machine.watchdogs, self._process)
         self._configuring = False
         self.link = PeerLink(self, self._handle_message, self._peers, self._ring_changed)
+        watch = self.node.processes["membership"].silences
         # Monitors are over before they would be killed, and the core does not wait for other calls that it kills.
         self.actions |= {
             SendPeer: self._send,
@@ -65,6 +67,8 @@ class FencerProcess(Process):
             FetchMetadata: self._fetch,
             SaveWatchdogTimeouts: self._keep,
             SavePowerOns: lambda asked: setattr(self.node.machine, "power_ons", asked.records),
+            WatchNodes: lambda asked: watch.report_watched(asked.node_ids),
+            ReportPowerOff: lambda asked: watch.report_off(asked.numbers),
         }
         if self.node.machine.power_ons is not None:
             self.perform(self.core.restore_power_ons(self.node.machine.power_ons))

@@ -12,6 +12,7 @@ from hashell.stack.membership.lease_announcements.state_machine import KEYS, Rin
 from hashell.stack.membership.lease_service import find_quorum_obstacle
 from hashell.stack.membership.totem.config import TotemConfig
 from tests.simulation.daemons.process import Process
+from tests.simulation.daemons.silences import SilenceIo
 from tests.simulation.daemons.survivor import SurvivorIo
 from tests.simulation.daemons.witness import WitnessIo
 
@@ -33,6 +34,10 @@ class RingProcess(Process):
     def witness(self) -> WitnessIo:
         return WitnessIo(self)
 
+    @cached_property
+    def silences(self) -> SilenceIo:
+        return SilenceIo(self)
+
     def start(self) -> None:
         """Start the daemon. An active filter means that the previous daemon crashed."""
         node, net, gate = self.node, self.world.net, self.node.machine.filter
@@ -42,6 +47,7 @@ class RingProcess(Process):
             gate.until(0.0)
         net.start(node.id)
         self.witness.start()
+        self.silences.start()
         ring = net.node(node.id)
         totem = ring.config.totem
         lease = Lease(
@@ -122,6 +128,7 @@ class RingProcess(Process):
         """Pass a ring effect to the lease before any other consumer."""
         self.survivor.effect(effect)
         self.witness.effect(effect)
+        self.silences.effect(effect)
         if self.ready and isinstance(effect, RingLease.effects):
             gate = self.node.machine.filter
             epoch = gate.epoch

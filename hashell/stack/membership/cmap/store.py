@@ -34,6 +34,7 @@ READ_ONLY_PREFIXES = (
     "internal_configuration.",
     "runtime.services.",
     "runtime.config.",
+    "runtime.power.",
     "runtime.survivor.",
     "runtime.totem.",
     "runtime.witness.",

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
+from hashell.model.silent_nodes import OFF_KEY, WATCHED_KEY
 from hashell.model.survivor_record import REPORT_KEY, PeerReport
+from hashell.model.values.scalars import integer
 from hashell.model.witness import ANY_TERM, CAUGHT_UP_KEY, TERM_KEY
 from hashell.stack.effects import Effect
 from hashell.stack.membership.effects import KeyChanged, Refused
@@ -111,8 +113,18 @@ class CmapService(Service):
             self.host.perform(node.call(lambda: node.witness.report(term)))
         elif name == CAUGHT_UP_KEY and (votes := node.votes):
             self.host.perform(node.call(lambda: votes.report_cib(has_caught_up=bool(store.number_of(name)))))
+        elif name == WATCHED_KEY:
+            self.host.perform(node.call(lambda: node.silence_watch.watch(self._read_numbers(name))))
+        elif name == OFF_KEY:
+            numbers, now = self._read_numbers(name), self.host.now()
+            self.host.perform(node.call(lambda: node.silence_watch.handle_power_off(numbers, now)))
         elif name == "totem.config_version":
             self.host.perform(node.call(lambda: store.new_version(store.number_of(name))))
+
+    def _read_numbers(self, name: str) -> list[int]:
+        """Return the numbers in a key's text, which are separated by spaces."""
+        words = str(self.node.cmap.get(name).python()).split()
+        return [integer(word) for word in words]
 
     def _choose(self, client: int, number: int) -> None:
         if number not in (cmap.MAP_ICMAP, cmap.MAP_STATS):

@@ -81,8 +81,10 @@ class Totem(Recovery):
             self.receive_commit(decode_commit(data))
         elif kind == MERGE_DETECT:
             self.receive_merge(decode_merge(data))
+        elif (cancel := decode_cancel(data)).ring.rep:
+            self.receive_cancel(cancel)
         else:
-            self.receive_cancel(decode_cancel(data))
+            self.on_probe(cancel.nodeid, cancel.ring.seq, now)
 
     def _measure(self, now: float) -> None:
         self.stall = 0.0
@@ -146,14 +148,19 @@ class Totem(Recovery):
         If the Totem timeouts allow early exclusion, a new membership is formed without that node at once. Otherwise the
         error is ignored, because a firewall can send the same error for a running node.
         """
-        if not self.started or nodeid in self.failed_list or not self.config.allows_early_exclusion:
+        if self.config.allows_early_exclusion:
+            self._exclude(nodeid, f"the Corosync UDP port of node {nodeid} is unreachable", 0.0)
+
+    def exclude_powered_off(self, nodeid: int, now: float) -> None:
+        """Form a new membership at once without a silent node that its fence devices report as off."""
+        self._exclude(nodeid, f"node {nodeid} is powered off", now - self.token_seen)
+
+    def _exclude(self, nodeid: int, reason: str, elapsed: float) -> None:
+        if not self.started or nodeid in self.failed_list:
             return
         if self.state is State.OPERATIONAL and nodeid in self.memb_list:
-            self._log(
-                "notice",
-                f"the Corosync UDP port of node {nodeid} is unreachable, forming new configuration",
-                EventId.TOKEN_LOST.create(elapsed_ms=0),
-            )
+            event = EventId.TOKEN_LOST.create(elapsed_ms=round(elapsed * 1000))
+            self._log("notice", f"{reason}, forming new configuration", event)
             merge_into(self.failed_list, [nodeid])
             self.gather_enter(2)
         elif self.state is State.GATHER and nodeid in self.proc_list:

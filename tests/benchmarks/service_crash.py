@@ -6,9 +6,7 @@ The client keeps its connection, sets no timeout, and reconnects after an error.
 
 from __future__ import annotations
 
-import http.client
 import statistics
-import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -18,13 +16,13 @@ from itertools import pairwise
 from lxml import etree
 
 from tests.lab.harness import peerlab, web_service
+from tests.lab.harness.connected_client import CLIENT_ADDRESS, PAUSE, connect
 from tests.lab.harness.fencing import add_controller_addresses
 from tests.lab.harness.peerlab import NET, Host, wait_for
 
 _INTERVAL = 10
 _TOKEN_MS = 3000
-_CLIENT, _UNIT_ADDRESS, _AGENT_ADDRESS = f"{NET}.254", f"{NET}.100", f"{NET}.101"
-_PAUSE = 0.01  # between two requests
+_UNIT_ADDRESS, _AGENT_ADDRESS = f"{NET}.100", f"{NET}.101"
 _CALM_SECONDS = 0.5  # the least time from a recovery to the next fault
 # Debian's nginx otherwise logs to stderr, and the OCF agent's start waits for that to be closed.
 _NGINX = """error_log /var/log/{name}.log;
@@ -101,13 +99,13 @@ def _measure_stack(runs: int, *, real: bool) -> dict[_Case, list[float]]:
 def _measure_fault(host: Host, case: _Case, phase: float) -> float:
     """Inject a fault `phase` seconds after a monitor, and return the longest time between two answers."""
     call, first_run = wait_for(f"the monitor of {case.resource}", lambda: _read_monitor(host, case.resource))
-    with _connect(case) as answers:
+    with connect(case.address, case.port) as answers:
         time.sleep(_CALM_SECONDS)
         time.sleep((first_run + phase - time.time()) % _INTERVAL)
         del answers[:-1]
         host.run("sh", "-c", case.command, check=True)
         injected = time.monotonic()
-        wait_for("an answer", lambda: answers[-1] > injected + 5 * _PAUSE, 60, 0.05)
+        wait_for("an answer", lambda: answers[-1] > injected + 5 * PAUSE, 60, 0.05)
         wait_for("a restart", lambda: (_read_monitor(host, case.resource) or (call,))[0] != call, 60, 0.5)
         restarted = time.monotonic()
         wait_for("an answer after the restart", lambda: answers[-1] > restarted, 60, 0.05)
@@ -124,37 +122,12 @@ def _read_monitor(host: Host, resource: str) -> tuple[str, float] | None:
 
 
 @contextmanager
-def _connect(case: _Case) -> Iterator[list[float]]:
-    """Run the client, and yield the growing list of the times of its answers once it has one."""
-    answers: list[float] = []
-    ended = threading.Event()
-
-    def ask() -> None:
-        connection = http.client.HTTPConnection(case.address, case.port, source_address=(_CLIENT, 0))
-        while not ended.wait(_PAUSE):
-            try:
-                connection.request("GET", "/")
-                connection.getresponse().read()
-                answers.append(time.monotonic())
-            except (OSError, http.client.HTTPException):
-                connection.close()
-        connection.close()
-
-    threading.Thread(target=ask, daemon=True).start()
-    try:
-        wait_for("the first answer", lambda: answers, 60, 0.05)
-        yield answers
-    finally:
-        ended.set()
-
-
-@contextmanager
 def _start_cluster(*, real: bool) -> Iterator[Host]:
     """Yield the node that runs both groups."""
     hosts = [Host(1), Host(2)]
     peerlab.down()
     try:
-        add_controller_addresses(_CLIENT)
+        add_controller_addresses(CLIENT_ADDRESS)
         conf = peerlab.peerlab("conf", str(len(hosts)), "udpu", str(_TOKEN_MS))
         for host in hosts:
             if real:

@@ -195,6 +195,7 @@ class WebServiceLab:
         self._notes = HOME / "visits"
         self.patience = CLOSE[1]  #: how long the visitor waits for an answer, in seconds
         self.power = Power()
+        self.layer: Path | None = None  #: further packages for all hosts
 
     @classmethod
     @contextlib.contextmanager
@@ -207,6 +208,7 @@ class WebServiceLab:
         count: int = 3,
         voters: tuple[int, ...] = (),
         visits: tuple[float, float] = CLOSE,
+        layer: Path | None = None,
     ) -> Iterator[Self]:
         """Yield the lab once the service answers. `visits` gives the client's polling interval and timeout."""
         peerlab.down()
@@ -214,7 +216,7 @@ class WebServiceLab:
         key = HOME / "authkey"
         key.write_bytes(os.urandom(256))
         lab = cls(ring, service, real=real, count=count, voters=voters)
-        lab.patience = visits[1]
+        lab.patience, lab.layer = visits[1], layer
         try:
             for host in lab.hosts:
                 lab.boot(host)
@@ -236,9 +238,9 @@ class WebServiceLab:
 
     def _boot(self, host: Host) -> None:
         conf = self.ring.conf(len(self.hosts), self.voters)
-        lower = HOME / "image-trixie"
+        lower = ":".join(str(path) for path in (self.layer, HOME / "image-trixie") if path)
         real = self.real and host in self.nodes
-        peerlab.peerlab("host", str(host.number), str(lower) if real else f"{peerlab.library_layer()}:{lower}")
+        peerlab.peerlab("host", str(host.number), lower if real else f"{peerlab.library_layer()}:{lower}")
         host.write("/etc/nginx/nginx.conf", NGINX % host.name)
         host.write("/usr/sbin/fence_lab", FENCE_AGENT)
         host.place("/usr/sbin/fence_lab").chmod(0o755)

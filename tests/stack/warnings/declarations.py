@@ -193,6 +193,7 @@ DECLARATIONS: dict[str, dict[str, Status | Health | FaultId | LogOnly]] = {
         "pmtud: no packet": Gap("the link still answers heartbeats, so it counts as up"),
         "has no active links": OFFLINE,
     },
+    "membership/transport/knet/transport.py": {"stays down until": Health("links")},
     "membership/transport/sockets.py": {"cannot send to": Health("links")},
     "membership/votequorum/state_machine.py": {
         "lost contact with quorum device": Gap("a hung or external quorum device daemon reports nothing itself"),

@@ -25,6 +25,7 @@ _REASONS = {
 _SO_SNDBUFFORCE, _SO_RCVBUFFORCE = 32, 33
 _IP_MTU_DISCOVER, _IPV6_MTU_DISCOVER, _PMTUDISC_PROBE = 10, 23, 3
 _IP_RECVERR, _IPV6_RECVERR = 11, 25
+_IP_FREEBIND = 15  # also for IPv6 sockets
 _ERRNO = struct.Struct("=I")  #: the first field of struct sock_extended_err
 
 log = logging.getLogger(__name__)
@@ -41,12 +42,27 @@ class PortInUse(Diagnostic):
     helps = "stop the other Corosync or hashell instance, or change ring0_addr or totem.interface.mcastport"
 
 
-def bind_udp_socket(address: str, port: int) -> socket.socket:
-    """Return a non-blocking UDP socket bound to the address and port. Raises HashellError(PortInUse)."""
+def is_address_missing(address: str) -> bool:
+    """Return whether no interface of this host has the IP address."""
+    try:
+        with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM) as probe:
+            probe.bind((address, 0))
+    except OSError as error:
+        return error.errno == errno.EADDRNOTAVAIL
+    return False
+
+
+def bind_udp_socket(address: str, port: int, *, may_be_missing: bool = False) -> socket.socket:
+    """Return a non-blocking UDP socket bound to the address and port. Raises HashellError(PortInUse).
+
+    With `may_be_missing`, the host need not have the address yet. The socket works as soon as it does.
+    """
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
     sock = socket.socket(family, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)
     try:
         enlarge_buffers(sock)
+        if may_be_missing:
+            sock.setsockopt(socket.IPPROTO_IP, _IP_FREEBIND, 1)
         sock.bind((address, port))
     except OSError as error:
         sock.close()

@@ -21,6 +21,7 @@ from hashell.stack.membership.transport.sockets import (
     bind_udp_socket,
     disable_fragmentation,
     drain,
+    is_address_missing,
     read_datagrams,
 )
 from hashell.stack.process_setup import log_level
@@ -58,14 +59,21 @@ class KnetTransport:
     # -------------------------------------------------------------- lifecycle
 
     def open(self) -> None:
-        """Bind every link and begin to ping, on the running loop. Raises HashellError(PortInUse)."""
+        """Bind every link and begin to ping, on the running loop. Raises HashellError(PortInUse).
+
+        The address of one link is enough, because a host may not configure an interface that has no carrier.
+        """
         self._loop = asyncio.get_running_loop()
+        links = self.core.config.links
+        missing = [link for link in links if is_address_missing(link.local)]
         try:
-            for link in self.core.config.links:
-                self._bind(link)
+            for link in links:
+                self._bind(link, may_be_missing=len(missing) < len(links))
         except HashellError:
             self.close()
             raise
+        for link in missing:
+            log.warning("link %d stays down until this host has the address %s", link.number, link.local)
         self._last_tick = self._loop.time()
         self._tick()
 
@@ -76,9 +84,9 @@ class KnetTransport:
         for number in list(self._sockets):
             self._unbind(number)
 
-    def _bind(self, link: LinkConfig) -> None:
+    def _bind(self, link: LinkConfig, *, may_be_missing: bool = False) -> None:
         assert self._loop is not None
-        sock = bind_udp_socket(link.local, link.port)
+        sock = bind_udp_socket(link.local, link.port, may_be_missing=may_be_missing)
         disable_fragmentation(sock)
         self._sockets[link.number] = sock
         self._loop.add_reader(sock, self._readable, link.number, sock)

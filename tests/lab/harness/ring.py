@@ -214,18 +214,23 @@ def up(ours: str, conf: RingConf, order: Sequence[int] = (), start: bool = True,
 
 
 def _second_network(hosts: Sequence[RingHost]) -> None:
-    def ip(*words: str) -> None:
-        subprocess.run(["ip", *words], check=True)
-
     subprocess.run(["ip", "link", "del", SECOND_BRIDGE], check=False, capture_output=True)
-    ip("link", "add", SECOND_BRIDGE, "type", "bridge")
-    ip("link", "set", SECOND_BRIDGE, "up")
     for host in hosts:
-        name = f"{PREFIX}w{host.number}"
-        ip("link", "add", name, "type", "veth", "peer", "name", "eth1", "netns", f"{PREFIX}{host.number}")
-        ip("link", "set", name, "master", SECOND_BRIDGE, "up")
-        ip("-n", f"{PREFIX}{host.number}", "addr", "add", f"{SECOND_NET}.{host.number}/24", "dev", "eth1")
-        ip("-n", f"{PREFIX}{host.number}", "link", "set", "eth1", "up")
+        connect_second_network(host.number)
+
+
+def connect_second_network(number: int) -> None:
+    """Give a host a new interface eth1 on the second network. The host need not have booted."""
+    space, port = f"{PREFIX}{number}", f"{PREFIX}w{number}"
+    for words in (f"netns add {space}", f"link add {SECOND_BRIDGE} up type bridge", f"link del {port}"):
+        subprocess.run(["ip", *words.split()], check=False, capture_output=True)
+    for words in (
+        f"link add {port} type veth peer name eth1 netns {space}",
+        f"link set {port} master {SECOND_BRIDGE} up",
+        f"-n {space} addr add {SECOND_NET}.{number}/24 dev eth1",
+        f"-n {space} link set eth1 up",
+    ):
+        subprocess.run(["ip", *words.split()], check=True)
 
 
 def common_order(files: Sequence[str]) -> int:

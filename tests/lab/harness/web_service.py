@@ -342,6 +342,10 @@ class WebServiceLab:
         return [one for one in _parse_responses(whole.splitlines()) if not (short and one.host == "TimeoutError")]
 
 
+def have_leases(cluster: WebServiceLab) -> bool:
+    return all("held" in host.run("corosync-cmapctl", "-g", "runtime.lease.state").stdout for host in cluster.nodes)
+
+
 def read_responses(notes: Path, size: int = _RECENT) -> list[Response]:
     """Return the answers in the last `size` bytes of a client's log."""
     with notes.open("rb") as file:

@@ -7,11 +7,7 @@ import time
 import pytest
 
 from tests.lab.harness.peerlab import wait_for
-from tests.lab.harness.web_service import COLD, Ring, WebServiceLab, drop_out, find_longest_gap
-
-
-def have_leases(cluster: WebServiceLab) -> bool:
-    return all("held" in host.run("corosync-cmapctl", "-g", "runtime.lease.state").stdout for host in cluster.nodes)
+from tests.lab.harness.web_service import COLD, Ring, WebServiceLab, drop_out, find_longest_gap, have_leases
 
 
 @pytest.mark.parametrize("transport, voters", [("knet", ()), ("udpu", (3,))])

@@ -6,7 +6,7 @@ All checks run before anything is written, and existing files are backed up.
 from __future__ import annotations
 
 import socket
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
@@ -26,6 +26,7 @@ from hashell.deploy.corosync import conf_updates
 from hashell.deploy.corosync.authkey import generate_key
 from hashell.deploy.corosync.conf_validation import validate_conf
 from hashell.deploy.corosync.quorum_device import server_setup_step, strip_login
+from hashell.deploy.corosync.second_link import CAVEAT, find_unused_network
 from hashell.deploy.corosync.token_timeout import choose_initial_token
 from hashell.deploy.host_setup import ssh_keys
 from hashell.deploy.host_setup.addresses import address_in_same_subnet, check_address_free, find_local_address
@@ -88,6 +89,8 @@ def is_already_created(old: CorosyncText, options: Options) -> bool:
     links = old.links().values()
     known = {*old.names(), *(address for of_link in links for address in of_link.values())}
     own = [of_link.get(local_hostname(), "") for of_link in links]
+    if options.hosts and len(options.addresses) < 2:
+        own = own[:1]  # the user may have accepted a second link
     return (
         old.cluster == options.cluster
         and own == own_addresses(options)
@@ -187,6 +190,27 @@ def new_conf(progress: ProgressCallback, options: Options, hosts: Sequence[Host]
     if not options.quiet:
         note(progress, reason)
     return CorosyncText(validate_conf(conf_text(links, options, token), bundled=True))
+
+
+def offer_second_link(
+    progress: ProgressCallback, text: CorosyncText, hosts: Sequence[Host], ask: Callable[[str], bool] | None
+) -> CorosyncText:
+    """Return the new corosync.conf, with a second link if the hosts share another network and the user accepts it.
+
+    `hosts` are the other nodes, in the order of the node list. Without `ask`, the network is only noted.
+    """
+    shared = find_unused_network(text, dict(zip(text.names(), [this_host(), *hosts])))
+    if shared is None:
+        return text
+    if ask is None:
+        note(progress, f"{shared.finding}; {shared.advice}")
+        return text
+    note(progress, f"{shared.finding}; {CAVEAT}")
+    if not ask(f"Add a second link ({shared.assignments}), so that the cluster survives the loss of either network"):
+        return text
+    edited = CorosyncEditor(str(text))
+    edited.add_link(shared.addresses, {})
+    return CorosyncText(validate_conf(str(edited), bundled=True))
 
 
 def conf_text(links: Sequence[Mapping[str, str]], options: Options, token_ms: int = SAFE_TOKEN_MS) -> str:

@@ -3,14 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
+from ipaddress import ip_interface
 
 from hashell.client.connection import Connection
 from hashell.client.host import read_local_conf
 from hashell.client.sources import LiveSource
+from hashell.deploy.corosync.second_link import find_unused_network
 from hashell.health.context import Context
 from hashell.health.prober import Prober
 from hashell.health.results import Check, State, conclude
 from hashell.lightclass import replace
+from hashell.model.diagnostics import HashellError
+from hashell.model.fencing_lease_policy.agent_traits import ADDRESSES
 from hashell.model.query.dlm import uses_dlm
 from hashell.model.token_checks import advise_token, check_dlm
 from hashell.settings import NodeSettings
@@ -47,6 +52,28 @@ def check_network(context: Context) -> Iterator[Check]:
         known = {node.id: node.name for node in context.board.nodes}
         ring = replace(ring, names={id: known.get(str(id), name) for id, name in ring.names.items()})
         yield from assess_links(context, add_peer_views(ring, context.settings, 60) if context.scope.peers else ring)
+        yield from report_unused_network(context)
+
+
+def report_unused_network(context: Context) -> Iterator[Check]:
+    """Note a network that all nodes share, if the cluster has only one link."""
+    try:
+        conf = context.conf
+    except HashellError:
+        return  # the check of corosync.conf reports that
+    if conf is not None and (shared := find_unused_network(conf, context.hosts, _list_virtual_ips(context))):
+        yield Check("links", State.NOTE, shared.finding, shared.advice)
+
+
+def _list_virtual_ips(context: Context) -> set[str]:
+    """Return the addresses that the cluster may assign to a node."""
+    query, found = context.query, set()
+    for resource in query.primitives():
+        name = ADDRESSES.get(query.agent(resource).type, "")
+        for value in query.parameters(resource).possible(name):
+            with suppress(ValueError):
+                found.add(str(ip_interface(value).ip))
+    return found
 
 
 def assess_links(context: Context, ring: RingView) -> list[Check]:

@@ -116,6 +116,10 @@ def init(session: Session, words: Arguments) -> ExitCode:
     if options.install:
         packages.install_missing(session.tell, [this_host(), *others], "hashelld")
     text = cluster_init.new_conf(session.tell, options, others)
+    # -y and -F do not accept the offer, because scripts use them.
+    may_ask = session.is_typed and not (options.yes or session.has_agreed or session.options.decline)
+    if may_ask or not options.quiet:
+        text = cluster_init.offer_second_link(session.tell, text, others, session.ask if may_ask else None)
     disks = _disks(session, options, [this_host(), *others], text.compute_token()) if options.disks else None
     lifecycle.forget_changes(NodeSettings())
     return execute_plan(cluster_init.plan(running, options, text, others, disks), session.tell)

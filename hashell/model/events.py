@@ -61,6 +61,7 @@ class EventId(StrEnum):
     )
     MONITOR_TRIGGERED = "monitor.triggered", "resource", "resource node reason", "An event brought a monitor forward"
     AGENT_OUTPUT = "agent.output", "resource", "resource action", "The message is a line of an agent's output"
+    FOUND_OFF = "fencing.found-off", "fencing", "node devices", "These devices report that a silent member is off"
     FENCING_HELD = "fencing.held", "fencing", "node remaining_ms", "The DC waits for a lost node before it fences it"
     FENCING_HOLD_ENDED = "fencing.hold-ended", "fencing", "node reason", "The DC no longer waits for that node"
     FENCING_REQUESTED = "fencing.requested", "fencing", "node action", "Fencing of a node was requested"

@@ -9,6 +9,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
 
+from hashell.model.events import EventId
 from hashell.model.silent_nodes import Silence
 from hashell.stack.effects import Effect, LogLine
 from hashell.stack.stonithd.node_ids import NodeIds
@@ -63,4 +64,5 @@ class PowerWatch:
     def _report_off(self, number: int, name: str, devices: list[str]) -> list[Effect]:
         self._off.append(number)
         text = f"{name} has stopped answering, and is off according to {' and '.join(devices)}"
-        return [ReportPowerOff(tuple(self._off)), LogLine("notice", text)]
+        event = EventId.FOUND_OFF.create(node=name, devices=" ".join(devices))
+        return [ReportPowerOff(tuple(self._off)), LogLine("notice", text, event)]

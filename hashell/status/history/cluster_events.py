@@ -18,7 +18,13 @@ from hashell.status.history.names import Names
 #: Seconds within which the reports of several nodes are about the same event.
 _SAME = 10.0
 #: Only one node logs each of these, so a repetition is another event.
-_LOGGED_ONCE = (EventId.FENCING_HELD, EventId.FENCING_HOLD_ENDED, EventId.FENCING_DELAY_ENDED, EventId.LEASE_RESUMED)
+_LOGGED_ONCE = (
+    EventId.FOUND_OFF,
+    EventId.FENCING_HELD,
+    EventId.FENCING_HOLD_ENDED,
+    EventId.FENCING_DELAY_ENDED,
+    EventId.LEASE_RESUMED,
+)
 _DONE = {
     "start": "started",
     "stop": "stopped",
@@ -104,6 +110,9 @@ def _describe(line: LogLine, names: Names) -> Iterator[Event]:
             yield replace(event, text="quorum gained")
         case EventId.STARTED_ALONE:
             yield replace(event, text=f"{line.node} started without its peer (start-alone)")
+        case EventId.FOUND_OFF:
+            devices = " and ".join(event["devices"].split())
+            yield replace(event, text=f"{node} stopped answering, and is off according to {devices}")
         case EventId.FENCING_HELD:
             seconds = integer(event["remaining_ms"]) / 1000
             yield replace(event, text=f"the fencing of {node} is held for up to {seconds:.1f} s, in case it returns")

@@ -190,7 +190,9 @@ def _loss(lines: list[LogLine], rings: list[Ring], names: Names) -> Loss:
         heard = [(when, line) for when, line in moments if ring.when <= when < min(end, away.get(line.node, math.inf))]
         told = [(when, line) for when, line in heard if when <= rest or read_joined(line)]
         so_far.update(names.of_ids(ring.ids))
-        steps += read_steps(told, begin, so_far, names)
+        before = ((when, line) for when, line in moments if last <= when < ring.when)
+        found_off = [(when, line) for when, line in before if line.field(EventId.FOUND_OFF, "node") in so_far]
+        steps += read_steps([*found_off, *told], begin, so_far, names)
     restarts: list[tuple[str, float, bool | None]] = []
     for index, ring in enumerate(rings):
         for node in names.of_ids(ring.ids):

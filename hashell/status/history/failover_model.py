@@ -17,6 +17,7 @@ class Stage(StrEnum):
     """The stages of a failover, as `history failover` names them."""
 
     LAST = "last-token"
+    FOUND_OFF = "found-off"
     MISSED = "missed"
     FORMED = "new-ring"
     SILENT = "silent"

@@ -31,6 +31,7 @@ _NODE_STAGES = {
     EventId.DC_ELECTED: (Stage.DC, ""),
     EventId.FAILOVER_STARTED: (Stage.ORDERED, "resources"),
     EventId.TRANSITION_STARTED: (Stage.DECIDED, ""),
+    EventId.FOUND_OFF: (Stage.FOUND_OFF, "node"),
     EventId.FENCING_HELD: (Stage.HELD, "node"),
     EventId.FENCING_HOLD_ENDED: (Stage.HOLD_ENDED, "node"),
     EventId.FENCING_REQUESTED: (Stage.CONDEMNED, "node"),

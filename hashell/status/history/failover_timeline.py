@@ -18,7 +18,8 @@ _DC_STAGES = (Stage.DC, Stage.DECIDED, Stage.HELD)
 # {about} is the step's subject, and {be} is "is" or "are" to match.
 _TEXTS = {
     Stage.LAST: "{about} last seen",
-    Stage.MISSED: "{about} {be} missing (token timeout)",
+    Stage.FOUND_OFF: "finds that {about} is off",
+    Stage.MISSED: "{about} {be} missing",
     Stage.FORMED: "new membership without {about}",
     Stage.SILENT: "{about} {be} blocked (lease expired)",
     Stage.TOLD: "nodes are notified",

@@ -687,6 +687,12 @@ def test_delay_that_ended_early_is_a_step_and_an_event() -> None:
     assert merge_cluster_events(make_log(*EXCLUDED, ended), NAMES)[-1].id == "fencing.delay-ended"
 
 
+def test_node_that_was_found_off_is_a_step_and_an_event() -> None:
+    found = (0.29, "node2", "fencing.found-off node=node1 devices=bmc")
+    assert {"seconds": 0.29, "who": "node2", "event": "found-off", "about": "node1"} in report(found)["steps"]
+    assert "fencing.found-off" in [event.id for event in merge_cluster_events(make_log(*EXCLUDED, found), NAMES)]
+
+
 def test_hold_in_progress_has_no_end() -> None:
     assert report()["holds"] == [{"node": "node1", "began": 0.5}]
 

@@ -48,6 +48,7 @@ class Node:
         self.started = 0.0  #: when it was booted
         self.has_completed_stop = False  #: its controller has moved all resources away, and exited
         self.boots_at = 0.0  #: the end of its last delayed boot
+        self.read_watchdog: Callable[[], int] = lambda: 0  #: returns the timeout in milliseconds, or 0 if not armed
         self._losses = 0  #: of its power
         self._died = False  #: a daemon has died, so that others have to look after what runs here
         self._specs = tuple(spec for spec in _SPECS if not is_voter or spec.name == RingProcess.name)

@@ -23,7 +23,11 @@ class Watchdog:
         self._node, self._world, self._lag = node, node.world, lag
         self._keeper, self._fed, self._booted = FeedPolicy(SECONDS), 0.0, node.started
         self.armed_boot = -1.0  #: when the last boot began in which it was armed
+        node.read_watchdog = self._read_timeout
         self._turn()
+
+    def _read_timeout(self) -> int:
+        return SECONDS * 1000 if self._keeper.armed and self._node.started == self._booted else 0
 
     def _turn(self) -> None:
         node, now = self._node, self._world.net.now
@@ -56,7 +60,7 @@ class Watchdog:
         guarded = self._keeper.armed
         fencer, controller = (self._node.processes.get(name) for name in ("stonithd", "crmd"))
         if fencer is not None and fencer.ready:
-            resets_in = SECONDS * 1000 if guarded else 0
+            resets_in = self._read_timeout()
             core, now = fencer.core, fencer.now
             fencer.receive("watchdog", lambda: fencer.perform(core.watchdog(resets_in, now(), guarded=guarded)))
         if controller is not None and controller.ready:

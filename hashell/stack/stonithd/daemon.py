@@ -107,7 +107,8 @@ class FencerDaemon(Daemon[Fencer]):
         await self.link.connect()
         mark = f"{self.settings.supervisor_id}/{uuid.uuid4()}@{read_host_boot(self.settings)}"
         process = Process(mark, self.settings.respawned, self.settings.boot)
-        core = Fencer(self.link.name, self._load_watchdog_timeouts(), process)
+        resets_in = watchdog_self_fencing.read_protection(self.settings).resets_in
+        core = Fencer(self.link.name, self._load_watchdog_timeouts(), process, resets_in)
         saved = self._load_power_ons()
         return core, core.restore_power_ons(saved) if saved is not None else []
 

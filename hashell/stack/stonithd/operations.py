@@ -39,7 +39,7 @@ from hashell.stack.wire.stonithd.operation import A_HUMAN, NO_DEVICE, SUCCESS, F
 class Operations:
     """The fencer's base class, which tracks fencing operations from a client's request to the reply."""
 
-    def __init__(self, local: str, told: Mapping[str, int | None], process: Process) -> None:
+    def __init__(self, local: str, told: Mapping[str, int | None], process: Process, resets_in: int) -> None:
         self.local = local
         self._process = process
         self.history = History()
@@ -54,7 +54,7 @@ class Operations:
         self._execution = Execution(
             self.table, self._redundancy, self.history, self.nodes, self._power, self._power_ons
         )
-        self._self_fencing = SelfFencing(local, told)
+        self._self_fencing = SelfFencing(local, told, resets_in)
         self._members: list[str] = []
         self._clients = Callers()
         self._owned: dict[str, OwnedOperation] = {}  # by id: the operations that this fencer coordinates

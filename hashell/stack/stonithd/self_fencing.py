@@ -65,15 +65,17 @@ class SelfFencing:
     """Tracks which nodes can fence themselves with a watchdog, and how long each node takes to reset.
 
     `local` is this node's name. `before` holds the nodes' watchdog timeouts as saved by the previous fencer process.
+    `resets_in` is this node's own timeout. It is needed from the start, because the peers act on the first greeting if
+    no other follows.
     """
 
-    def __init__(self, local: str, before: Mapping[str, int | None]) -> None:
+    def __init__(self, local: str, before: Mapping[str, int | None], resets_in: int = 0) -> None:
         self.local = local
         self._before = dict(before)
         self.waiting_ms = 0  # stonith-watchdog-timeout; 0 disables self-fencing
         self.have_watchdog = False  # the `have-watchdog` cluster property
         self.only: frozenset[str] | None = None  # the self-fencing nodes, if the configuration lists them
-        self.resets_in = 0  #: the milliseconds after which this node is reset, 0 for never
+        self.resets_in = resets_in  #: the milliseconds after which this node is reset, 0 for never
         self._told: dict[str, int | None] = {}  # the same for peers; None if not announced
         self._unguarded_since: float | None = None
         self._detections: dict[float, float] = {}  #: by detection time, until when a lost node may still need it

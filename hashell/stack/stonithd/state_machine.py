@@ -58,12 +58,17 @@ class Fencer(Operations):
     """The state machine of one node's fencer.
 
     `local` is the node's name. `told` holds the nodes' watchdog timeouts, as saved by the previous fencer process.
+    `resets_in` is this node's timeout at the start, as for `watchdog`.
     """
 
     def __init__(
-        self, local: str, told: Mapping[str, int | None] = MappingProxyType({}), process: Process | None = None
+        self,
+        local: str,
+        told: Mapping[str, int | None] = MappingProxyType({}),
+        process: Process | None = None,
+        resets_in: int = 0,
     ) -> None:
-        super().__init__(local, told, process or Process())
+        super().__init__(local, told, process or Process(), resets_in)
         self._configured: list[DeviceSpec] = []
         self._configured_nodes: list[str] = []
         self._telling = history_sync.HistoryBroadcaster(local, self.history)

@@ -54,7 +54,7 @@ class FencerProcess(Process):
         self._jobs: dict[int, AgentJob] = {}  #: the running agents
 
     def start(self) -> None:
-        self.core = Fencer(self.node.name, self.node.machine.watchdogs, self._process)
+        self.core = Fencer(self.node.name, self.node.machine.watchdogs, self._process, self.node.read_watchdog())
         self._configuring = False
         self.link = PeerLink(self, self._handle_message, self._peers, self._ring_changed)
         # Monitors are over before they would be killed, and the core does not wait for other calls that it kills.

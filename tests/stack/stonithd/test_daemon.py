@@ -17,11 +17,14 @@ from hashell.ra.agent_types import AgentId
 from hashell.ra.fence_agents import FenceAgents
 from hashell.settings import NodeSettings
 from hashell.stack.cib import daemon as cib_daemon
+from hashell.stack.effects import SendPeer
 from hashell.stack.lrmd import daemon as lrmd_daemon
 from hashell.stack.stonithd import daemon as fencer_daemon
+from hashell.stack.watchdog import self_fencing
 from hashell.stack.wire.cib.client import CibClient
 from hashell.stack.wire.lrmd.client import LrmdClient
 from hashell.stack.wire.stonithd.client import FencerClient
+from hashell.stack.wire.stonithd.messages import RESETS_IN
 from tests.stack.wire.fakering import FakeRing
 
 AGENT = """#!/bin/sh
@@ -80,6 +83,21 @@ async def running(settings: NodeSettings, *daemons: object) -> AsyncIterator[Non
         stop.set()
         async with asyncio.timeout(20):
             await asyncio.gather(*tasks)
+
+
+async def test_the_first_greeting_announces_the_watchdog(
+    settings: NodeSettings, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """If the fencer dies after a greeting without it, its peers never fence the node."""
+    monkeypatch.setattr(self_fencing, "read_protection", lambda _settings: self_fencing.Guard(True, 5000))
+    daemon = fencer_daemon.FencerDaemon(settings, asyncio.Event())
+    try:
+        core, _ = await daemon.start_core()
+        effects = core.members(["node1", "node2"], ["node1", "node2"], [], daemon.now())
+    finally:
+        await daemon.close()
+    sent = [effect.element for effect in effects if isinstance(effect, SendPeer)]
+    assert [each.get(RESETS_IN) for each in sent if each.get("st_op") == "poke"] == ["5000"]
 
 
 async def test_devices_from_the_cib_fence_and_disappear_when_deleted(settings: NodeSettings, tmp_path: Path) -> None:

@@ -114,6 +114,24 @@ def test_recovery_phase_undoes_a_delayed_standby(calm: ClusterScenario) -> None:
 
 
 @pytest.mark.parametrize("number", [1, 2, 3])
+def test_attributes_are_rewritten_during_a_shutdown(number: int) -> None:
+    """The schedulers hang, so that the shutdown lasts. One node is the writer."""
+    calm = ClusterScenario(2, rounds=0)
+    calm.run()
+    cluster, node = calm.cluster, calm.cluster.nodes[number]
+    cluster.update_attribute(node, node, "site", "east")
+    for each in cluster.nodes.values():
+        each.processes["schedulerd"].freeze(5.0)
+    cluster.judge.allow_shutdown(node)
+    node.stop()
+    calm.net.run(0.5)
+    path, cib = values_path(node.name, str(node.id)), node.processes["cib"].core
+    cluster.ask_cib(number % 3 + 1, messages.command("cib_delete", section=path, options=CallOption.XPATH))
+    assert calm.net.run_until(lambda: not cib.document.xpath("//nvpair[@name='site']"), 1.0)
+    assert calm.net.run_until(lambda: bool(cib.document.xpath("//nvpair[@name='site']")), 1.0)
+
+
+@pytest.mark.parametrize("number", [1, 2, 3])
 def test_attributes_of_a_member_are_rewritten_after_a_late_deletion(calm: ClusterScenario, number: int) -> None:
     """A frozen CIB manager can delay a lost node's deletion until it returns. One node is the writer."""
     cluster, node = calm.cluster, calm.cluster.nodes[number]

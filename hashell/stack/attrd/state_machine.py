@@ -168,7 +168,7 @@ class AttrdCore:
         winner rewrites all attributes, whether it runs hashell or Pacemaker.
         """
         busy = self.election.state in (ElectionState.WON, ElectionState.IN_PROGRESS)
-        return self._start_election(now) if wiped and self.table.stays(self.node) and not busy else self._write_all()
+        return self._start_election(now) if wiped and not busy else self._write_all()
 
     def _client_query(self, ack: AckClient, element: etree._Element, _now: float) -> list[Effect]:
         host = element.get("attr_host")

@@ -246,7 +246,8 @@ class Controller(StateMachine):
         own = str(self.ctx.node_id)
         # The CIB of a returning node may hold our attributes from before we restarted.
         brought = renewed and notification.get("cib_clientname") in CONTROLLER_NAMES and creates_attributes(diff, own)
-        if (brought or wipes_attributes(diff, own)) and not self.ctx.shutting_down:
+        # A shutdown still needs the attributes. Only once this controller stops is their deletion right.
+        if (brought or wipes_attributes(diff, own)) and self.ctx.state not in (State.STO, State.TER):
             self.ctx.emit(AttrdRefresh(self.ctx.name))
         elif renewed and touches(diff, "status"):
             self.ctx.emit(AttrdRefresh())

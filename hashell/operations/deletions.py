@@ -12,6 +12,7 @@ from hashell.client.diagnostics import failed
 from hashell.grammar.edit.nvpairs import set_parameter
 from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import HashellError
+from hashell.model.fencing_lease_policy.unclean_nodes import has_controller, is_joining
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_primitives
 from hashell.model.values.ids import base_name
@@ -63,11 +64,15 @@ def list_deleted_services(before: _Element, after: _Element) -> list[str]:
 
 
 def list_unprobed(cib: _Element, deleted: Sequence[str]) -> list[str]:
-    """Return those of the resources to delete that the cluster is about to probe.
+    """Return those of the resources to delete that the cluster is about to probe, now or once a member has joined.
 
-    After a cleanup or refresh, such a resource may be running. Once it is deleted, nothing would probe or stop it.
+    After a cleanup, a refresh or a controller's restart, such a resource may be running. Once it is deleted, nothing
+    would probe or stop it.
     """
-    if not deleted or cib.find("status/node_state[@join='member']") is None:
+    if not deleted:
+        return []
+    cib = _with_members_joined(cib)
+    if cib.find("status/node_state[@join='member']") is None:
         return []
     from hashell.status.dashboard.inactive_resources import list_lineage
     from hashell.status.simulation.plan import schedule_cib
@@ -80,6 +85,15 @@ def list_unprobed(cib: _Element, deleted: Sequence[str]) -> list[str]:
     due = (probe.rsc for probe in probes if probe.runnable and not probe.optional and probe.rsc is not None)
     names = {base_name(each.id) for resource in due for each in list_lineage(resource)}
     return [name for name in deleted if name in names]
+
+
+def _with_members_joined(cib: _Element) -> _Element:
+    """Return a copy of the CIB in which each member with a controller has joined. Only then are its probes planned."""
+    joined = deepcopy(cib)
+    for state in joined.iterfind("status/node_state"):
+        if is_joining(state) and has_controller(state):
+            state.attrib.update({"join": "member", "expected": "member"})
+    return joined
 
 
 def require_stops(before: _Element, after: _Element) -> list[str]:

@@ -86,10 +86,11 @@ def wait_for_transition(
     *,
     optional: Collection[str] = (),
     until_joined: bool = False,
+    until: Callable[[_Element], bool] | None = None,
 ) -> ExitCode:
     """Wait as `wait_for_goals` does, but report a timeout as a warning. Return the exit code OK or TIMEOUT."""
     try:
-        wait_for_goals(context, baseline, seconds, goals, optional=optional, until_joined=until_joined)
+        wait_for_goals(context, baseline, seconds, goals, optional=optional, until_joined=until_joined, until=until)
     except StillBusy as error:
         context.tell(*(Warned(message=each.text(), hint=each.remedy()) for each in error.diagnostics))
         return ExitCode.TIMEOUT
@@ -245,7 +246,7 @@ def _check_side_effects(
         if not each.is_pending:
             context.tell(Warned(message=each.message, hint=f"`why {each.name}` shows the reason"))
     if baseline is not None:
-        _refuse_new_fencing(context, baseline, board)
+        refuse_new_fencing(context, baseline, board)
         before, after = (_exempt_resources(each, optional) for each in (baseline.board, board))
         _refuse_new_failures(before, after, baseline.when)
 
@@ -336,7 +337,7 @@ def _refuse_stalled_transition(cib: Cib) -> None:
         )
 
 
-def _refuse_new_fencing(context: Context, baseline: Baseline, after: Board) -> None:
+def refuse_new_fencing(context: Context, baseline: Baseline, after: Board) -> None:
     """Raise HashellError if a failure during the command caused a node to be fenced.
 
     For example, a failed stop that led to fencing is an error, even though the resource ends up stopped. Fencing

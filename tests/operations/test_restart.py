@@ -1,17 +1,18 @@
-"""A restart with a lost node that cannot be fenced, and its report of resources that moved."""
+"""What a restart waits for, also with a lost node that cannot be fenced, and its report of resources that moved."""
 
 from __future__ import annotations
 
 from typing import cast
 
 import pytest
+from lxml import etree
 
 from hashell.grammar.editable_cib import Cib
 from hashell.model.text.xml_format import parse
 from hashell.operations.context import Context
-from hashell.operations.restart import Restart, find_still_active
+from hashell.operations.restart import Restart, build_stop_check, find_still_active
 from hashell.status.dashboard.board import Board, NodeView, ResourceView
-from tests.stack.pengine.cibs import cib, primitive
+from tests.stack.pengine.cibs import cib, primitive, ran, state
 
 
 class Standing:
@@ -55,3 +56,28 @@ def test_resource_that_moved_during_a_restart_is_reported() -> None:
     cluster.board = Standing("node1").board
     restart.report_moved()
     assert cluster.notes == ["web moved from node2 to node1 during the restart"]
+
+
+@pytest.mark.parametrize(
+    ("histories", "has_stopped"),
+    [
+        ({"db": "start", "ip": "stop", "other": "stop"}, False),
+        ({"db": "stop", "ip": "start", "other": "stop"}, False),
+        ({"ip": "stop", "other": "stop"}, False),
+        ({"db": "stop", "ip": "stop", "other": "start"}, True),
+        ({"db": "stop", "ip": "stop"}, True),
+    ],
+)
+def test_restart_waits_only_for_the_resource_and_what_stops_with_it(
+    histories: dict[str, str], has_stopped: bool
+) -> None:
+    """`ip` is colocated with `db` but not ordered, so it can stop later. A resource without history may be running."""
+    beside = '<rsc_colocation id="beside" rsc="ip" with-rsc="db" score="INFINITY"/>'
+
+    def build(last: dict[str, str], **meta: str) -> etree._Element:
+        resources = primitive("db", **meta) + primitive("ip") + primitive("other")
+        return parse(cib(resources, beside, nodes=1, states=state(1, *(ran(*each) for each in last.items()))))
+
+    running = dict.fromkeys(("db", "ip", "other"), "start")
+    check = build_stop_check(build(running), build(running, target_role="Stopped"), ["db"])
+    assert check(build(histories, target_role="Stopped")) is has_stopped

@@ -14,6 +14,7 @@ from unittest.mock import AsyncMock, patch
 import pytest
 
 from hashell.cli import main
+from hashell.model.exit_codes import ExitCode
 from hashell.model.release import VERSION
 from hashell.model.votes import Votes
 from hashell.shell.session import Session
@@ -21,7 +22,7 @@ from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.status.history.history_files import Records
 from hashell.status.history.log_parser import LogLine
 from tests.support.hashellcommand import Result
-from tests.support.patience import DEADLINE
+from tests.support.patience import DEADLINE, wait_until
 
 SCRIPT = """\
 property stonith-enabled=false no-quorum-policy=ignore
@@ -291,6 +292,22 @@ def test_restart_shows_what_it_waits_for() -> None:
     result = run("resource", "restart", "p")
     assert result.code == 0 and result.out.index("to stop") < result.out.index("settled") < result.out.index("to start")
     assert run("configure", "show").out == before and "running on" in run("resource", "locate", "p").out
+
+
+def test_a_restart_is_not_delayed_by_a_resource_that_keeps_failing(cluster: Path) -> None:
+    """Each monitor of `loop` times out, so the DC never becomes idle. The command's last wait is therefore left out."""
+    monitors = "op monitor interval=0 timeout=20s op monitor interval=10s timeout=500ms"
+    loop = f"primitive loop ocf:pacemaker:Dummy params state={cluster}/loop.state op_sleep=1 {monitors}"
+    state = cluster / "p.state"
+    state.write_text("before the restart")
+    assert run("configure", *loop.split()).code == 0
+    try:
+        wait_until(lambda: "fail-count-loop" in run("cibstatus", "show").out)
+        with patch("hashell.shell.commands.resource.relocation.wait_for_transition", return_value=ExitCode.OK):
+            assert run("resource", "restart", "p").code == 0
+        wait_until(lambda: state.exists() and "before" not in state.read_text())
+    finally:
+        assert run("-w", "-y", "resource", "delete", "loop").code == 0
 
 
 def test_a_restart_starts_what_does_not_run() -> None:

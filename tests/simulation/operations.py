@@ -16,6 +16,7 @@ from lxml import etree
 from hashell.client.diagnostics import failed
 from hashell.client.resource_history import check_nothing_left
 from hashell.client.tickets import VERBS as TICKET_VERBS
+from hashell.client.transition_progress import POLL_SECONDS
 from hashell.grammar.edit import nodes as edit_nodes
 from hashell.grammar.edit import nvpairs
 from hashell.grammar.edit.node_references import delete_node_references
@@ -26,6 +27,7 @@ from hashell.model.values.ids import base_name
 from hashell.operations.actions import DECLARATIONS, Action, edit_copy
 from hashell.operations.harm import Harm, Risk
 from hashell.operations.node_loss import find_members, without_nodes
+from hashell.operations.restart import build_stop_check
 from hashell.operations.risks import find_risks
 from hashell.operations.runner import find_action_risks
 from hashell.stack.supervisor.state_machine import Phase
@@ -195,14 +197,24 @@ class Operator:
         if action.verb == "restart":
             # As in `hashell.api.actions`, the plan has a second transition, which starts from the result of the stop.
             self._announce_transition(edit_copy(cib_after_transition(after), action.edit))
-            yield from session.commit(Action("stop", action.subject).edit)
-            yield lambda: False, 1.0
-            yield cluster.is_idle, _PATIENCE
+            yield from self._stop_for_restart(action.subject, session)
         if action.declaration.edit is not None:
             yield from session.commit(action.edit)
         if (request := action.declaration.request) is not None:
             with suppress(StopIteration):
                 request(session, action).send(None)
+
+    def _stop_for_restart(self, name: str, session: Session) -> Waits:
+        """Stop a resource, and wait as `hashell.operations.restart` does."""
+        cluster, before, stop = self._cluster, session.read(), Action("stop", name).edit
+        has_stopped = build_stop_check(before, edit_copy(before, stop), [name])
+        yield from session.commit(stop)
+        deadline = cluster.now + _PATIENCE
+        while cluster.now < deadline:
+            yield lambda: False, POLL_SECONDS
+            with suppress(HashellError):  # The real command waits for a CIB manager that is frozen.
+                if cluster.is_idle() or has_stopped(session.read()):
+                    return
 
     # -- procedures ------------------------------------------------------------------------------------------
 

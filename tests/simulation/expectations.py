@@ -88,16 +88,15 @@ def find_unannounced(done: Collection[Disruption], announced: Collection[Disrupt
 def find_wrong_status(cluster: Cluster, site: Site, cib: etree._Element, now: float, *, should_serve: bool) -> str:
     """Return how the status of a CIB contradicts the truth, or ''. `should_serve` is false after a deliberate stop."""
     board = build_board(cib, now=now)
+    down = {node.name for node in cluster.nodes.values() if not node.up}
     for name in site.single + site.cloned:
-        holders = [node for node in cluster.nodes.values() if name in node.machine.active]
+        views = [view for view in board.resources if view.id.partition(":")[0] == name]
+        # "Lost" claims neither state, and is right only on a node that cannot report.
+        lost = down.intersection(node for view in views if view.lost for node in view.nodes)
+        holders = [node for node in cluster.nodes.values() if name in node.machine.active and node.name not in lost]
         truth = {node.name: name == REPLICATED and node.machine.replica.primary for node in holders}
-        shown = {
-            node: view.role == "Promoted"
-            for view in board.resources
-            if view.id.partition(":")[0] == name and not view.failed
-            for node in view.nodes
-        }
-        unknown = any(view.id.partition(":")[0] == name and (view.failed or view.unwatched) for view in board.resources)
+        shown = {node: view.role == "Promoted" for view in views for node in view.nodes if node not in lost}
+        unknown = any(view.failed or view.unwatched for view in views)
         if shown != truth and not unknown:
             return f"the status shows {name} on {shown}, but it runs on {truth}"
     problems = [problem for problem in problems_of(board) if not problem.resolved]

@@ -12,6 +12,7 @@ from tests.simulation.node import Node
 from tests.simulation.random_faults import RandomFaults
 from tests.simulation.script import COMBINED, EVENTS
 from tests.simulation.sites import GUEST, REPLICATED
+from tests.simulation.waivers import Check
 
 _AROUND_THE_HOLD = (3.0, 4.5, 7.0)
 _EVENT_SECONDS = {"missed_write": 110}  #: pgsql waits 100 s for a standby that has lost power
@@ -78,6 +79,15 @@ class CombinedFaults(RandomFaults):
     def _list_actions(self, resource: str) -> tuple[str, ...]:
         return (*super()._list_actions(resource), *(("migrate_to", "migrate_from") if resource == GUEST else ()))
 
+    def _hit_daemon(self, node: Node, daemon: str, text: str) -> None:
+        """Allow the node to be fenced. Until then it keeps its resources, unless the daemon runs or guards them."""
+        if daemon in ("lrmd", "membership"):
+            self._hit(node, text)
+            return
+        self._note(text)
+        self._cluster.judge.endanger(node.id)
+        self._cluster.judge.waivers.grant(Check.NOT_FENCED, text, nodes=[node.name])
+
     def _repeat(self, times: int, seconds: float, action: Callable[[], None]) -> None:
         """Run the action now, and then at this interval, unless the faults end first."""
         ended = self._ended
@@ -93,7 +103,7 @@ class CombinedFaults(RandomFaults):
     @step("node", site=COMBINED)
     def killed_controller(self) -> None:
         if node := self._some_node():
-            self._hit(node, f"the controller of {node.name} is killed")
+            self._hit_daemon(node, "crmd", f"the controller of {node.name} is killed")
             node.kill("crmd")
 
     @step("node seconds", site=COMBINED)

@@ -346,7 +346,7 @@ class CombinedScenario(ClusterScenario):
             return "a shutdown waits for an unmanaged resource"
         if self._devices.list_forgotten():
             return "a node cannot learn of its fabric fencing"
-        return self.explain_missing_quorum()
+        return "" if self.script.settings.no_quorum_policy == "ignore" else self.explain_missing_quorum()
 
     def explain_missing_quorum(self) -> str:
         """Return why the running hosts cannot have quorum, or ''."""

@@ -129,8 +129,9 @@ class Judge:
     def record_quorum_loss(self, node: Node) -> None:
         if node.id not in self.at_risk or node.id not in self._world.nodes:
             return
-        self.waivers.grant(Check.KEEPS_RUNNING, "it has lost quorum", nodes=[node.name])
         policy = self._world.settings.no_quorum_policy
+        if policy not in ("freeze", "ignore") or not self._world.settings.is_combined:
+            self.waivers.grant(Check.KEEPS_RUNNING, "it has lost quorum", nodes=[node.name])
         if policy in ("fence", "ignore") and self._world.remote:
             self.waivers.grant(Check.NOT_FENCED, f"{node.name} may fence without quorum", nodes=[REMOTE])
         if policy == "fence":

@@ -87,6 +87,10 @@ class RandomFaults:
         self._note(text)
         self._cluster.judge.touch(node.id, reason=text)
 
+    def _hit_daemon(self, node: Node, daemon: str, text: str) -> None:
+        """Log that a daemon is killed or frozen once."""
+        self._hit(node, text)
+
     def _later(self, undo: Callable[[], None]) -> None:
         self._net.at(self._pick.choice("seconds", self.durations), undo)
 
@@ -192,7 +196,7 @@ class RandomFaults:
         if node and node.processes:
             name = self._pick.choice("daemon", list(node.processes))
             seconds = self._pick.choice("seconds", self.durations)
-            self._hit(node, f"{name} of {node.name} is frozen for {seconds}")
+            self._hit_daemon(node, name, f"{name} of {node.name} is frozen for {seconds}")
             if process := node.processes.get(name):
                 process.freeze(seconds)
 
@@ -201,7 +205,7 @@ class RandomFaults:
         node = self._some_node()
         if node and node.processes:
             name = self._pick.choice("daemon", list(node.processes))
-            self._hit(node, f"{name} of {node.name} is killed")
+            self._hit_daemon(node, name, f"{name} of {node.name} is killed")
             node.kill(name)
 
     # -- resources and devices -------------------------------------------------------------------------------

@@ -38,6 +38,9 @@ def test_an_ended_waiver_excuses_nothing_but_still_reduces_the_coverage(world):
     [
         ("fault power_loss node=n1", {("n1", "")}, {"n1"}),
         ("fault isolation node=n1 seconds=0.2", set(), set()),
+        ("fault killed_daemon node=n1 daemon=lrmd", {("n1", "")}, {"n1"}),
+        ("fault killed_daemon node=n1 daemon=attrd", set(), {"n1"}),
+        ("fault frozen_daemon node=n1 daemon=cib seconds=9", set(), {"n1"}),
         ("fault failed_restart resource=a", {("n1", "a")}, set()),
         ("operation stop subject=web", {("", "vip"), ("", "web")}, set()),
         ("operation refresh subject=a node=n1", set(), set()),
@@ -52,6 +55,19 @@ def test_a_step_in_a_pair_waives_only_what_it_affects(step, may_stop, may_be_fen
     granted = scenario.cluster.judge.waivers.granted
     assert {(each.node, each.resource) for each in granted if each.check is Check.KEEPS_RUNNING} == may_stop
     assert {each.node for each in granted if each.check is Check.NOT_FENCED} == may_be_fenced
+
+
+@pytest.mark.parametrize(
+    ("policy", "waived"), [("stop", {Check.KEEPS_RUNNING, Check.SERVED}), ("freeze", {Check.SERVED}), ("ignore", set())]
+)
+def test_the_loss_of_quorum_waives_only_what_the_policy_gives_up(policy, waived):
+    faults = "fault dead_host node=n2 wait=20\nfault dead_host node=n3 wait=20\nserve"
+    script = parse_text(f"set nodes=3 site=combined workload=free_ip no_quorum_policy={policy}\n{faults}", "")
+    scenario = CombinedScenario(script.settings)
+    scenario.begin()
+    for step in script.steps:
+        scenario.perform(step)
+    assert {each.check for each in scenario.cluster.judge.waivers.granted if each.node in ("", "n1")} == waived
 
 
 @pytest.mark.parametrize(("node", "rounds"), [("n2", 1), ("n5", 0)])

@@ -13,6 +13,7 @@ import struct
 import time
 from collections.abc import Container, Iterable, Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 
 from hashell.ra.virtual_ip.announcer import compute_checksum
 from hashell.stack.background_tasks import BackgroundTasks
@@ -25,8 +26,7 @@ ACK, SYN_ACK = 0x10, 0x12
 # answer to the old node is lost. Linux answers such segments only once in 0.5 s (`tcp_invalid_ratelimit`).
 ROUNDS = ((0.05, ACK), (0.55, SYN_ACK), (0.55, ACK), (0.55, SYN_ACK), (1, ACK), (2, SYN_ACK), (4, ACK), (8, SYN_ACK))
 # Small bursts leave room for the cluster's own packets in the queues of the network.
-_BURST, _BURST_PAUSE_SECONDS = 200, 0.005
-_SERIES_LIMIT = 200  # per address
+_BURST, _BURST_SECONDS = 200, 0.005
 _SCAN_REUSE_SECONDS = 0.1
 _HEADER = struct.Struct("!4sIIBBHHH")  # ports, sequence and acknowledgement numbers, length, flags, window, checksum, …
 _WINDOW = 1024
@@ -59,62 +59,90 @@ def send_tickles(address: Address, interface: int, connections: Iterable[Connect
                 raw.sendto(build_segment(address.packed, connection, flags), (client, 0, *scope))
 
 
+@dataclass(slots=True, eq=False)
+class _Series:
+    """The connections that go through the rounds together."""
+
+    connections: list[Connection]
+    due: float  #: when the current round may begin
+    round: int = 0
+    sent: int = 0  #: in the current round
+    began: float = 0.0
+
+
 class TickleSender:
     """Tickles the earlier clients of one active virtual IP in several rounds.
 
-    `interface` is the index of the address's interface. All senders share `turn`, which limits their total rate.
+    The earliest round that is due goes first, so that repetitions never delay a client's first tickle. `interface` is
+    the index of the address's interface. All senders share `turn`, which limits their total rate.
     """
 
     def __init__(self, address: Address, interface: int, turn: asyncio.Lock) -> None:
         self._address, self._interface, self._turn = address, interface, turn
         self._tasks = BackgroundTasks(vital=True)
-        self._running: list[asyncio.Task[None]] = []
-        self._waiting: dict[Connection, None] = {}
+        self._task: asyncio.Task[None] | None = None
+        self._series: list[_Series] = []  # oldest first
+        self._has_new_series = asyncio.Event()
         self._live: Container[Connection] = ()
         self._scanned = -_SCAN_REUSE_SECONDS
 
     def begin(self, connections: Sequence[Connection]) -> None:
-        """Start the rounds for some connections. If too many series are running, they wait for one to end."""
-        self._waiting |= dict.fromkeys(connections)
-        self._running = [task for task in self._running if not task.done()]
-        if self._waiting and len(self._running) < _SERIES_LIMIT:
-            task = self._tasks.start(self._repeat(list(self._waiting)))
-            task.add_done_callback(self._begin_waiting)
-            self._running.append(task)
-            self._waiting.clear()
-
-    def _begin_waiting(self, ended: asyncio.Task[None]) -> None:
-        if not ended.cancelled():
-            self.begin(())
+        """Start the rounds for some connections. They join those whose first round has not begun."""
+        if self._series and not self._series[-1].round and not self._series[-1].sent:
+            self._series[-1].connections += connections
+            return
+        self._series.append(_Series(list(connections), time.monotonic() + ROUNDS[0][0]))
+        self._has_new_series.set()
+        if self._task is None or self._task.done():
+            self._task = self._tasks.start(self._send_all())
 
     def cancel(self) -> None:
-        self._waiting.clear()
-        for task in self._running:
-            task.cancel()
+        self._series.clear()
+        if self._task is not None:
+            self._task.cancel()
 
-    async def _repeat(self, connections: Sequence[Connection]) -> None:
-        began, is_logged = time.monotonic(), False
-        for pause, flags in ROUNDS:
-            await asyncio.sleep(began + pause - time.monotonic())
-            began = time.monotonic()
-            # A client may have reconnected from the same port, as NFS clients do.
-            live = self._list_live()
-            connections = [each for each in connections if each not in live]
-            if not connections:
-                return
-            if not is_logged:
-                log.info("releasing the clients of %d earlier connections to %s", len(connections), self._address)
-                is_logged = True
-            try:
-                await self._send_round(connections, flags)
-            except OSError as error:
-                log.warning("cannot send TCP tickles from %s: %s; its clients may hang", self._address, error.strerror)
+    async def _send_all(self) -> None:
+        while self._series:
+            self._has_new_series.clear()
+            now = time.monotonic()
+            if due := [each for each in self._series if each.due <= now]:
+                async with self._turn:
+                    began = time.monotonic()
+                    self._send_burst(min(due, key=lambda each: each.round))
+                    await asyncio.sleep(began + _BURST_SECONDS - time.monotonic())
+            else:
+                with suppress(TimeoutError):
+                    async with asyncio.timeout(min(each.due for each in self._series) - now):
+                        await self._has_new_series.wait()
 
-    async def _send_round(self, connections: Sequence[Connection], flags: int) -> None:
-        for start in range(0, len(connections), _BURST):
-            async with self._turn:
-                send_tickles(self._address, self._interface, connections[start : start + _BURST], flags)
-                await asyncio.sleep(_BURST_PAUSE_SECONDS)
+    def _send_burst(self, series: _Series) -> None:
+        if not series.sent:
+            self._begin_round(series)
+        burst = series.connections[series.sent : series.sent + _BURST]
+        series.sent += len(burst)
+        try:
+            if burst:
+                send_tickles(self._address, self._interface, burst, ROUNDS[series.round][1])
+        except OSError as error:
+            log.warning("cannot send TCP tickles from %s: %s; its clients may hang", self._address, error.strerror)
+            series.sent = len(series.connections)
+        if series.sent == len(series.connections):
+            self._end_round(series)
+
+    def _begin_round(self, series: _Series) -> None:
+        series.began = time.monotonic()
+        # A client may have reconnected from the same port, as NFS clients do.
+        live = self._list_live()
+        series.connections = [each for each in series.connections if each not in live]
+        if series.connections and not series.round:
+            log.info("releasing the clients of %d earlier connections to %s", len(series.connections), self._address)
+
+    def _end_round(self, series: _Series) -> None:
+        series.round, series.sent = series.round + 1, 0
+        if series.connections and series.round < len(ROUNDS):
+            series.due = series.began + ROUNDS[series.round][0]
+        else:
+            self._series.remove(series)
 
     def _list_live(self) -> Container[Connection]:
         """Return the connections that have a socket on this node, or none if that is unknown."""

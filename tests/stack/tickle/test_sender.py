@@ -62,15 +62,52 @@ async def test_rounds_repeat_after_an_error_and_skip_connections_with_a_socket(
     assert rounds == [([dead], ACK), ([dead], SYN_ACK)]
 
 
-async def test_connections_beyond_the_limit_of_series_are_tickled_later(monkeypatch: pytest.MonkeyPatch) -> None:
-    sent: list[bytes] = []
-    monkeypatch.setattr(
-        sender, "send_tickles", lambda _address, _interface, connections, _flags: sent.extend(connections)
-    )
+@pytest.fixture
+def bursts(monkeypatch: pytest.MonkeyPatch) -> list[tuple[int, list[bytes]]]:
+    """Record the flags and connections of each burst instead of sending it. A burst has two connections."""
+    sent: list[tuple[int, list[bytes]]] = []
+    monkeypatch.setattr(sender, "send_tickles", lambda _address, _interface, burst, flags: sent.append((flags, burst)))
     monkeypatch.setattr(sender.sockets, "list_connections", lambda addresses: dict.fromkeys(addresses, ()))
-    monkeypatch.setattr(sender, "ROUNDS", ((0, ACK),))
-    monkeypatch.setattr(sender, "_SERIES_LIMIT", 2)
-    tickler, connections = TickleSender(ADDRESSES[4], 1, asyncio.Lock()), [bytes([number]) * 8 for number in range(5)]
-    for connection in connections:
+    monkeypatch.setattr(sender, "_BURST", 2)
+    return sent
+
+
+def list_tickled(bursts: list[tuple[int, list[bytes]]], flags: int) -> list[bytes]:
+    return [connection for kind, burst in bursts if kind == flags for connection in burst]
+
+
+async def test_first_tickles_keep_their_order_and_precede_all_repetitions(
+    bursts: list[tuple[int, list[bytes]]], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(sender, "ROUNDS", ((0, ACK), (0, SYN_ACK)))
+    tickler, connections = TickleSender(ADDRESSES[4], 1, asyncio.Lock()), [bytes([n]) * 8 for n in range(20)]
+    tickler.begin(connections[:15])
+    while not bursts:
+        await asyncio.sleep(0)
+    for connection in connections[15:]:
         tickler.begin([connection])
-    await until(lambda: sent == connections)
+    await until(lambda: list_tickled(bursts, SYN_ACK) == connections)
+    assert list_tickled(bursts[: len(bursts) // 2], ACK) == connections
+
+
+async def test_new_connections_do_not_wait_for_the_next_round_of_others(
+    bursts: list[tuple[int, list[bytes]]], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(sender, "ROUNDS", ((0, ACK), (3600, SYN_ACK)))
+    tickler = TickleSender(ADDRESSES[4], 1, asyncio.Lock())
+    for count in (1, 2):
+        tickler.begin([bytes([count]) * 8])
+        await until(lambda count=count: len(bursts) == count)
+    tickler.cancel()
+    assert not list_tickled(bursts, SYN_ACK)
+
+
+async def test_long_list_does_not_hold_up_another_address(
+    bursts: list[tuple[int, list[bytes]]], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(sender, "ROUNDS", ((0, ACK),))
+    turn = asyncio.Lock()
+    TickleSender(ADDRESSES[4], 1, turn).begin([bytes([number]) * 8 for number in range(10)])
+    TickleSender(ADDRESSES[6], 1, turn).begin([bytes(20)])
+    await until(lambda: len(bursts) == 6)
+    assert bursts[1] == (ACK, [bytes(20)])

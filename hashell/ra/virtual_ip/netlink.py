@@ -12,7 +12,7 @@ import errno
 import os
 import socket
 import struct
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_address, ip_network
@@ -35,6 +35,8 @@ _NEIGHBOUR = struct.Struct("=BxxxiHBB")  # family, interface, state, flags, type
 _INCOMPLETE = 0x01  # state of a neighbour whose link-layer address is being resolved
 _REQUEST, _ACKNOWLEDGE, DUMP, _DUMP_BROKEN, EXCLUSIVE, CREATE = 0x1, 0x4, 0x300, 0x10, 0x200, 0x400
 _ERROR, _DONE = 2, 3
+_MESSAGE = struct.Struct("=IHH")  # length, type, flags
+_BATCH = 32  # requests whose replies fit into the receive buffer together
 _SOL_NETLINK, _STRICT = 270, 12
 _MAIN_TABLE = 254
 _UP, _LOOPBACK, _RUNNING, _NO_ARP = 0x1, 0x8, 0x40, 0x80
@@ -88,7 +90,7 @@ class Route:
 class Netlink:
     """A netlink socket, used as a context manager. Its methods raise OSError.
 
-    With another `protocol` than rtnetlink, only `ask`, `change` and `dump` apply.
+    With another `protocol` than rtnetlink, only `ask`, `ask_each`, `change` and `dump` apply.
     """
 
     def __init__(self, protocol: int = socket.NETLINK_ROUTE) -> None:
@@ -223,13 +225,26 @@ class Netlink:
                 if not flags & (DUMP | _ACKNOWLEDGE):
                     return
 
+    def ask_each(self, kind: int, bodies: Sequence[bytes]) -> Iterator[bytes]:
+        """Send requests for single objects in batches, and yield the body of the reply for each object that exists."""
+        for start in range(0, len(bodies), _BATCH):
+            batch = bodies[start : start + _BATCH]
+            self._socket.send(b"".join(struct.pack("=IHHII", 16 + len(b), kind, _REQUEST, 1, 0) + b for b in batch))
+            for _ in batch:
+                reply = self._socket.recv(1 << 12)
+                if _MESSAGE.unpack_from(reply)[1] != _ERROR:
+                    yield reply[16:]
+                elif (code := -struct.unpack_from("=i", reply, 16)[0]) != errno.ENOENT:
+                    raise OSError(code, os.strerror(code))
+
 
 def messages(data: bytes) -> Iterator[tuple[int, int, bytes]]:
     """Yield the type, flags and body of each netlink message in a datagram."""
-    while len(data) >= 16:
-        length, kind, marks = struct.unpack_from("=IHH", data)
-        yield kind, marks, data[16:length]
-        data = data[(length + 3) & ~3 :]
+    start, last = 0, len(data) - 16
+    while start <= last:
+        length, kind, marks = _MESSAGE.unpack_from(data, start)
+        yield kind, marks, data[start + 16 : start + length]
+        start += (length + 3) & ~3
 
 
 def _family(version: int) -> int:

@@ -23,14 +23,13 @@ from hashell.stack.tickle.addresses import LocalAddresses
 from hashell.stack.tickle.messages import Address
 from hashell.stack.tickle.sender import TickleSender
 from hashell.stack.tickle.state_machine import AbortSockets, Broadcast, Tickle, TickleCore
+from hashell.stack.tickle.tracker import TICK_SECONDS, ConnectionTracker
 from hashell.stack.wire.corosync import cpg
 from hashell.stack.wire.corosync.binary_codec import CodecError
 from hashell.stack.wire.corosync.ipc_clients import CorosyncError, CpgClient
 from hashell.stack.wire.ipc.client import IpcError
 
-SCAN_SECONDS = 1.0
-# With very many sockets, scans become rarer so that they take no more than this share of a CPU.
-_SCAN_SHARE = 0.02
+_POLL_SECONDS = 1.0
 _RECONNECT_SECONDS = 0.5
 
 log = logging.getLogger("tickle")
@@ -50,8 +49,8 @@ class TickleDaemon(Daemon[TickleCore]):
         self._events: socket.socket | None = None
         self._group: CpgClient | None = None
         self._nodeid = 0
-        self._counters: tuple[bytes, ...] = ()  # at the last scan
-        self._next_scan = 0.0
+        self._tracker = ConnectionTracker()
+        self._has_addresses = asyncio.Event()
         self.actions |= {Broadcast: self._broadcast, Tickle: self._tickle, AbortSockets: self._abort_sockets}
 
     async def start_core(self) -> Started[TickleCore]:
@@ -62,6 +61,7 @@ class TickleDaemon(Daemon[TickleCore]):
         asyncio.get_running_loop().add_reader(self._events, self._read_events, self._events)
         self.tasks.start(self._stay_in_group())
         self.tasks.start(self._poll())
+        self.tasks.start(self._follow_connections())
 
     async def close(self) -> None:
         if self._events is not None:
@@ -69,6 +69,7 @@ class TickleDaemon(Daemon[TickleCore]):
             self._events.close()
         for sender in self._senders.values():
             sender.cancel()
+        self._tracker.close()
         await super().close()
 
     # -- addresses and sockets -------------------------------------------------------------------------------
@@ -97,11 +98,15 @@ class TickleDaemon(Daemon[TickleCore]):
 
     def _start(self, address: Address, interface: int) -> None:
         self._senders[address] = TickleSender(address, interface, self._turn)
-        self._counters = ()
+        self._tracker.add(address, interface)
+        self._has_addresses.set()
         self.deliver(lambda core: core.start(address, int.from_bytes(os.urandom(8)), self.now()))
 
     def _stop(self, address: Address) -> None:
         self._senders.pop(address).cancel()
+        self._tracker.remove(address)
+        if not self._senders:
+            self._has_addresses.clear()
         connections: Collection[bytes] = ()
         with suppress(OSError):  # the regular scans report this
             connections = sockets.list_connections([address])[address]
@@ -111,19 +116,26 @@ class TickleDaemon(Daemon[TickleCore]):
         while True:
             if self._addresses.may_have_changed():
                 self._follow_addresses()
-            if self._senders and self.now() >= self._next_scan:
-                self._scan()
             self.deliver(lambda core: core.expire(self.now()))
-            await asyncio.sleep(SCAN_SECONDS)
+            await asyncio.sleep(_POLL_SECONDS)
 
-    def _scan(self) -> None:
-        """Pass the connections of the active addresses to the core, unless they cannot have changed."""
-        began = time.thread_time()
+    async def _follow_connections(self) -> None:
+        while await self._has_addresses.wait():
+            began = self.now()
+            self._record_lasting(began)
+            self._scan(began)
+            await asyncio.sleep(began + TICK_SECONDS - self.now())
+
+    def _record_lasting(self, now: float) -> None:
+        if found := self._tracker.take_lasting(now):
+            self.deliver(lambda core: core.record_lasting(found, self.now()))
+
+    def _scan(self, now: float) -> None:
+        """Pass all connections of the active addresses to the core, if a scan is due."""
+        is_crowded = bool(self.core and self.core.is_crowded)
+        has_young = bool(self.core and self.core.has_young_connections)
         try:
-            counters = sockets.read_counters()
-            if counters == self._counters and not (self.core and self.core.has_young_connections):
-                return
-            found = sockets.list_connections(self._senders)
+            found = self._tracker.scan_if_due(now, is_urgent=is_crowded, is_forced=has_young)
         except OSError as error:
             log.warning(
                 "cannot list TCP connections: %s; clients may hang when a virtual IP moves. "
@@ -132,9 +144,8 @@ class TickleDaemon(Daemon[TickleCore]):
                 extra=RECURRING.extra,
             )
             return
-        self._counters = counters
-        self.deliver(lambda core: core.record_scan(found, self.now()))
-        self._next_scan = self.now() + (time.thread_time() - began) / _SCAN_SHARE
+        if found is not None:
+            self.deliver(lambda core: core.record_scan(found, self.now()))
 
     def _tickle(self, effect: Tickle) -> None:
         self._senders[effect.address].begin(effect.connections)

@@ -1,4 +1,4 @@
-"""Lists and aborts this host's TCP sockets on given addresses, through the kernel's sock_diag interface."""
+"""Lists, looks up and aborts this host's TCP sockets on given addresses, through the kernel's sock_diag interface."""
 
 from __future__ import annotations
 
@@ -9,17 +9,18 @@ from collections.abc import Collection, Iterable
 from itertools import islice
 
 from hashell.ra.virtual_ip.netlink import DUMP, Netlink, attribute
-from hashell.stack.tickle.messages import Address, Connection
+from hashell.stack.tickle.messages import PORTS_SIZE, Address, Connection
 
 _SOCK_DIAG = 4
 # Unlike its successor, TCPDIAG_GETSOCK returns both address families from one pass over the kernel's hash table.
-_GET_SOCKETS, _DESTROY = 18, 21
+_GET_SOCKETS, _GET_SOCKET, _DESTROY = 18, 20, 21
 # The states in which a client may still wait: ESTABLISHED, SYN_RECV, FIN_WAIT1, CLOSE_WAIT, LAST_ACK and CLOSING.
 _STATES = sum(1 << state for state in (1, 3, 4, 8, 9, 11))
 _ID_SIZE = 48  # struct inet_diag_sockid: two ports, two addresses, an interface and a cookie
 _FILTER_ATTRIBUTE, _JUMP, _LOCAL_ADDRESS = 1, 1, 7
 _INSTRUCTION = struct.Struct("=BBH")  # code, and how far to jump on a match and otherwise
 _MAPPED = bytes(10) + b"\xff\xff"
+_ANY_COOKIE = b"\xff" * 8
 _MOST_SOCKETS = 200_000
 _COUNTERS = (b"ActiveOpens", b"PassiveOpens", b"CurrEstab")
 
@@ -36,8 +37,26 @@ def list_connections(addresses: Collection[Address]) -> dict[Address, dict[Conne
 
     This includes the kernel's own sockets, connections that are not accepted yet, and IPv4 clients of IPv6 sockets.
     """
+    return _group_by_address(list_sockets(addresses), addresses)
+
+
+def find_connections(address: Address, interface: int, candidates: Iterable[Connection]) -> dict[Connection, None]:
+    """Return those candidates that `list_connections` would find, without a pass over all sockets. Raises OSError."""
+    family = socket.AF_INET if address.version == 4 else socket.AF_INET6
+    head = struct.pack("=BBxxI", family, socket.IPPROTO_TCP, _STATES)
+    local, tail = address.packed.ljust(16, b"\0"), struct.pack("=I", interface) + _ANY_COOKIE
+    requests = [head + each[:PORTS_SIZE] + local + each[PORTS_SIZE:].ljust(16, b"\0") + tail for each in candidates]
+    with Netlink(_SOCK_DIAG) as kernel:
+        # A lookup ignores the states, and returns the listener if the connection is gone.
+        entries = [entry for entry in kernel.ask_each(_GET_SOCKET, requests) if _STATES >> entry[1] & 1]
+    return _group_by_address(entries, [address])[address]
+
+
+def _group_by_address(
+    entries: Iterable[bytes], addresses: Collection[Address]
+) -> dict[Address, dict[Connection, None]]:
     found: dict[bytes, dict[Connection, None]] = {address.packed: {} for address in addresses}
-    for entry in list_sockets(addresses):
+    for entry in entries:
         if entry[0] == socket.AF_INET:
             local, client = entry[8:12], entry[24:28]
         elif entry[8:20] == _MAPPED:

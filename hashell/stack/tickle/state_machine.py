@@ -9,9 +9,10 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
-from itertools import chain, islice
+from itertools import chain, filterfalse, islice
 
 from hashell.stack.effects import CancelTimer, Effect, LogLine, SetTimer
 from hashell.stack.tickle.messages import MESSAGE_CONNECTIONS, UPDATE_WEIGHT, Address, Connection, Update
@@ -22,8 +23,8 @@ LIST_CONNECTIONS = 20_000
 STORED_CONNECTIONS, STORED_LISTS = 100_000, 1000
 #: The changes per second that a node shares for its active addresses, after a burst of `LIST_CONNECTIONS`.
 CHANGES_PER_SECOND = 1000
-#: The pause between the delivery of a message and the next one.
-PAUSE_SECONDS = 0.1
+#: The pause between the delivery of a message and the next one. A whole list must pass in a fraction of a second.
+PAUSE_SECONDS = 0.02
 #: How long an ended list is kept while its address runs nowhere, and once it runs again.
 KEEP_SECONDS, LINGER_SECONDS = 24 * 3600.0, 60.0
 _PAUSE = "pause"
@@ -69,6 +70,8 @@ class _ConnectionList:
     sent: _Connections = field(default_factory=dict)
     resend: _Connections = field(default_factory=dict)  #: sent before a member joined
     is_announced: bool = False
+    was_full: bool = False  #: after the last scan
+    unscanned: int = 0  #: how many lasting connections were reported since then
 
     def add(self, connections: Iterable[Connection], room: int = LIST_CONNECTIONS) -> tuple[Connection, ...]:
         """Add up to `room` connections, as far as the list's limit allows, and return those that are new."""
@@ -80,9 +83,9 @@ class _ConnectionList:
     def take_changes(self, room: int) -> tuple[tuple[Connection, ...], tuple[Connection, ...]]:
         """Return up to `room` additions and removals that the peers lack, and record them as sent."""
         repeated = tuple(islice(self.resend, room))
-        unsent = (each for each in self.connections if each not in self.sent)
+        unsent = filterfalse(self.sent.__contains__, self.connections)
         new = tuple(islice(unsent, min(room - len(repeated), LIST_CONNECTIONS - len(self.sent))))
-        closed = (each for each in self.sent if each not in self.connections)
+        closed = filterfalse(self.connections.__contains__, self.sent)
         removed = tuple(islice(closed, room - len(repeated) - len(new)))
         for connection in repeated:
             del self.resend[connection]
@@ -115,11 +118,19 @@ class TickleCore:
         """Whether another scan is needed even if no connection has been opened or closed."""
         return any(self._young.values())
 
+    @property
+    def is_crowded(self) -> bool:
+        """Whether a list has used half its room since the last scan, so closed connections may keep new ones out."""
+        return any(own.unscanned > LIST_CONNECTIONS - len(own.connections) for own in self._own.values())
+
     # -- this node's addresses ----------------------------------------------------------------------------
 
     def start(self, address: Address, list_id: int, now: float) -> list[Effect]:
-        """Begin a list for an address that has become usable on this node, and release its earlier clients."""
-        earlier = self._find_lists(address)
+        """Begin a list for an address that has become usable on this node, and release its earlier clients.
+
+        The list that has ended last goes first, because the clients of the others have probably been released before.
+        """
+        earlier = sorted(self._find_lists(address), key=lambda each: each.expires or math.inf, reverse=True)
         for each in earlier:
             each.holder = None
         self._abandoned.discard(address)
@@ -130,21 +141,30 @@ class TickleCore:
         self._make_room()
         return ([Tickle(address, connections)] if connections else []) + self._send(now)
 
+    def record_lasting(self, found: Mapping[Address, Collection[Connection]], now: float) -> list[Effect]:
+        """Add connections that have been open for long enough to this node's lists. Only a scan removes them."""
+        for address, own in self._own.items():
+            lasting = found.get(address, ())
+            own.unscanned += len(lasting)
+            if own.add(lasting):
+                self._queue[own] = None
+        return self._send(now)
+
     def record_scan(self, found: Mapping[Address, Collection[Connection]], now: float) -> list[Effect]:
         """Update this node's lists from its sockets. A connection is shared once two scans in a row have found it."""
         effects: list[Effect] = []
         for address, own in self._own.items():
             current, young = found.get(address, ()), self._young.get(address, {})
-            was_full = len(own.connections) == LIST_CONNECTIONS
             own.connections = {each: None for each in own.connections if each in current}
             own.add(each for each in young if each in current)
             room = LIST_CONNECTIONS - len(own.connections)
             self._young[address] = dict.fromkeys(
                 islice((each for each in current if each not in own.connections), room)
             )
-            if not room and not was_full:
+            if not room and not own.was_full:
                 reached = f"{address} has reached {LIST_CONNECTIONS} connections"
                 effects.append(LogLine("warning", f"{reached}; further clients are not released if it moves"))
+            own.was_full, own.unscanned = not room, 0
             if own.has_changes:
                 self._queue[own] = None
         return effects + self._send(now)

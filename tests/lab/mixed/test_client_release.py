@@ -58,3 +58,30 @@ def test_other_stacks_are_undisturbed_by_the_lists_and_the_current_nodes_release
             second.run("crm_resource", "--move", "-r", "ip", "-N", host.name, check=True)
             wait_for("the move", lambda host=host: ADDRESS in run_in_network(host, "ip", "address"))
             assert clients.connect(ADDRESS).host == host.run("uname", "-n").stdout.strip()
+
+
+def test_lists_pass_to_and_from_an_older_tickle_daemon(lab: None) -> None:
+    peerlab.down()
+    hosts = _, older, last = Host(1), Host(2), Host(3)
+    for host in hosts:
+        peerlab.make_ours(host, 3)
+    release.install_release(older, "1.4.0")
+    for host in hosts:
+        peerlab.start_ours(host)
+    wait_for("all nodes", lambda: "Online: [ node1 node2 node3 ]" in mon(last))
+    last.write("/root/service.crm", SERVICE)
+    last.run("hashell", "-F", "--wait", "configure", "load", "update", "/root/service.crm", check=True)
+    for host in hosts:
+        start_server(host)
+    wait_for("the address", lambda: ADDRESS in run_in_network(older, "ip", "address"))
+
+    with create_client_host(), WaitingClients(hosts) as clients:
+        waits = [clients.connect(ADDRESS) for _ in range(CLIENTS)]
+        last.run("crm_resource", "--move", "-r", "ip", "-N", last.name, check=True)
+        wait_for("an error for the older node's clients", lambda: all(wait.ended for wait in waits), 30)
+        waits = [clients.connect(ADDRESS) for _ in range(CLIENTS)]
+        assert {wait.host for wait in waits} == {last.name}
+        time.sleep(SHARED_SECONDS)
+        last.kill()
+        wait_for("an error from the older node", lambda: all(wait.ended for wait in waits), 60)
+        assert clients.connect(ADDRESS).host == older.name

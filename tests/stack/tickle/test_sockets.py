@@ -8,7 +8,7 @@ from ipaddress import ip_address
 
 import pytest
 
-from hashell.stack.tickle.sockets import abort_sockets, list_connections, list_sockets, read_counters
+from hashell.stack.tickle.sockets import abort_sockets, find_connections, list_connections, list_sockets, read_counters
 from tests.stack.tickle.network import ADDRESSES, Network
 
 KINDS = pytest.mark.parametrize(
@@ -25,6 +25,19 @@ def test_accepted_and_queued_connections_are_listed(network: Network, family: in
     found = {address: set(connections) for address, connections in list_connections(addresses).items() if connections}
     assert found == {ADDRESSES[version]: set(entries)}
     assert len(list_sockets(addresses)) == 2  # the kernel has left out the clients' own sockets
+
+
+@KINDS
+def test_lookup_finds_only_the_open_connections(network: Network, family: int, version: int) -> None:
+    listener = network.listen(family)
+    clients, entries = zip(*(network.connect(listener, version) for _ in range(100)))
+    network.accept(listener).close()  # enters TIME_WAIT
+    clients[0].close()
+    clients[1].close()  # the server has not closed it yet
+    to_listener, to_closed_port = entries[2][:2] + b"\0\1" + entries[2][4:], b"\0\1" + entries[2][2:]
+    found = find_connections(ADDRESSES[version], 1, [to_listener, to_closed_port, *entries])
+    assert tuple(found) == entries[1:]
+    assert found == list_connections([ADDRESSES[version]])[ADDRESSES[version]]
 
 
 def test_counters_change_only_when_a_connection_opens_or_closes(network: Network) -> None:

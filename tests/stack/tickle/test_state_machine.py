@@ -72,6 +72,9 @@ class Cluster:
         self._perform(node, self.cores[node].record_scan({address: dict.fromkeys(connections)}, self.now))
         self.wait(1)
 
+    def report(self, node: int, connections: list[bytes]) -> None:
+        self._perform(node, self.cores[node].record_lasting({IP: connections}, self.now))
+
     def serve(self, node: int, connections: list[bytes]) -> None:
         self.start(node)
         self.scan(node, connections)
@@ -119,6 +122,45 @@ def test_new_holder_tickles_the_open_connections_of_a_lost_node() -> None:
     cluster.split((2, 3))
     cluster.start(2)
     assert cluster.tickled == {2: set(FEW[1:])}
+
+
+def test_whole_list_of_lasting_connections_reaches_the_peers_in_half_a_second() -> None:
+    cluster = Cluster()
+    cluster.start(1)
+    cluster.report(1, clients(LIST_CONNECTIONS))
+    cluster.wait(0.5)
+    cluster.split((2, 3))
+    cluster.start(2)
+    assert cluster.tickled == {2: set(clients(LIST_CONNECTIONS))}
+
+
+def test_scan_removes_the_closed_connections_from_a_crowded_list() -> None:
+    cluster = Cluster()
+    cluster.start(1)
+    cluster.report(1, clients(LIST_CONNECTIONS))
+    assert cluster.cores[1].is_crowded
+    cluster.scan(1, FEW)
+    assert not cluster.cores[1].is_crowded and not cluster.warnings
+    cluster.start(2)
+    assert cluster.tickled == {2: set(FEW)}
+
+
+def test_long_list_that_hardly_grows_is_not_crowded() -> None:
+    cluster = Cluster(1)
+    cluster.serve(1, clients(LIST_CONNECTIONS - 100))
+    cluster.report(1, clients(10, first=LIST_CONNECTIONS))
+    assert not cluster.cores[1].is_crowded
+
+
+@pytest.mark.parametrize("seconds", [0, 5])
+def test_clients_of_the_last_holder_are_tickled_first(seconds: float) -> None:
+    cluster, latest = Cluster(), clients(3, first=50)
+    cluster.serve(1, FEW)
+    cluster.stop(1)
+    cluster.serve(2, latest)
+    cluster.split((1, 3))
+    cluster.wait(seconds)
+    assert cluster.cores[3].start(IP, 99, cluster.now)[0] == Tickle(IP, (*latest, *FEW))
 
 
 @pytest.mark.parametrize("is_stop_late", [False, True])

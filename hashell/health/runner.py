@@ -12,6 +12,7 @@ from hashell.deploy.corosync.removed_nodes import detect_local_removal
 from hashell.health import (
     activity,
     cib_checks,
+    client_release,
     consistency,
     controllers,
     differences,
@@ -53,6 +54,7 @@ _CHECKS: Mapping[str, Callable[[Context], Iterable[Check]]] = {
     "links": network.check_network,
     "token": network.check_token,
     "lease": network.check_lease,
+    "client-release": client_release.check_client_release,
     "keys": consistency.check_keys,
     "tokens": consistency.check_tokens,
     "releases": consistency.check_releases,

@@ -10,7 +10,9 @@ from collections.abc import Iterator, Sequence
 
 import pytest
 
+from hashell.health.results import Check
 from tests.lab.harness import pausing, stalls
+from tests.lab.harness.health import read_checks
 from tests.lab.harness.peerlab import NET, Host, wait_for
 from tests.lab.harness.waiting_clients import (
     CLIENT_HOST,
@@ -41,7 +43,10 @@ FIREWALL = """table inet lab { chain input { type filter hook input priority 0
 }
 }
 """
+LOOSE = "net.netfilter.nf_conntrack_tcp_loose"
 RELEASE_SECONDS = 2.0
+#: The age from which the manual promises a connection's reset after a node loss.
+PROMISED_SECONDS = 2.0
 #: Covers the first tickles of both kinds.
 QUIET_SECONDS = 2.0
 
@@ -197,6 +202,41 @@ def test_stateful_firewalls_on_the_client_and_the_nodes_let_the_release_pass(sit
     finally:
         for host in hosts:
             run_in_network(host, "nft", "delete", "table", "inet", "lab")
+
+
+def test_health_names_strict_connection_tracking_and_its_remedy_restores_the_release(site: Site) -> None:
+    strict = site.find_standby()
+
+    def read_notes() -> list[Check]:
+        return read_checks(strict, "client-release", options=("--local", "--no-devices", "--no-agents"))
+
+    run_in_network(strict, "nft", "-f", "-", text=FIREWALL)
+    try:
+        assert not read_notes()
+        run_in_network(strict, "sysctl", f"{LOOSE}=0")
+        old, waits = site.lab.active(), site.connect()
+        site.move(strict)
+        time.sleep(QUIET_SECONDS)
+        assert not any(wait.ended for each in waits.values() for wait in each)
+        (note,) = read_notes()
+        assert (note.state, note.node) == ("note", strict.name)
+        run_in_network(strict, *re.findall(r"sysctl \S+=\d", note.advice)[0].split())
+        assert not read_notes()
+        site.move(old)
+        waits = site.connect()
+        site.move(strict)
+        site.assert_released(waits)
+    finally:
+        run_in_network(strict, "sysctl", f"{LOOSE}=1")
+        run_in_network(strict, "nft", "delete", "table", "inet", "lab")
+
+
+def test_power_loss_releases_thousands_of_clients_that_have_just_connected(site: Site) -> None:
+    waits = [site.clients.connect(ADDRESS) for _ in range(10_000)]
+    time.sleep(PROMISED_SECONDS)
+    site.lab.lose(site.lab.active())
+    wait_for("an error for every client", lambda: all(wait.ended for wait in waits), 30)
+    assert max(wait.ended for wait in waits) - site.clients.starts[ADDRESS] <= RELEASE_SECONDS
 
 
 def test_restarted_daemons_get_the_lists_again(site: Site) -> None:

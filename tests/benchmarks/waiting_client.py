@@ -1,6 +1,7 @@
 """How soon a client that awaits a reply gets an error after its virtual IP has moved, beside Pacemaker.
 
-The time counts from the kernel's report of the address on its new node. The client has default socket options.
+The time counts from the kernel's report of the address on its new node, or from the fault. The client has default
+socket options.
 """
 
 from __future__ import annotations
@@ -15,22 +16,26 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from hashell.stack.corosyncconf.timing import FAST_TOKEN_MS
+from hashell.stack.tickle.tracker import RETRY_SECONDS
 from tests.lab.harness import pausing, peerlab, web_service
 from tests.lab.harness.peerlab import LabError, wait_for
-from tests.lab.harness.waiting_clients import SHARED_SECONDS, WaitingClients, start_server
+from tests.lab.harness.waiting_clients import WaitingClients, start_server
 from tests.lab.harness.web_service import ADDRESS, WARM, Ring, WebServiceLab
 
 _COROSYNC_TOKEN_MS = 3000
-_LONGEST_SECONDS = 10.0
+_LONGEST_SECONDS = 5.0
 # Each of Pacemaker's runs lasts for `_LONGEST_SECONDS`, because nothing ends its client's wait.
 _MOST_PEER_RUNS = 2
 _MANY = 10_000
-_COST_SECONDS = 5.0
+_AGE_SECONDS = 2.0  # of the newest connection at the fault
+_COST_SECONDS = 12.0
 
 
 @dataclass(frozen=True)
 class _Release:
     seconds: float  #: until the last client had its error; infinite if that took over `_LONGEST_SECONDS`
+    since_fault: float  #: the same, but counted from the fault
+    waiting: int  #: the clients that had no error by then
     outage: float  #: of a client that polls with new connections
 
 
@@ -54,16 +59,23 @@ def main(runs: int) -> int:
     with WebServiceLab.up(Ring("knet", FAST_TOKEN_MS), WARM) as lab:
         costs = _measure_costs(lab)  # first, because tickles continue for a while after a move
         hashell = _measure_series(lab, runs)
-        many = {name: [_measure(lab, fault, _MANY)] for name, fault in _FAULTS.items()}
+        many_moved = _measure(lab, _move, _MANY)
+        many = [_measure(lab, _cut_power, _MANY) for _ in range(runs)]
     with WebServiceLab.up(Ring("knet", _COROSYNC_TOKEN_MS), WARM, real=True) as lab:
         pacemaker = _measure_series(lab, peer_runs)
+        peer_many = [_measure(lab, _cut_power, _MANY) for _ in range(runs)]
     print("\nseconds from the address's start until a waiting client gets an error, and a polling client's outage")
     print(f"medians of {runs} runs, and of {peer_runs} for Pacemaker; {_MANY} clients once")
     print(f"{'':<28}{'hashell':>8}{'worst':>10}{'outage':>8}{'Pacemaker':>11}{'outage':>8}")
     for name in _FAULTS:
         print(_format_row(name, hashell[name], pacemaker[name]))
-    for name in _FAULTS:
-        print(_format_row(f"{name}, last of {_MANY}", many[name], []))
+    print(_format_row(f"move, last of {_MANY}", [many_moved], []))
+    print(f"\nseconds from a power loss until the last of {_MANY} waiting clients gets an error")
+    print(f"medians of {runs} runs; the power is cut {_AGE_SECONDS:.0f} s after the last connection opens")
+    print(f"{'':<28}{'median':>8}{'range':>16}{'most left waiting':>21}")
+    print(_format_many("hashell", many))
+    print(_format_many("Pacemaker", peer_many))
+    print(f"none: clients still waited {_LONGEST_SECONDS:.0f} s after the address's start")
     print(f"\n{'tickle daemon of the holder':<28}{'CPU %':>8}{'PSS MiB':>10}")
     for name, (share, memory) in costs.items():
         print(f"{name:<28}{share:8.2f}{memory:10.1f}")
@@ -79,7 +91,7 @@ def _measure(lab: WebServiceLab, fault: Callable[[WebServiceLab], None], count: 
     start_server(lab.active())
     with WaitingClients(lab.hosts) as clients:
         waits = [clients.connect(ADDRESS) for _ in range(count)]
-        time.sleep(SHARED_SECONDS + count / _MANY)
+        time.sleep(_AGE_SECONDS)
         began = time.monotonic()
         fault(lab)
         started = wait_for("the address's start", lambda: clients.starts.get(ADDRESS), 60)
@@ -87,10 +99,10 @@ def _measure(lab: WebServiceLab, fault: Callable[[WebServiceLab], None], count: 
             wait_for(
                 "the errors", lambda: all(wait.ended for wait in waits), started + _LONGEST_SECONDS - time.monotonic()
             )
-        seconds = max(wait.ended or math.inf for wait in waits) - started
+        ends = [wait.ended or math.inf for wait in waits]
         outage = web_service.find_longest_gap(lab.visits(), began)
     lab.restore()
-    return _Release(seconds, outage)
+    return _Release(max(ends) - started, max(ends) - began, ends.count(math.inf), outage)
 
 
 def _measure_costs(lab: WebServiceLab) -> dict[str, tuple[float, float]]:
@@ -106,13 +118,23 @@ def _measure_costs(lab: WebServiceLab) -> dict[str, tuple[float, float]]:
         with WaitingClients() as clients:
             for _ in range(count):
                 clients.connect(ADDRESS)
-            time.sleep(SHARED_SECONDS + count / _MANY)
+            time.sleep(RETRY_SECONDS + _AGE_SECONDS if count else 0)  # a burst of connections causes scans
             before = read_cpu_seconds()
             time.sleep(_COST_SECONDS)
             share = 100 * (read_cpu_seconds() - before) / _COST_SECONDS
             kilobytes = re.findall(r"^Pss: *(\d+)", (process / "smaps_rollup").read_text(), re.MULTILINE)[0]
             costs[f"{count} waiting clients"] = share, int(kilobytes) / 1024
     return costs
+
+
+def _format_many(name: str, releases: list[_Release]) -> str:
+    def format_seconds(seconds: float) -> str:
+        return f"{seconds:.2f}" if math.isfinite(seconds) else "none"
+
+    times = [each.since_fault for each in releases]
+    spread = f"{format_seconds(min(times))} to {format_seconds(max(times))}" if math.isfinite(min(times)) else "-"
+    waiting = max(each.waiting for each in releases)
+    return f"{name:<28}{format_seconds(statistics.median(times)):>8}{spread:>16}{waiting:>21}"
 
 
 def _format_row(name: str, hashell: list[_Release], pacemaker: list[_Release]) -> str:

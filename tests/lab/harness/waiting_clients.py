@@ -74,6 +74,7 @@ class WaitingClients:
     def __init__(self, watched: Iterable[Host] = ()) -> None:
         self.starts: dict[str, float] = {}
         self._watched = watched
+        self._polled = 0.0
         self._events = select.epoll()
         self._sockets: dict[int, tuple[socket.socket, Callable[[], None]]] = {}
         self._lock = threading.RLock()
@@ -125,10 +126,10 @@ class WaitingClients:
 
     def _end(self, wait: Wait) -> None:
         self.close(wait)
-        wait.ended = time.monotonic()
+        wait.ended = self._polled
 
     def _record_starts(self, events: socket.socket) -> None:
-        self.starts |= {address: time.monotonic() for address, is_added in read_address_events(events) if is_added}
+        self.starts |= {address: self._polled for address, is_added in read_address_events(events) if is_added}
 
     def _register(self, connection: socket.socket, mask: int, handler: Callable[[], None]) -> None:
         with self._lock:
@@ -139,7 +140,9 @@ class WaitingClients:
         while not self._closed.is_set():
             self._events.poll(0.1, 1)
             with self._lock:  # a descriptor's number must not be reused between the poll and its handler
-                for number, _ in self._events.poll(0):
+                events = self._events.poll(0, len(self._sockets) + 1)
+                self._polled = time.monotonic()  # closing thousands of sockets takes longer than resetting them
+                for number, _ in events:
                     self._sockets[number][1]()
 
 

@@ -1,7 +1,8 @@
 """How long PostgreSQL commits stop after a killed server and after a power loss, beside Pacemaker and Patroni.
 
-Every run has a new cluster and the write checker, and takes two to three minutes per stack, so `make bench` makes only
-one. For more runs or fewer stacks, without updating the figures: python -m tests.benchmarks.postgresql hashell --runs 5
+Each stack has one cluster under the write checker. Its server is killed once per run, and finally its primary loses
+power. To measure some rows only, without updating the figures:
+python -m tests.benchmarks.postgresql hashell "former recipe" --fault "process killed" --runs 5
 """
 
 from __future__ import annotations
@@ -15,10 +16,11 @@ import time
 from collections.abc import Callable, Collection, Iterator
 from contextlib import closing, contextmanager, redirect_stdout, suppress
 from dataclasses import dataclass
+from itertools import product
 from math import inf
 from pathlib import Path
 
-from tests.lab.databases.stacks import Hashell, Pacemaker, Patroni, Stack
+from tests.lab.databases.stacks import FormerRecipe, Hashell, Pacemaker, Patroni, Stack
 from tests.lab.harness import admin, extras, peerlab
 from tests.lab.harness.peerlab import PEERLAB, Host, LabError, wait_for
 from tests.writecheck.client import Client
@@ -26,12 +28,13 @@ from tests.writecheck.databases import PostgresqlStore
 from tests.writecheck.history import Attempt, Failover
 from tests.writecheck.verdict import find_data_violations, find_violations
 
-_STACKS = {stack.name: stack for stack in (Hashell, Pacemaker, Patroni)}
+_STACKS = {stack.name: stack for stack in (Hashell, FormerRecipe, Pacemaker, Patroni)}
 _CLIENT_SCRIPT = Path(__file__).parents[1] / "writecheck/libpq_client.py"
 _KILLED, _POWER_LOSS = "process killed", "power loss"
+_FAULTS = (_KILLED, _POWER_LOSS)
 #: How long a client may hang before the wait for it ends.
 _CAP_SECONDS = 90.0
-#: How long a connection must commit to end an outage. PAF restarts a recovered server, which is briefly writable.
+#: How long a connection must commit to end an outage. A recovered server may be restarted once more.
 _STEADY_SECONDS = 10.0
 #: The runs' faults are spread over this time, which is Patroni's loop and twice PAF's monitor interval.
 _CYCLE_SECONDS = 10.0
@@ -140,17 +143,18 @@ class _Run:
         return _Outage(connected, new, find_first(history, lambda write: write.node not in victims), noticed)
 
 
-def main(runs: int = 1, stacks: Collection[str] = tuple(_STACKS)) -> int:
-    """Measure each of the stacks `runs` times, and print the table."""
+def main(runs: int = 5, stacks: Collection[str] = tuple(_STACKS), faults: Collection[str] = _FAULTS) -> int:
+    """Measure the faults on each of the stacks, and print the table. `runs` is how often the server is killed."""
     if why := peerlab.missing():
         print(f"skipped the PostgreSQL benchmark: {why}")
         return 0
-    results = {name: [_measure(_STACKS[name], (run + 0.5) / runs) for run in range(runs)] for name in stacks}
-    print("\n".join(_format_outages(results, runs)))
+    results = {name: _measure(_STACKS[name], runs, faults) for name in stacks}
+    print("\n".join(_format_outages(results)))
     return 0
 
 
-def _measure(kind: type[Stack], phase: float) -> dict[str, _Outage]:
+def _measure(kind: type[Stack], runs: int, faults: Collection[str]) -> dict[str, list[_Outage]]:
+    outages: dict[str, list[_Outage]] = {}
     try:
         with redirect_stdout(sys.stderr), kind.start() as stack:  # The recipe's commands are not part of the figure.
             primary = stack.wait_until_ready()
@@ -160,20 +164,24 @@ def _measure(kind: type[Stack], phase: float) -> dict[str, _Outage]:
             primary.run("runuser", "-u", "postgres", "--", "psql", "-c", account, check=True)
             nodes = [host.name for host in stack.hosts]
             with closing(store), Client(store, nodes) as checker, _LibpqClient.start(stack) as client:
-                run, delay = _Run(stack, store, checker, client), phase * _CYCLE_SECONDS
-                outages = {_KILLED: run.kill_server(delay), _POWER_LOSS: run.cut_power(delay)}
+                run = _Run(stack, store, checker, client)
+                if _KILLED in faults:
+                    outages[_KILLED] = [run.kill_server((each + 0.5) / runs * _CYCLE_SECONDS) for each in range(runs)]
+                if _POWER_LOSS in faults and kind is not FormerRecipe:  # The recipes differ only after a crash.
+                    outages[_POWER_LOSS] = [run.cut_power(_CYCLE_SECONDS / 2)]
     finally:
         peerlab.down()
-    for fault, outage in outages.items():
-        print(f"  {kind.name}, {fault}: {outage}", flush=True)
+    for fault, series in outages.items():
+        for outage in series:
+            print(f"  {kind.name}, {fault}: {outage}", flush=True)
     return outages
 
 
-_Results = dict[str, list[dict[str, _Outage]]]
+_Results = dict[str, dict[str, list[_Outage]]]
 
 
-def _list_seconds(results: _Results, stack: str, fault: str, event: str) -> list[float]:
-    values = (getattr(outages[fault], event) for outages in results.get(stack, ()))
+def _list_seconds(outages: list[_Outage], event: str) -> list[float]:
+    values = (getattr(outage, event) for outage in outages)
     return [value for value in values if value is not None]
 
 
@@ -181,29 +189,24 @@ def _format_seconds(value: float | None) -> str:
     return f"{'-' if value is None else f'over {_CAP_SECONDS:.0f} s' if value == inf else f'{value:.1f}':>11}"
 
 
-def _format_outages(results: _Results, runs: int) -> Iterator[str]:
-    basis = "in one run" if runs == 1 else f"as the median of {runs} runs"
-    yield f"\nseconds from the fault until a commit, {basis}; no acknowledged commit was lost"
-    titles = ["noticed", "server", "new client", "connected"]
-    if runs > 1:
-        titles.append("worst")
-    yield f"{'':<26}" + "".join(f"{title:>11}" for title in titles)
-    for fault in (_KILLED, _POWER_LOSS):
-        for stack in results:
-            series = [
-                _list_seconds(results, stack, fault, event) for event in ("noticed", "server", "new", "connected")
-            ]
+def _format_outages(results: _Results) -> Iterator[str]:
+    yield "\nseconds from the fault until a commit, as medians; no acknowledged commit was lost"
+    titles = ("noticed", "server", "new client", "connected", "best", "worst", "runs")
+    yield f"{'':<30}" + "".join(f"{title:>11}" for title in titles)
+    for fault, stack in product(_FAULTS, results):
+        if outages := results[stack].get(fault):
+            series = [_list_seconds(outages, event) for event in ("noticed", "server", "new", "connected")]
             values = [statistics.median(each) if each else None for each in series]
-            if runs > 1:
-                values.append(max(series[-1]))
-            yield f"{f'{fault}, {stack}':<26}" + "".join(map(_format_seconds, values))
+            cells = "".join(map(_format_seconds, (*values, min(series[-1]), max(series[-1]))))
+            yield f"{f'{fault}, {stack}':<30}{cells}{len(outages):>11}"
 
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("stacks", nargs="+", choices=list(_STACKS))
-    parser.add_argument("--runs", type=int, default=1, help="clusters per stack (default 1)")
+    parser.add_argument("--fault", action="append", choices=_FAULTS)
+    parser.add_argument("--runs", type=int, default=5, help="how often the server is killed (default 5)")
     options = parser.parse_args()
     if options.runs < 1:
         parser.error("--runs must be at least 1")
-    raise SystemExit(main(options.runs, options.stacks))
+    raise SystemExit(main(options.runs, options.stacks, options.fault or _FAULTS))

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from hashell.stack.pengine.actions import create_actions
 from hashell.stack.pengine.assign import assign
 from hashell.stack.pengine.graph.build import collect_steps
+from hashell.stack.pengine.graph.paf_recovery import skip_paf_demotions
 from hashell.stack.pengine.graph.replica_plans import plan_replica_lists
 from hashell.stack.pengine.order.constraints import apply_orderings
 from hashell.stack.pengine.transition_summary import resource_changes
@@ -37,6 +38,7 @@ def decide(ws: WorkingSet) -> None:
         apply_orderings(ws)
         resource_changes(ws)
         plan_replica_lists(ws)
+        skip_paf_demotions(ws)
         collect_steps(ws)
 
 

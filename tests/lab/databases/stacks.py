@@ -80,6 +80,21 @@ class Hashell(Stack):
         return self._cluster.wait_for_fencing(victim, since)
 
 
+class FormerRecipe(Hashell):
+    """The PAF recipe without `on-fail=demote`, as in release 1.4."""
+
+    name = "former recipe"
+
+    def __init__(self, cluster: Cluster) -> None:
+        super().__init__(cluster)
+        first, option = self.hosts[0], " on-fail=demote"
+        configuration = run(first, "configure", "show", "db-server")
+        assert option in configuration
+        first.write("/root/former.crm", configuration.replace(option, ""))
+        run(first, "configure", "load", "update", "/root/former.crm")
+        assert option not in run(first, "configure", "show", "db-server")
+
+
 class Pacemaker(Hashell):
     """The same recipe, typed into hashell's shell on nodes that run Corosync and Pacemaker."""
 

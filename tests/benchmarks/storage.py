@@ -1,7 +1,8 @@
 """How long the clients of the DRBD and NFS recipes wait, on hashell and on Pacemaker, under the write checker.
 
-Each fault runs once, on virtual machines. To measure some rows only, without updating the figures:
-python -m tests.benchmarks.storage --stack hashell --workload nfs
+The faults run on virtual machines: DRBD's power loss three times on one cluster, and the others once. To measure some
+rows only, without updating the figures:
+python -m tests.benchmarks.storage --stack hashell --workload drbd --fault "power loss"
 """
 
 from __future__ import annotations
@@ -9,11 +10,12 @@ from __future__ import annotations
 import argparse
 import re
 import socket
+import statistics
 import threading
 import time
 from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
-from dataclasses import dataclass, replace
+from dataclasses import astuple, dataclass, replace
 from datetime import datetime
 from itertools import pairwise, product
 
@@ -34,6 +36,8 @@ _FAULTS = {
     "drbd": {"standby": Trial.switch_over, "power loss": Trial.lose_power},
     "nfs": {"move": Trial.move, "power loss": Trial.lose_power},
 }
+_FAULT_NAMES = ("standby", "move", "power loss")
+_REPEATED = ("drbd", "power loss")
 _TOKEN_MS = 3000  # Corosync's default
 _INTERVAL = 0.25
 _CLOSED_PORT = 9
@@ -48,27 +52,38 @@ class _Outcome:
 
     client: float  #: the longest pause of a client that was already connected
     after_address: float  #: the part of that pause in which the address answered again
-    service: float | None  #: the longest pause of clients that write through both nodes directly
+    service: float  #: the longest pause of clients that write through both nodes directly, or 0 if there are none
     detection: float  #: after a power loss, until the node was fenced and DRBD had noticed the loss
     handler: float
+    fenced: float  #: after a power loss, until the node was fenced
 
 
-def main(stacks: Collection[str] = _STACKS, workloads: Collection[str] = _WORKLOADS) -> int:
-    """Measure the workloads on the stacks, and print the tables."""
+_Results = dict[tuple[str, str, str], list[_Outcome]]
+
+
+def main(
+    stacks: Collection[str] = _STACKS,
+    workloads: Collection[str] = _WORKLOADS,
+    faults: Collection[str] = _FAULT_NAMES,
+    runs: int = 3,
+) -> int:
+    """Measure the workloads' faults on the stacks, and print the tables. `runs` applies to DRBD's power loss."""
     if why := find_missing():
         print(f"skipped the storage benchmark: {why}")
         return 0
-    results = {}
+    results: _Results = {}
     with open_clusters() as clusters:
         for workload, stack in product(workloads, stacks):
-            for fault, outcome in _measure(clusters, workload, stack):
+            chosen = [fault for fault in _FAULTS[workload] if fault in faults]
+            series = [fault for fault in chosen for _ in range(runs if (workload, fault) == _REPEATED else 1)]
+            for fault, outcome in _measure(clusters, workload, stack, series) if series else ():
                 print(f"  {workload}, {fault}, {stack}: {outcome}", flush=True)
-                results[workload, fault, stack] = outcome
-    print(*_format_table(results), sep="\n")
+                results.setdefault((workload, fault, stack), []).append(outcome)
+    print(*_format_table(results), *_format_ranges(results), sep="\n")
     return 0
 
 
-def _measure(clusters: ClusterCache, name: str, stack: str) -> Iterator[tuple[str, _Outcome]]:
+def _measure(clusters: ClusterCache, name: str, stack: str, faults: list[str]) -> Iterator[tuple[str, _Outcome]]:
     workload = _WORKLOADS[name] if stack == "hashell" else _WORKLOADS[name].with_drbd_utils_handler()
     pair = clusters.create_pair(workload, _TOKEN_MS, _STACKS[stack])
     pair.run("hashell resource param power set pcmk_delay_base 10s")  # as in the fencing recipe
@@ -77,9 +92,11 @@ def _measure(clusters: ClusterCache, name: str, stack: str) -> Iterator[tuple[st
         trial = stack_of_clients.enter_context(open_trial(pair, _INTERVAL))
         client = trial.client if workload.mount else stack_of_clients.enter_context(_connect_client(pair))
         answers = stack_of_clients.enter_context(_poll_address(pair))
-        for fault, apply in _FAULTS[name].items():
-            yield fault, _measure_fault(trial, apply, client, answers)
-        if (name, stack) == ("drbd", "hashell"):  # The stack has no part in this.
+        for fault in faults:
+            if trial.failovers:
+                trial.apply(Trial.rejoin)
+            yield fault, _measure_fault(trial, _FAULTS[name][fault], client, answers)
+        if (name, stack) == ("drbd", "hashell") and trial.failovers:  # The stack has no part in this.
             print(_measure_resynchronization(trial), flush=True)
 
 
@@ -110,14 +127,14 @@ def _measure_fault(trial: Trial, fault: Callable[[Trial], None], client: Client,
         times = (datetime.fromisoformat(found[1]).timestamp() + offset for found in pattern.finditer(journal))
         return [each for each in times if start < each < resumed]
 
-    calls, detection = list_times(_HANDLER), 0.0
+    calls, detection, fenced = list_times(_HANDLER), 0.0, 0.0
     if fault is Trial.lose_power:
         failover = trial.failovers[-1]
         detection = max([failover.fenced, *list_times(_DISCONNECTION)]) - failover.injected
+        fenced = failover.fenced - failover.injected
     handler = sum(end - begin for begin, end in zip(calls[::2], calls[1::2], strict=True))
-    return _Outcome(
-        resumed - paused, resumed - address, None if client is trial.client else service, detection, handler
-    )
+    service = 0.0 if client is trial.client else service
+    return _Outcome(resumed - paused, resumed - address, service, detection, handler, fenced)
 
 
 def _wait_for_write(client: Client) -> None:
@@ -168,8 +185,9 @@ def _poll_address(pair: Pair) -> Iterator[list[float]]:
         thread.join()
 
 
-def _format_table(results: dict[tuple[str, str, str], _Outcome]) -> Iterator[str]:
-    yield "two virtual machines, once each; seconds"
+def _format_table(series: _Results) -> Iterator[str]:
+    results = {row: _Outcome(*map(statistics.median, zip(*map(astuple, runs)))) for row, runs in series.items()}
+    yield "two virtual machines; seconds, as the median where the next table has the row, and else once"
     yield f"{'':30}{'client':>8}{'ratio':>7}{'after address':>15}{'service':>9}{'detection':>11}{'handler':>9}"
     for (workload, fault, stack), outcome in sorted(results.items(), key=lambda row: row[0][:2]):
         peer = results.get((workload, fault, "Pacemaker"))
@@ -183,9 +201,27 @@ def _format_table(results: dict[tuple[str, str, str], _Outcome]) -> Iterator[str
         )
 
 
+def _format_ranges(results: _Results) -> Iterator[str]:
+    def describe(values: list[float]) -> str:
+        return f"{statistics.median(values):.1f} ({min(values):.1f}-{max(values):.1f})"
+
+    rows = {stack: runs for (workload, fault, stack), runs in results.items() if (workload, fault) == _REPEATED}
+    if rows:
+        yield "\nDRBD's power loss; seconds, as the median and range"
+        yield f"{'':12}{'runs':>5}{'fenced':>22}{'detection':>22}{'client':>22}"
+    for stack, runs in rows.items():
+        columns = zip(*((run.fenced, run.detection, run.client) for run in runs))
+        yield f"{stack:12}{len(runs):5}" + "".join(f"{describe(list(values)):>22}" for values in columns)
+
+
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--stack", action="append", choices=_STACKS)
     parser.add_argument("--workload", action="append", choices=_WORKLOADS)
+    parser.add_argument("--fault", action="append", choices=_FAULT_NAMES)
+    parser.add_argument("--runs", type=int, default=3, help="power losses of DRBD's primary (default 3)")
     options = parser.parse_args()
-    raise SystemExit(main(options.stack or _STACKS, options.workload or _WORKLOADS))
+    if options.runs < 1:
+        parser.error("--runs must be at least 1")
+    selection = options.stack or _STACKS, options.workload or _WORKLOADS, options.fault or _FAULT_NAMES
+    raise SystemExit(main(*selection, options.runs))

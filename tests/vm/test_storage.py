@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import os
+from dataclasses import replace
 
 import pytest
 
-from tests.vm.pair import NODES, QuorumDevicePair, VoterPair
+from tests.vm.pair import NODES, QuorumDevicePair, VoterPair, find_peer
 from tests.vm.trial import Trial, open_trial
 from tests.vm.workloads import DRBD, GFS2, NFS
 
@@ -51,6 +52,21 @@ def test_recipe_survives_faults(clusters, record_property, case):
 def test_drbd_fails_over_after_power_loss(clusters):
     with open_trial(clusters.create_pair(DRBD)) as trial:
         trial.apply(Trial.lose_power)
+
+
+@pytest.mark.timeout(2400)
+def test_drbd_does_not_wait_for_its_timeouts_after_a_fencing(clusters, record_property):
+    patient = DRBD.prepare.replace("ping-int 2;", "ping-int 120; timeout 600; connect-int 61;")
+    assert patient != DRBD.prepare
+    pair = clusters.create_pair(replace(DRBD, prepare=patient))
+    with open_trial(pair) as trial:
+        for fault in (Trial.lose_secondary, Trial.rejoin, Trial.lose_power):
+            pause = trial.apply(fault)
+            record_property("failover", f"drbd-long-timeouts-{fault.__name__}: writes paused for {pause:.0f} s")
+            assert pause < 60
+            assert pair.succeeds("! grep cs:StandAlone /proc/drbd", *pair.list_owners())
+    (owner,) = pair.list_owners()
+    assert pair.succeeds(f"fence_vmlab -o status -n {find_peer(owner)}; [ $? = 2 ]", owner)
 
 
 @pytest.mark.timeout(2400)

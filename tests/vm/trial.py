@@ -67,6 +67,15 @@ class Trial:
         """Cut the power of the owner."""
         self._fail_over("kill", self._choose_victim())
 
+    def lose_secondary(self) -> None:
+        """Cut the power of the node that is not the owner."""
+        primary = self._choose_victim()
+        self._victim = find_peer(primary)
+        self.pair.inject("kill", self._victim)
+        self._fenced.append(self._victim)
+        self._wait_for_writes(primary)
+        self.pair.wait_until_idle()
+
     def partition(self) -> None:
         """Isolate the owner and let it lose the fence race, so that any write it acknowledged alone would be lost."""
         node = self._choose_victim()

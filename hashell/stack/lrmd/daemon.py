@@ -11,13 +11,16 @@ import logging
 
 from hashell.model.diagnostics import HashellError
 from hashell.ra.agent_class import AgentClass
+from hashell.ra.agent_types import AgentJob
 from hashell.ra.ocf import OcfClass
 from hashell.ra.stonith import StonithClass
 from hashell.ra.virtual_ip.dispatcher import AddressDispatcher
 from hashell.settings import NodeSettings
+from hashell.stack.effects import RunAgent
 from hashell.stack.fencing_lease.lease_guard import LeaseGuard
 from hashell.stack.lrmd.executor_base import ExecutorBase
 from hashell.stack.lrmd.fence_resources import FenceResources
+from hashell.stack.lrmd.fenced_peers import FencedPeers
 
 log = logging.getLogger(__name__)
 
@@ -25,6 +28,14 @@ log = logging.getLogger(__name__)
 class ExecutorDaemon(ExecutorBase):
     def __init__(self, settings: NodeSettings, stop: asyncio.Event) -> None:
         super().__init__(settings, stop, "lrmd")
+        self._fenced_peers = self.own(FencedPeers(settings, self._list_running))
+
+    def run_agent(self, asked: RunAgent) -> None:
+        super().run_agent(asked)
+        self._fenced_peers.note_job(asked.job)
+
+    def _list_running(self) -> list[AgentJob]:
+        return self.core.list_running() if self.core is not None else []
 
     def choose_classes(self, classes: list[AgentClass]) -> list[AgentClass]:
         fencing = self.own(FenceResources(self.settings, self._fencer_lost))

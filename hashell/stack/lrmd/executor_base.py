@@ -43,12 +43,12 @@ class ExecutorBase(Daemon[Executor]):
         classes = self.choose_classes(standard_classes(settings, record=self._record))
         self._registry = AgentRegistry(classes, secrets_folder(settings.state_dir))
         watch = self.own(FailureWatch(settings, self._registry, self._suspect_failure))
-        runs = self.own(AgentRuns(settings, self._registry, watch, self._finished))
+        self._runs = self.own(AgentRuns(settings, self._registry, watch, self._finished))
         self.serve("lrmd", gate=Gate("lrmd"))
         self.actions |= {
-            RunAgent: runs.start,
-            RunAlert: runs.start_alert,
-            KillRun: runs.kill,
+            RunAgent: self.run_agent,
+            RunAlert: self._runs.start_alert,
+            KillRun: self._runs.kill,
             FetchMetadata: lambda asked: self.tasks.start(self._fetch(asked.agent)),
         }
 
@@ -58,6 +58,9 @@ class ExecutorBase(Daemon[Executor]):
         By default, these are all of `classes`. An executor subclass may override this to omit or configure some.
         """
         return classes
+
+    def run_agent(self, asked: RunAgent) -> None:
+        self._runs.start(asked)
 
     async def start_core(self) -> Started[Executor]:
         self.settings.agent_dir.mkdir(parents=True, exist_ok=True)

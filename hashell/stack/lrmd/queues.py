@@ -35,6 +35,17 @@ _EVENT_DELAYS = (0, 0, 0, 1, 2, 4, 8, 16, 32, 60)
 _QUIET_SECONDS = 60.0
 
 
+def _build_job(resource: Resource, op: QueuedOperation) -> AgentJob:
+    return AgentJob(
+        agent=resource.agent,
+        resource=resource.id,
+        action=op.action,
+        timeout=op.timeout_ms / 1000,
+        interval=op.interval_ms / 1000,
+        params=op.parameters,
+    )
+
+
 class Queues:
     """The executor's registered resources, each with a queue that runs its operations one at a time.
 
@@ -105,15 +116,16 @@ class Queues:
         resource.active = op
         self._busy.add(resource.id)
         self._runs[op.serial] = resource, op
-        job = AgentJob(
-            agent=resource.agent,
-            resource=resource.id,
-            action=op.action,
-            timeout=op.timeout_ms / 1000,
-            interval=op.interval_ms / 1000,
-            params=op.parameters,
-        )
-        return [RunAgent(op.serial, job)]
+        return [RunAgent(op.serial, _build_job(resource, op))]
+
+    def list_running(self) -> list[AgentJob]:
+        """Return the recurring monitors that have last found their resource running."""
+        return [
+            _build_job(resource, op)
+            for resource in self.resources.values()
+            for op in resource.recurring()
+            if op.action in MONITORS and is_running(op.result)
+        ]
 
     def finished(self, run: int, result: OperationResult, now: float, wall: float) -> list[Effect] | None:
         """Report a finished agent's result, and start the resource's next queued operation.

@@ -18,7 +18,7 @@ from hashell.model.operation import Operation, OperationResult
 from hashell.model.result_codes import ExecStatus
 from hashell.model.text.xml_format import replace_invalid_xml
 from hashell.model.values.scalars import integer
-from hashell.ra.agent_types import AgentId
+from hashell.ra.agent_types import AgentId, AgentJob
 from hashell.stack.effects import Effect, FetchMetadata, LogLine, ReplyClient, SendEvent
 from hashell.stack.lrmd.effects import RunAlert
 from hashell.stack.lrmd.operation import Phase, QueuedOperation, Resource
@@ -340,6 +340,10 @@ class Executor:
         """Handle an event that suggests that a resource has failed, by bringing its recurring monitor forward."""
         resource = self._resources.get(name)
         return [] if resource is None else self._queues.bring_monitor_forward(resource, cause, now)
+
+    def list_running(self) -> list[AgentJob]:
+        """Return the recurring monitors that have last found their resource running."""
+        return self._queues.list_running()
 
     # --- alerts and metadata
 

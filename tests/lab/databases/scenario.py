@@ -29,6 +29,8 @@ _WRITES_PER_CHECK = 4
 _REFUSAL_SECONDS = 25
 #: A repeated stall, and the time between two. Three of them exceed the tolerance.
 _REPEATED_SECONDS, _MAX_REPETITIONS = 2.5, 5
+_POSTGRESQL_DATA = "/var/lib/postgresql/17/main"
+_KILL_POSTGRESQL = f'kill -9 "$(head -n 1 {_POSTGRESQL_DATA}/postmaster.pid)"'
 
 
 class Scenario:
@@ -166,6 +168,49 @@ class Scenario:
         self._check_health()
         assert self._primary == successor
         self._failovers[-1] = replace(failover, readmitted=time.monotonic())
+
+    def kill_postgresql(self) -> None:
+        """Kill the primary's server. It must be started only once, and be ready for a failover soon afterwards."""
+        primary, events = self._primary, EventLog(self.hosts)
+        primary.run("sh", "-c", _KILL_POSTGRESQL, check=True)
+
+        def has_recovered() -> bool:
+            return any(event["result"] == "Promoted" for event in events.find(EventId.OPERATION_RESULT, primary))
+
+        wait_for("a successful monitor", has_recovered, 90)
+        run(primary, "cluster", "wait_for_startup", "120")
+        results = (event for host in self.hosts for event in events.find(EventId.OPERATION_RESULT, host))
+        actions = {event["action"] for event in results}
+        assert actions <= {"monitor", "notify", "promote"}
+        # After a slow restart, the periodic monitor ends the recovery, possibly before the standbys have reconnected.
+        scores = run(primary, "status", "-A")
+        assert "promote" not in actions or "-1000" not in scores, scores
+        print(f"recovered with {sorted(actions)}", flush=True)
+        run(primary, "-w", "resource", "cleanup", "db")
+        self._check_health()
+        assert self._primary == primary
+
+    def break_postgresql(self) -> None:
+        """Kill the primary's server and keep it from starting until its node is fenced. Check the failover."""
+        replicated, victim = self._wait_for_replicas(), self._primary
+        victim.run("sh", "-c", f"chmod 777 {_POSTGRESQL_DATA}; {_KILL_POSTGRESQL}", check=True)
+        self._check_failover(replicated)
+
+    def lose_postgresql_standby(self) -> None:
+        """Isolate a standby, and check that the primary drops it as soon as it is fenced."""
+        victim, injected = self._cluster.list_others(self._primary)[0], time.monotonic()
+        run(victim, "cluster", "disable")
+        with self._cluster.partition(victim):  # The booted host must not reset the connection.
+            self._cluster.wait_for_fencing(victim, injected)
+            fenced = time.monotonic()
+            query = ("runuser", "-u", "postgres", "--", "psql", "-Atc", "TABLE pg_stat_replication")
+            wait_for(
+                "the standby's removal", lambda: victim.name not in self._primary.run(*query, check=True).stdout, 10
+            )
+            wait_for("a commit", lambda: self._list_writes(fenced), 30)
+        self._fenced.append(victim.name)
+        print(f"first commit {self._list_writes(fenced)[0].answered - fenced:.1f} s after the fencing", flush=True)
+        self._check_safety()
 
     def crash_replica(self) -> None:
         """Power off a replica, and check that it is fenced once and returns without a command."""

@@ -48,6 +48,22 @@ def test_paf_returns_after_the_loss_of_a_standby_and_of_all_nodes() -> None:
         scenario.restart_after_power_loss("After a power loss of all nodes")
 
 
+@pytest.mark.timeout(900)
+def test_paf_restarts_a_killed_primary_once_and_fails_over_if_it_cannot() -> None:
+    with Scenario.start(RECIPES["paf"]) as scenario:
+        for _ in range(3):
+            scenario.kill_postgresql()
+        scenario.switch_over()
+        scenario.break_postgresql()
+
+
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize("name", ["pgsql", "paf"])
+def test_postgresql_drops_a_fenced_standby_at_once(name: str) -> None:
+    with Scenario.start(RECIPES[name]) as scenario:
+        scenario.lose_postgresql_standby()
+
+
 @pytest.mark.timeout(1500)
 @pytest.mark.parametrize(
     ("name", "section"), [("pgsql", "Recovering without a standby"), ("mariadb", ""), ("redis", "")]

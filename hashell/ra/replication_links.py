@@ -1,0 +1,119 @@
+"""Ends the replication links of DRBD and PostgreSQL to a fenced node, which would otherwise wait for a timeout.
+
+Each service then behaves as after that timeout. docs/internals/replicas.md gives the argument.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import re
+from collections.abc import Mapping
+from pathlib import Path
+
+from lxml import etree
+
+from hashell.model import paf_holds
+from hashell.model.write_timeouts import DRBD_AGENT, DRBD_CONFIG, PGSQL_AGENT
+from hashell.ra.agent_types import AgentId
+from hashell.ra.registry import AGENT_WORKING_DIRECTORY
+from hashell.ra.subprocess_runner import RunningProcess
+
+PROC_DRBD = Path("/proc/drbd")
+#: Seconds in which a running host accepts or refuses a TCP connection on a replication network.
+_ANSWER_SECONDS = 0.2
+_COMMAND_SECONDS = 30.0
+_SYSTEM_PATH = "/usr/sbin:/sbin:/usr/local/sbin:/usr/bin:/bin"
+_TERMINATE = "SELECT pg_terminate_backend(pid) FROM pg_stat_replication WHERE lower(application_name) = lower(:'node')"
+
+
+class LinkError(Exception):
+    """A link was left to its timeout. The message gives the cause."""
+
+
+def has_links(agent: AgentId, params: Mapping[str, str]) -> bool:
+    """Return whether `end_link` knows the replication links of a resource."""
+    if str(agent) == PGSQL_AGENT:
+        return params.get("rep_mode", "none") != "none"
+    return str(agent) == DRBD_AGENT or agent.type == paf_holds.AGENT_TYPE
+
+
+async def end_link(agent: AgentId, params: Mapping[str, str], node: str) -> bool:
+    """End a running resource's link to a fenced node, and return whether it had one. Raises LinkError."""
+    try:
+        if str(agent) == DRBD_AGENT:
+            return await _disconnect_drbd(params, node)
+        return await _terminate_wal_sender(agent, params, node)
+    except (OSError, KeyError, ValueError, etree.XMLSyntaxError) as error:  # KeyError: an unknown user
+        raise LinkError(str(error)) from error
+
+
+async def _disconnect_drbd(params: Mapping[str, str], node: str) -> bool:
+    """Make DRBD 8.4 drop its connection to a node, and wait for a new one."""
+    drbdadm, resource = ("drbdadm", "-c", params.get("drbdconf") or DRBD_CONFIG), params["drbd_resource"]
+    if not PROC_DRBD.read_text().startswith("version: 8.4"):
+        return False
+    hosts = etree.fromstring((await _run(*drbdadm, "dump-xml", resource)).encode()).findall("host")
+    own = next((host for host in hosts if host.get("name") == os.uname().nodename), None)
+    peer = next((host for host in hosts if host is not own and _is_same_host(host.get("name", ""), node)), None)
+    if own is None or peer is None or not _is_connected(own):
+        return False
+    # If the wrong host was switched off, the connection is all that keeps DRBD from having two primaries.
+    if await _answers(peer, own):
+        raise LinkError("the node still answers on the replication network")
+    try:
+        await _run(*drbdadm, "disconnect", "--force", resource)
+    finally:
+        await _run(*drbdadm, "connect", resource)
+    return True
+
+
+def _is_same_host(first: str, second: str) -> bool:
+    """Return whether two host names are equal, or one is the other without its domain."""
+    shorter, longer = sorted((first.lower(), second.lower()), key=len)
+    return shorter in (longer, longer.partition(".")[0])
+
+
+def _is_connected(host: etree._Element) -> bool:
+    """Return whether DRBD knows the role of its peer for a volume of the local `<host>`."""
+    connected = re.findall(r"^ *(\d+): cs:\S+ ro:\w+/(?:Primary|Secondary)", PROC_DRBD.read_text(), re.MULTILINE)
+    return any(device.get("minor") in connected for device in host.iter("device"))
+
+
+async def _answers(peer: etree._Element, own: etree._Element) -> bool:
+    """Return whether a `<host>` accepts or refuses a connection to its DRBD port."""
+    address = peer.find("address")
+    if address is None or address.get("family") not in ("ipv4", "ipv6"):
+        raise LinkError("DRBD does not use TCP")
+    source = own.findtext("address", ""), 0
+    try:
+        async with asyncio.timeout(_ANSWER_SECONDS):
+            _, writer = await asyncio.open_connection(address.text, int(address.get("port", "")), local_addr=source)
+    except OSError as error:
+        return isinstance(error, ConnectionError)
+    writer.close()
+    return True
+
+
+async def _terminate_wal_sender(agent: AgentId, params: Mapping[str, str], node: str) -> bool:
+    """End the process that sends WAL to a node. Both agents make a standby connect under its node's name."""
+    if str(agent) == PGSQL_AGENT:
+        psql, user = params.get("psql") or "/usr/bin/psql", params.get("pgdba")
+        host, database = params.get("pghost") or params.get("socketdir"), params.get("pgdb") or "template1"
+    else:
+        psql, user = f"{params.get('bindir') or '/usr/bin'}/psql", params.get("system_user")
+        host, database = params.get("pghost") or "/var/run/postgresql", "postgres"
+    options = ["-XAtw", "-v", "ON_ERROR_STOP=1", "-v", f"node={node}", "-p", params.get("pgport") or "5432"]
+    options += ["-d", database, *(["-h", host] if host else [])]
+    return "t" in (await _run(psql, *options, user=user or "postgres", stdin=_TERMINATE.encode())).split()
+
+
+async def _run(*argv: str, user: str | None = None, stdin: bytes | None = None) -> str:
+    """Run a command and return its output. Raises LinkError if it fails."""
+    env = {"PATH": f"{os.environ.get('PATH') or _SYSTEM_PATH}:{_SYSTEM_PATH}"}
+    process = await RunningProcess.begin(argv, env=env, cwd=AGENT_WORKING_DIRECTORY, user=user, stdin=stdin)
+    result = await process.wait(_COMMAND_SECONDS)
+    if result.returncode != 0:
+        cause = "it timed out" if result.timed_out else result.stderr.strip().partition("\n")[0]
+        raise LinkError(f"`{' '.join(argv)}` failed: {cause}")
+    return result.stdout

@@ -27,8 +27,8 @@ def test_postgresql_row_has_the_connected_clients_outage(figures, runs):
     results = {}
     for stack, seconds in {"hashell": 5, "Pacemaker": inf, "Patroni": 2}.items():
         outage = postgresql._Outage(connected=seconds, new=inf, server=1, noticed=None)
-        results[stack] = [dict.fromkeys(("process killed", "power loss"), outage)] * runs
-    (figures / "postgresql.txt").write_text("\n".join(postgresql._format_outages(results, runs)))
+        results[stack] = {"process killed": [outage] * runs, "power loss": [outage]}
+    (figures / "postgresql.txt").write_text("\n".join(postgresql._format_outages(results)))
     assert list_rows(figures)[4][2:] == ("5.0 s", "over 90 s", "Patroni 2.0 s")
 
 

@@ -62,7 +62,7 @@ def main() -> int:
         "node_stalls": node_stalls.main,
         "service_crash": lambda _runs: service_crash.main(),
         "waiting_client": waiting_client.main,
-        "postgresql": lambda _runs: postgresql.main(),
+        "postgresql": postgresql.main,
         "storage": lambda _runs: storage.main(),
         "running_cost": lambda _runs: running_cost.main(),
         "running_cost_lease": lambda _runs: running_cost.measure_with_lease(),

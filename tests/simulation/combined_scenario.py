@@ -346,7 +346,8 @@ class CombinedScenario(ClusterScenario):
             return "a shutdown waits for an unmanaged resource"
         if self._devices.list_forgotten():
             return "a node cannot learn of its fabric fencing"
-        return "" if self.script.settings.no_quorum_policy == "ignore" else self.explain_missing_quorum()
+        is_running = any(node.ring_is_up for node in self.cluster.nodes.values())
+        return "" if is_running and self.script.settings.no_quorum_policy == "ignore" else self.explain_missing_quorum()
 
     def explain_missing_quorum(self) -> str:
         """Return why the running hosts cannot have quorum, or ''."""

@@ -67,7 +67,7 @@ class Machine:
         deadline = self._node.monotonic + (job.timeout or math.inf)
         late = job.timeout and seconds > job.timeout
         self._report(job)
-        if job.action == "start" and self.has_storage and not self._is_paused(job.resource):
+        if job.action == "start" and self._can_start(job.resource) and not self._is_paused(job.resource):
             again = job.resource in self.active
             self._stranded.difference_update(list_related(job.resource))
             self.active[job.resource] = None
@@ -146,9 +146,13 @@ class Machine:
         if is_disruptive and job.resource in self.active:
             self._world.judge.disruptions.append(Disruption(action, job.resource, node.name))
 
+    def _can_start(self, resource: str) -> bool:
+        """Return whether a resource has the storage that it needs. One that does not wait for unfencing needs none."""
+        return self.has_storage or resource in self._world.judge.unprotected
+
     def _outcome(self, job: AgentJob) -> int:
         key = (job.resource, job.action)
-        if job.action == "start" and job.resource not in self.active and not self.has_storage:
+        if job.action == "start" and job.resource not in self.active and not self._can_start(job.resource):
             return OcfCode.UNKNOWN_ERROR
         if self.broken.get(key, 0) > 0:
             self.broken[key] -= 1

@@ -163,6 +163,7 @@ class Cluster:
         self.heard: list[tuple[str, list[int]]] = []  #: by life of a CIB manager, what it heard in which order
         self.events: list[Event] = []
         self.faults: dict[FaultId, Fault] = {}  #: the latest that a daemon has reported of each kind
+        self.commit_waits: dict[str, float] = {}  #: by node, since when its `pgsql` has been waiting for a commit
         self.longest_action = 5.0  #: seconds
         self.slow = SLOW  #: the part of all actions that take seconds
         self.has_slow_starts = timing.slow_starts

@@ -15,6 +15,7 @@ from lxml import etree
 from hashell.model.cib.version import CibVersion
 from hashell.model.faults import FaultId
 from hashell.operations.actions import DECLARATIONS
+from hashell.stack.cib.commits import COMMIT_SECONDS
 from hashell.stack.supervisor.state_machine import Phase
 from tests.simulation.administration import Administrator
 from tests.simulation.choices import list_signatures
@@ -315,8 +316,10 @@ class CombinedScenario(ClusterScenario):
                     host.machine.disk.resume()
 
     def _repair_blocking_disks(self) -> None:
-        """Follow the advice of `status` once the DC has reported that it cannot commit a list of current replicas."""
-        if (fault := self.cluster.faults.pop(FaultId.REPLICA_LIST, None)) and not fault.is_over:
+        """Repair the disks once a commit has failed for the list of current replicas, or for the record of `pgsql`."""
+        waits = self.cluster.commit_waits
+        overdue = [waits.pop(name) for name in list(waits) if self.cluster.now - waits[name] > COMMIT_SECONDS]
+        if overdue or ((fault := self.cluster.faults.pop(FaultId.REPLICA_LIST, None)) and not fault.is_over):
             for node in self.cluster.nodes.values():
                 node.machine.disk.resume()
 

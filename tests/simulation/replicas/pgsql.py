@@ -193,7 +193,9 @@ class PgsqlReplica(PairedReplica):
                 await client.connect()
                 write = partial(client.modify, "nodes", entry, CallOption.NONE)
                 if is_replica_status(DATA_STATUS, value, REPLICATED):
+                    self._world.commit_waits.setdefault(self.node.name, self._world.now)
                     await write_committed(client, write, is_written=self._read_status(node) == value)
+                    self._world.commit_waits.pop(self.node.name, None)
                 else:
                     await write()
                 return True

@@ -196,6 +196,11 @@ class Investigation:
         decisive = [each for each in decisive if each.sign not in _EFFECTS_OF_FENCING or each.line.when < began]
         if decisive:
             return self._cite_host(min(decisive, key=lambda each: [*_HOST_FAULTS].index(each.sign)), reported)
+        answers = self._timeline.lines_between(start, end) if lost and began == math.inf else []
+        if answer := next((line for line in answers if line.field(EventId.FOUND_OFF, "node") == node), None):
+            text = f"{node} lost its power or was switched off: its fence device reported it as off before the fencing"
+            advice = f"check {node}'s BMC or hypervisor log for that time"
+            return Cause(Certainty.LIKELY, "powered-off", text, (Evidence.of(answer), *reported), advice)
         if lost and began == math.inf and (view := self._find_opposite_view(node, lost)):
             text = f"the network between {node} and {lost.evidence.node} failed: both kept running and lost each other"
             advice = "check the cluster network and firewalls at that time; a second Corosync link would bridge this"

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from hashell.analysis.remedies import CRMSH, PCS, translate_advice
-from tests.analysis.reports import analyze_log, list_causes
+from tests.analysis.reports import analyze_log, analyze_paths, list_causes
 
 LOSS = (
     "00:10 n1 corosync[5]: [TOTEM ] A processor failed, forming new configuration.",
@@ -93,6 +93,26 @@ def test_repeats_are_folded(tmp_path: Path) -> None:
     )
     (incident,) = analyze_log(tmp_path, *lines)["incidents"]
     assert len(incident["repeats"]) == 2 and incident["downtime"][0]["seconds"] == 4
+
+
+@pytest.mark.parametrize(("answer", "cause"), [("n2", ("likely", "powered-off")), ("n3", ("unknown", "node-loss"))])
+def test_a_node_that_was_found_off_has_lost_its_power(tmp_path: Path, answer: str, cause: tuple[str, str]) -> None:
+    events = (
+        ("membership", "membership.formed ring=1.4 joined=2"),
+        ("stonithd", f"fencing.found-off node={answer} devices=bmc"),
+        ("membership", "membership.token-lost elapsed_ms=850"),
+        ("membership", "membership.formed ring=1.8 left=2"),
+        ("membership", "membership.failed node_ids=2"),
+        ("crmd", "fencing.requested node=n2 action=reboot"),
+        ("stonithd", "fencing.succeeded node=n2 action=reboot executor=n1 client=crmd.7"),
+    )
+    (tmp_path / "corosync.conf").write_text("nodelist {\n node {\n name: n2\n nodeid: 2\n }\n}\n")
+    lines = (
+        f"2026-05-06 10:0{min(at, 1)}:00,{at}00 n1 {daemon}[3] NOTICE: text | event={event}\n"
+        for at, (daemon, event) in enumerate(events)
+    )
+    (tmp_path / "hashell.log").write_text("".join(lines))
+    assert list_causes(analyze_paths(tmp_path))[0] == cause
 
 
 def test_unknown_result_and_time_zone_are_reported_as_unknown(tmp_path: Path) -> None:

@@ -92,6 +92,7 @@ def _measure_stack(runs: int, *, real: bool) -> _Results:
 @contextmanager
 def _use_ipmi(lab: WebServiceLab) -> Iterator[None]:
     """Replace the lab's fence device with Debian's IPMI agent and a simulated controller for each node."""
+    lab.restore()
     power = Power(is_on=is_on, off=lambda number: Host(number).kill(), on=lambda _number: None)
     controllers = Controllers([f"{NET}.20{host.number}" for host in lab.hosts], power)
     try:

@@ -7,6 +7,7 @@ import pytest
 from hashell.stack.crmd.failover.plans import LOSS_WINDOW
 from hashell.stack.membership.silence_watch import SilenceWatch
 from tests.simulation.fence_setups import Devices
+from tests.simulation.scenario_files import parse_text
 
 SITE = "set site=combined workload=free_ip+database true_pace=yes"
 
@@ -65,6 +66,17 @@ def test_a_node_that_is_off_is_fenced_after_about_a_second(replay, queries, layo
 )
 def test_other_setups_wait_for_the_timeouts_and_no_longer(replay, setup):
     assert 6.0 < measure_power_loss(replay(f"{SITE} nodes=2 token=3000 {setup}")) < 7.0
+
+
+@pytest.mark.parametrize("through", ["n1", "n2"])
+@pytest.mark.parametrize("layout", ["nodes=2", "nodes=3", "nodes=2 fencing=two_supplies", "nodes=2 device=slow"])
+def test_the_result_of_a_fencing_does_not_wait_for_the_token_timeout(replay, layout, through):
+    scenario = replay(f"{SITE} {layout} token=30000 slow_boots=yes")
+    began, ring = scenario.net.now, scenario.net.node(2)
+    scenario.perform(parse_text(f"{SITE} {layout}\noperation fence subject=n1 through={through} wait=0", "").steps[0])
+    assert scenario.net.run_until(lambda: 1 not in ring.members, 120.0) and scenario.net.now - began < 15
+    scenario.serve()
+    assert not scenario.cluster.power.repeats
 
 
 def test_watchdog_fencing_asks_nothing(replay, queries):

@@ -22,7 +22,7 @@ _OVERLAYS = ("dummy", "geneve", "gretap", "ip6gretap", "tun", "vxlan")
 # A virtual IP in a subnet where the host has an address of its own is `secondary`.
 _UNSTABLE = ("secondary", "temporary", "tentative", "deprecated", "dadfailed")
 #: With one link on the clients' network, the loss of the cable excludes the node, and that moves its addresses.
-CAVEAT = "with two links, a virtual IP leaves a node whose cable fails only if a ping resource reports that"
+CAVEAT = "with two links, a node that loses its cable to the clients keeps its virtual IPs; a ping resource moves them"
 
 
 @dataclass(frozen=True)

@@ -15,7 +15,7 @@ from hashell.stack.effects import Effect, SetTimer
 from hashell.stack.membership.cmap.store import Cmap
 from hashell.stack.membership.effects import SendPacket
 from hashell.stack.membership.totem.packets import HoldCancel, RingId
-from hashell.stack.membership.totem.ring_state import WATCHED_HOLD, State
+from hashell.stack.membership.totem.ring_state import WATCHED_HOLD
 from hashell.stack.membership.totem.state_machine import Totem
 
 TIMER = "silence-watch"
@@ -53,6 +53,7 @@ class SilenceWatch:
         self._askers: list[int] = []  # the members that have sent questions since that token
         self._silences: dict[int, Silence] = {}
         self._count = 0
+        self._ring = 0  # the low bits of the installed ring's number
         totem.on_probe = self._receive
 
     # ----------------------------------------------------------------- inputs
@@ -71,6 +72,7 @@ class SilenceWatch:
         """Handle a new ring, given the members that were also in the previous one."""
         self._responsive = [node for node in self._responsive if node in carried_over]
         self._survey_pause, self._next_survey = _INTERVAL, 0.0
+        self._ring = self._totem.ring_id.seq & _RING_BITS
         self.powered_off.clear()
         self._reset()
         self.resume()
@@ -120,9 +122,9 @@ class SilenceWatch:
             if not 0 <= now - self._sent_at < _ANSWER_PAUSE:
                 self._sent_at = now
                 self._send(_Probe.ANSWER)
-        elif kind == _Probe.OFF and ring == totem.ring_id.seq & _RING_BITS:
+        elif kind == _Probe.OFF and ring == self._ring:  # the sender's join may have overtaken this
             is_in_ring = sender in totem.memb_list and subject in self._list_peers()
-            if is_in_ring and subject not in self.powered_off and totem.state in (State.OPERATIONAL, State.GATHER):
+            if is_in_ring and subject not in self.powered_off:
                 self.powered_off.append(subject)
                 self._exclude(now)
 
@@ -179,7 +181,7 @@ class SilenceWatch:
         self._send(_Probe.QUESTION)
 
     def _send(self, kind: _Probe, subject: int = 0) -> None:
-        code = kind | subject << 8 | (self._totem.ring_id.seq & _RING_BITS) << 40
+        code = kind | subject << 8 | self._ring << 40
         self._out.append(SendPacket(0, HoldCancel(self._totem.me, RingId(0, code)).encode()))
 
     def _publish(self) -> None:

@@ -159,6 +159,8 @@ class Execution:
             if result.ok and result.stderr.strip():
                 log.append(LogLine("warning", f"stderr of fence device {device.id}: {result.stderr.strip()[-500:]}"))
             then = _advance_time(at, now)
+            if op is not None and result.ok and action != "on":
+                self._power.note_switched(target, op.id)
             whole = action != "on" and not command.get("st_device_id")
             if op is not None and whole and result.ok and result.reason != ALREADY_FENCED.reason:
                 self._redundancy.fenced(op, now, member=self.is_member(target))

@@ -90,6 +90,11 @@ class PowerStates:
         self._paused: dict[int, tuple[_Inquiry, _Level]] = {}  # by timer number
         self._budgets: dict[tuple[str, ...], float] = {}  # by target and devices: when all their rounds are restored
         self._seen_off: dict[tuple[str, ...], float] = {}  # by the same key: when a silent member was found off
+        self._switched: dict[str, str] = {}  # by target in lower case: the last operation that ran a local device
+
+    def note_switched(self, target: str, operation: str) -> None:
+        """Record that a local device has acted for a fencing operation, whose result may need a new membership."""
+        self._switched[target.lower()] = operation
 
     def can_ask(self, target: str) -> bool:
         """Return whether this node has the devices to find out whether a node is off."""
@@ -166,9 +171,13 @@ class PowerStates:
 
         Another fencing operation needs the devices, and may have switched the node off for a moment. A delayed action
         that waits for its result can be skipped, instead of rebooting the node twice. And a member is running.
+
+        The operation that has silenced a member here is no obstacle: the ring cannot deliver its result until that
+        member is excluded.
         """
         is_member = inquiry.delayed is not None and inquiry.target in self._ring
-        return is_member or self._history.is_being_fenced(inquiry.target, besides=inquiry.operation)
+        own = self._switched.get(inquiry.target.lower(), "") if inquiry.is_watch else inquiry.operation
+        return is_member or self._history.is_being_fenced(inquiry.target, besides=own)
 
     def _ask_level(self, inquiry: _Inquiry, level: _Level, now: float) -> list[Effect]:
         if not inquiry.is_open:

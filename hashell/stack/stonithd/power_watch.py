@@ -45,7 +45,14 @@ class PowerWatch:
         peers = [name for name in names if name.lower() != self._local.lower()] if self.is_allowed else []
         ids = {name: self._nodes.cluster_id(name) for name in peers if self._power.can_ask(name)}
         before, self._watched = self._watched, {int(node_id): name for name, node_id in ids.items() if node_id}
-        return [] if before.keys() == self._watched.keys() else [WatchNodes(tuple(self._watched))]
+        if before.keys() == self._watched.keys():
+            return []
+        if self._watched:
+            text = f"if {' or '.join(self._watched.values())} falls silent, its fence devices are asked at once"
+        else:
+            cause = "no device here reports the power state" if self.is_allowed else "the configuration relies on them"
+            text = f"a node that is off is now excluded only after the token and consensus timeouts, because {cause}"
+        return [WatchNodes(tuple(self._watched)), LogLine("info", text)]
 
     def handle_silences(self, silences: Sequence[Silence], now: float) -> list[Effect]:
         """Start the inquiries for new silences, and end those whose node has answered or left."""

@@ -62,6 +62,11 @@ def describe_delay_end(event: Event) -> str:
     return f"the fencing delay for {node} ended {seconds:.1f} s early, because {devices} reported that it was off"
 
 
+def describe_found_off(event: Event) -> str:
+    """Describe why a silent node was excluded before the token timed out."""
+    return f"{event['node']} stopped answering, and {' and '.join(event['devices'].split())} reported that it was off"
+
+
 def _drop_repetitions(events: list[Event]) -> Iterator[Event]:
     """Yield cluster events without the duplicates that were logged at nearly the same time.
 
@@ -111,8 +116,7 @@ def _describe(line: LogLine, names: Names) -> Iterator[Event]:
         case EventId.STARTED_ALONE:
             yield replace(event, text=f"{line.node} started without its peer (start-alone)")
         case EventId.FOUND_OFF:
-            devices = " and ".join(event["devices"].split())
-            yield replace(event, text=f"{node} stopped answering, and is off according to {devices}")
+            yield replace(event, text=describe_found_off(event))
         case EventId.FENCING_HELD:
             seconds = integer(event["remaining_ms"]) / 1000
             yield replace(event, text=f"the fencing of {node} is held for up to {seconds:.1f} s, in case it returns")

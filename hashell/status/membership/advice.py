@@ -48,7 +48,7 @@ def list_link_faults(view: RingView) -> Iterator[LinkFault]:
             state = "is down" + (when and f", and last answered{when}")
         elif link.loss is not None and link.loss > _LOSSY:
             kind, state = "lossy", f"has lately lost {100 * link.loss:.0f} % of its packets"
-        elif link.failed_ago is not None and link.failed_ago < _RECENT:
+        elif link.failed_ago is not None and link.failed_ago < _RECENT and link.node in running:
             kind, state = "past", f"is up again after outage {link.downs}, which began{when}"
         else:
             continue

@@ -13,7 +13,7 @@ from hashell.model.values.dates import format_local_time
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of
 from hashell.model.wait_reasons import HoldEnd
-from hashell.status.history.cluster_events import describe_delay_end
+from hashell.status.history.cluster_events import describe_delay_end, describe_found_off
 from hashell.status.history.failover_analysis import fencing_seconds, find_losses
 from hashell.status.history.failover_model import NAME_SEPARATOR, Loss, Stage
 from hashell.status.history.failover_timeline import describe_holds
@@ -98,19 +98,21 @@ def describe_fencing_and_loss(event: FencingEvent, records: Records | None) -> t
         said += _describe_resource_recovery(gone, away, is_done)
     earlier = [line for line in lines if line.when <= moment + _LATER]
     if not event.by_hand:
-        said += _describe_ended_delays(earlier, event.target, moment - _LATER)
+        said += _describe_power_answers(earlier, event.target, moment - _LATER)
     seconds = fencing_seconds(earlier, event.target)
     if seconds is not None and is_done and not event.by_hand:
         said.append(f"fencing took {seconds:.1f} s")
     return said, may_be_lost
 
 
-def _describe_ended_delays(lines: list[LogLine], node: str, before: float) -> list[str]:
-    """Describe the delays that ended early since the last fencing of a node that was over by the time `before`."""
+def _describe_power_answers(lines: list[LogLine], node: str, before: float) -> list[str]:
+    """Describe what the answer "off" has hastened since the last fencing of a node that ended before `before`."""
     said: list[str] = []
     for line in lines:
         if (ended := line.match(EventId.FENCING_DELAY_ENDED)) and ended["node"] == node:
             said.append(describe_delay_end(ended))
+        elif (found := line.match(EventId.FOUND_OFF)) and found["node"] == node:
+            said.append(describe_found_off(found))
         elif line.when < before and (end := line.match(*_FENCING_ENDS)) and end["node"] == node:
             said.clear()
     return said

@@ -142,17 +142,20 @@ def test_detail_preview_does_not_read_logs(records: Records, tab: str) -> None:
 
 
 @pytest.mark.parametrize(("between", "is_mentioned"), [("dc.idle", True), ("fencing.failed node=n1", False)])
-def test_a_delay_that_ended_early_is_mentioned_for_its_own_fencing(
-    records: Records, between: str, is_mentioned: bool
-) -> None:
+def test_the_answer_off_is_mentioned_for_its_own_fencing(records: Records, between: str, is_mentioned: bool) -> None:
     log = records.places[0][2][0].parent / "hashell.log"
-    events = (("17", "fencing.delay-ended node=n1 devices=bmc-1 remaining_ms=9500"), ("19", between))
+    events = (
+        ("16", "fencing.found-off node=n1 devices=pdu-1"),
+        ("17", "fencing.delay-ended node=n1 devices=bmc-1 remaining_ms=9500"),
+        ("19", between),
+    )
     log.write_text(
         "".join(f"2026-12-23 17:45:{at},000 n2 stonithd[3] NOTICE: text | event={id}\n" for at, id in events)
     )
     os.utime(log, (WHEN, WHEN))
     told = describe_fencing(FENCED, stored_records(log.parent.parent))
     assert any("bmc-1" in line and "9.5 s" in line for line in told) == is_mentioned
+    assert any("pdu-1" in line for line in told) == is_mentioned
 
 
 @pytest.mark.parametrize(

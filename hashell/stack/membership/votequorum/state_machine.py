@@ -163,7 +163,8 @@ class VoteQuorum:
             quorate = any(n.flags & both == both for n in self._members())
         if quorate and self._lacks_peer_cib and not self._is_cib_trusted and self._is_without_peer():
             quorate = False
-            self.out.append(LogLine("notice", "the peer left before this node had its CIB; waiting for it to return"))
+            if self.quorate:
+                self.out.append(LogLine("notice", "the peer left before this node had its CIB; waiting for it again"))
         changed = quorate != self.quorate
         self.quorate = quorate
         self._flag(Flag.QUORATE, quorate)

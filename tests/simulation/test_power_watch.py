@@ -104,6 +104,14 @@ def test_a_calm_cluster_and_a_minority_ask_nothing(replay, queries):
     assert not queries
 
 
+@pytest.mark.parametrize("nodes", [2, 5])
+def test_the_probes_of_an_idle_ring_are_few(replay, monkeypatch, nodes):
+    scenario, sent, send = replay(f"{SITE} nodes={nodes} token=30000 fencing-lease=no"), [], SilenceWatch._send
+    monkeypatch.setattr(SilenceWatch, "_send", lambda watch, *probe: (sent.append(probe), send(watch, *probe)))
+    scenario.net.run(60.0)
+    assert 0 < len(sent) / 60 < 3.5 * min(nodes, 4)
+
+
 def test_a_flapping_node_causes_few_queries(replay, queries):
     scenario = replay(f"{SITE} nodes=2 token=30000")
     for _ in range(100):

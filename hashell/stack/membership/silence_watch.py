@@ -1,8 +1,8 @@
 """Finds the members that have fallen silent long before the token times out, and excludes those that are off. No I/O.
 
-The local fencer names the nodes about which it can ask, and answers each published silence. A late token does not show
-which node has it, so the members then exchange probes. A probe is a hold cancel for a ring without a representative,
-which Corosync and older releases ignore. See docs/internals/membership.md.
+The local fencer names the nodes about which it can ask, and answers each published silence. An idle ring holds its
+token for seconds, and a late one does not show which node has it, so the members exchange probes. A probe is a hold
+cancel for a ring without a representative, which Corosync and older releases ignore. See docs/internals/membership.md.
 """
 
 from __future__ import annotations
@@ -15,12 +15,13 @@ from hashell.stack.effects import Effect, SetTimer
 from hashell.stack.membership.cmap.store import Cmap
 from hashell.stack.membership.effects import SendPacket
 from hashell.stack.membership.totem.packets import HoldCancel, RingId
-from hashell.stack.membership.totem.ring_state import WATCHED_HOLD
 from hashell.stack.membership.totem.state_machine import Totem
 
 TIMER = "silence-watch"
-# Seconds after the last token until the first probe, and between probes.
-_OVERDUE, _INTERVAL = WATCHED_HOLD + 0.1, 0.15
+# Seconds from the last sign of life to the next probe. Beyond so many members it grows, to keep each node's load level.
+_PAUSE, _SMALL_RING = 0.35, 4
+# Seconds between probes while a member does not answer.
+_INTERVAL = 0.15
 # Probes are counted instead of time, so that a stall of this node does not count against a peer.
 _MISSED_PROBES = 3
 # One probe answers all questions of this many seconds, which keeps the traffic of large clusters low.
@@ -45,7 +46,7 @@ class SilenceWatch:
         self.powered_off: list[int] = []  #: the members that are being excluded because they are off
         self._totem, self._out, self._cmap = totem, out, cmap
         self._watched: Collection[int] = ()
-        self._responsive: list[int] = []  # the members that have ever answered
+        self._heard: dict[int, float] = {}  # when each member's last probe came, if it has ever sent one
         self._survey_pause, self._next_survey = _INTERVAL, 0.0
         self._sent_at = -_ANSWER_PAUSE
         self._token_seen = 0.0  # the last token before the present probes
@@ -70,7 +71,7 @@ class SilenceWatch:
 
     def handle_ring(self, carried_over: Collection[int]) -> None:
         """Handle a new ring, given the members that were also in the previous one."""
-        self._responsive = [node for node in self._responsive if node in carried_over]
+        self._heard = {node: when for node, when in self._heard.items() if node in carried_over}
         self._survey_pause, self._next_survey = _INTERVAL, 0.0
         self._ring = self._totem.ring_id.seq & _RING_BITS
         self.powered_off.clear()
@@ -88,16 +89,20 @@ class SilenceWatch:
         self._exclude(now)
 
     def timer(self, now: float) -> None:
-        """Probe the members while the token is overdue, and publish those that do not answer."""
+        """Probe the members while no token comes, and publish those that do not answer."""
         totem, is_useful = self._totem, self._is_useful()
         if self._token_seen != totem.token_seen or not is_useful:
             self._reset()
         if not is_useful:
             return
-        wait = totem.token_seen + _OVERDUE - now
-        if any(node not in self._responsive for node in self._list_peers()):
+        peers = self._list_peers()
+        all_alive_at = max(totem.token_seen, min(self._heard.get(node, 0.0) for node in peers))
+        wait = all_alive_at + _PAUSE * max(1.0, len(totem.memb_list) / _SMALL_RING) - now
+        if any(node not in self._heard for node in peers):
             wait = self._survey(now)
-        elif wait < _INTERVAL / 100:
+        elif wait >= _INTERVAL / 100:
+            self._reset()
+        else:
             self._find_silences(now)
             self._exclude(now)
             self._ask(now)
@@ -109,14 +114,13 @@ class SilenceWatch:
         if sender == totem.me or sender not in totem.config.members:
             return
         kind, subject, ring = code & 0xFF, (code >> 8) & 0xFFFFFFFF, code >> 40
-        if sender in totem.memb_list and sender not in self._responsive:
-            self._responsive.append(sender)
+        if sender in totem.memb_list:
+            self._heard[sender] = now
         if sender in self._missed:
             self._missed[sender] = 0
         if self._silences.pop(sender, None):
             self._publish()
         if kind == _Probe.QUESTION:
-            totem.is_watched = True
             if sender not in self._askers:
                 self._askers.append(sender)
             if not 0 <= now - self._sent_at < _ANSWER_PAUSE:
@@ -177,7 +181,7 @@ class SilenceWatch:
         self._missed = {node: self._missed.get(node, 0) + 1 for node in peers}
 
     def _ask(self, now: float) -> None:
-        self._totem.is_watched, self._sent_at = True, now
+        self._sent_at = now
         self._send(_Probe.QUESTION)
 
     def _send(self, kind: _Probe, subject: int = 0) -> None:

@@ -146,9 +146,10 @@ class Power:
 
             def _report_state(self, number: int) -> None:
                 time.sleep(power.status_takes)
-                self.send_response(200 if power.reports_state else 501)
-                self.end_headers()
-                self.wfile.write(b"on" if is_on(number) else b"off")
+                with contextlib.suppress(ConnectionError):  # the fencer kills a query that takes too long
+                    self.send_response(200 if power.reports_state else 501)
+                    self.end_headers()
+                    self.wfile.write(b"on" if is_on(number) else b"off")
 
             def _switch_off(self, name: str, number: int) -> None:
                 power.asked.append(name)

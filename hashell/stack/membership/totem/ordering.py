@@ -416,7 +416,7 @@ class Ordering(RingState):
             self._deliver(self.high_seq_received)
         self._start_token_timers()
         if holding:
-            self._set("watched_hold" if self.is_watched else "hold")
+            self._set("hold")
 
     def recovery_token(self, token: OrfToken) -> None:
         raise NotImplementedError

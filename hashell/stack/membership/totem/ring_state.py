@@ -28,8 +28,6 @@ _LATE = 1 / 5 + 1 / 4
 _TRIES = 2  # consecutive rings that a node fails to join before back-off starts
 # Initial and maximum seconds for which such a node is ignored. A node resuming from a pause often fails once.
 _FIRST_REST, _REST = 0.1, 2.0
-#: The longest time, in seconds, for which an idle ring holds its token while a member watches for silent nodes.
-WATCHED_HOLD = 0.25
 
 
 class State(StrEnum):
@@ -121,7 +119,6 @@ def timers(config: TotemConfig) -> dict[str, SetTimer]:
         "again": SetTimer("retransmit", config.token_retransmit / 2),
         "commit": SetTimer("retransmit", min(config.token_retransmit / 2, config.grace_join_interval)),
         "hold": SetTimer("hold", config.hold),
-        "watched_hold": SetTimer("hold", min(config.hold, WATCHED_HOLD)),
         "join": SetTimer("join", config.join),
         "hurried": SetTimer("join", config.grace_join_interval),
         "consensus": SetTimer("consensus", config.consensus),
@@ -178,7 +175,6 @@ class RingState:
         self.last_seq = 0
         self.seq_unchanged = 0
         self.is_early_hold_agreed = False  #: by all members of the current ring
-        self.is_watched = False  #: a member takes a late token as a sign of a failure
         self.on_probe: Callable[[int, int, float], None] = lambda _sender, _code, _now: None
         self.received_flg = 1
         self.trc = self.pbl = self.cbl = 0

@@ -6,11 +6,12 @@ from the second run on is also the DC.
 
 from __future__ import annotations
 
+import math
 import random
 import statistics
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from itertools import pairwise
 
@@ -18,7 +19,7 @@ from hashell.stack.corosyncconf.timing import TOLERANT_TOKEN_MS
 from tests.lab.docs.ipmi import Controllers
 from tests.lab.harness import connected_client, extras, peerlab, stalls, web_service
 from tests.lab.harness.fencing import is_on, mon
-from tests.lab.harness.peerlab import NET, Host, wait_for
+from tests.lab.harness.peerlab import NET, Host, LabError, wait_for
 from tests.lab.harness.redfish import PASSWORD, USER, Power
 from tests.lab.harness.web_service import ADDRESS, COLD, Ring, WebServiceLab
 
@@ -73,6 +74,7 @@ def main(runs: int) -> int:
 def _format_cells(outages: list[tuple[float, float]]) -> str:
     connected, new = zip(*outages)
     spread = f"{statistics.median(connected):.2f} ({min(connected):.1f}-{max(connected):.1f})"
+    spread = "hangs" if min(connected) == math.inf else spread
     return f"{spread:<21}{statistics.median(new):<7.2f}"
 
 
@@ -121,8 +123,11 @@ def measure_fault(lab: WebServiceLab, case: _Case) -> tuple[float, float]:
             victim.kill()
         wait_for("an answer of the other node", lambda: lab.active() is not victim, _LONGEST_SECONDS, 0.05)
         moved = time.monotonic()
-        wait_for("an answer to the connected client", lambda: answers[-1] > moved, _LONGEST_SECONDS, 0.05)
-        connected = max(later - earlier for earlier, later in pairwise(answers[:]))
+        connected = math.inf
+        # TCP's next retransmission is at most the length of the outage away. A hung node has acknowledged the request.
+        with suppress(LabError):
+            wait_for("the connected client", lambda: answers[-1] > moved, moved - began + _CALM_SECONDS, 0.05)
+            connected = max(later - earlier for earlier, later in pairwise(answers[:]))
     lab.power.status_takes = 0.0
     new = web_service.find_longest_gap(lab.visits(), began)
     print(f"  {'Pacemaker' if lab.real else 'hashell'}, {case.title}: {connected:.2f} s and {new:.2f} s", flush=True)

@@ -38,7 +38,7 @@ class _Case:
     title: str
     hangs: bool = False  #: the node is frozen instead of powered off
     query_seconds: float = 0.0  #: until the device answers a power query
-    is_on_pacemaker: bool = True  #: False if Pacemaker does the same as in an earlier case
+    is_on_pacemaker: bool = True  #: False to compare with Pacemaker's plain power loss
 
 
 _POWER_LOSS = _Case("power loss")
@@ -48,7 +48,7 @@ _DEFAULT_CASES = (
     _Case("power loss, no answer to the query", query_seconds=_HUNG_QUERY_SECONDS, is_on_pacemaker=False),
 )
 _LONG_TOKEN = _Case(f"power loss, token {_CLOUD_TOKEN_MS}")
-_IPMI = _Case("power loss, fence_ipmilan")
+_IPMI = _Case("power loss, fence_ipmilan", is_on_pacemaker=False)
 
 # By case, the outages of the connected and of the polling client in each run.
 _Results = dict[_Case, list[tuple[float, float]]]
@@ -59,7 +59,7 @@ def main(runs: int) -> int:
     if why := peerlab.missing():
         print(f"skipped the power loss benchmark: {why}")
         return 0
-    hashell, pacemaker = _measure_stack(runs, real=False), _measure_stack(runs, real=True)
+    pacemaker, hashell = _measure_stack(runs, real=True), _measure_stack(runs, real=False)
     print(f"\ntwo nodes; outage of a connected and of a new client in seconds, as the median of {runs} (range)")
     print(f"{'':<36}{'hashell':<28}{'Pacemaker':<28}ratio")
     print(f"{'':<36}" + f"{'connected':<21}{'new':<7}" * 2 + "of new")
@@ -84,8 +84,9 @@ def _measure_stack(runs: int, *, real: bool) -> _Results:
         for case in _DEFAULT_CASES:
             if case.is_on_pacemaker or not real:
                 results[case] = [measure_fault(lab, case) for _ in range(runs)]
-        with _use_ipmi(lab):
-            results[_IPMI] = [measure_fault(lab, _IPMI) for _ in range(runs)]
+        if not real:
+            with _use_ipmi(lab):
+                results[_IPMI] = [measure_fault(lab, _IPMI) for _ in range(runs)]
     with WebServiceLab.up(Ring("knet", _CLOUD_TOKEN_MS), COLD, real=real, count=2) as lab:
         results[_LONG_TOKEN] = [measure_fault(lab, _LONG_TOKEN) for _ in range(runs)]
     return results
@@ -98,10 +99,10 @@ def _use_ipmi(lab: WebServiceLab) -> Iterator[None]:
     power = Power(is_on=is_on, off=lambda number: Host(number).kill(), on=lambda _number: None)
     controllers = Controllers([f"{NET}.20{host.number}" for host in lab.hosts], power)
     try:
-        host, shell = lab.alive(), "crm" if lab.real else "hashell"
+        host = lab.alive()
         text = "".join(_IPMI_DEVICE.format(n=each.number, net=NET, user=USER, password=PASSWORD) for each in lab.hosts)
         host.write("/root/ipmi.crm", text)
-        host.run(shell, "-F", "configure", "load", "update", "/root/ipmi.crm", timeout=120, check=True)
+        host.run("hashell", "-F", "configure", "load", "update", "/root/ipmi.crm", timeout=120, check=True)
         host.run("cibadmin", "--delete", "--xpath", "//primitive[@id='power']", check=True)
         wait_for("both devices", lambda: mon(host).count("fence_ipmilan):\t Started") == len(lab.hosts))
         yield

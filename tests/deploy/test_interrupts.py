@@ -361,8 +361,12 @@ def test_the_stop_of_a_restart_is_taken_back_and_a_move_is_left_to_the_cluster(
 ) -> None:
     done: list[str] = []
 
-    def stop(*_: object) -> None:
+    def stop(*_: object, **_options: object) -> None:
         raise KeyboardInterrupt
+
+    def change(work):
+        work(None)
+        return None, SimpleNamespace(root=None)
 
     def undo(what: str) -> Callable[..., None]:
         return lambda *_: (press_all(), done.append(what))[1]
@@ -373,10 +377,11 @@ def test_the_stop_of_a_restart_is_taken_back_and_a_move_is_left_to_the_cluster(
     live = SimpleNamespace(cib=lambda: cib, board=lambda: board, is_file=False, run=lambda result: result, **quiet)
     monkeypatch.setattr(restart, "take_baseline", lambda _: None)
     monkeypatch.setattr(restart, "wait_for_transition", stop)
+    monkeypatch.setattr(restart, "build_stop_check", lambda *_: None)
     monkeypatch.setattr(restart, "_read_target_roles", lambda *_: None)
     monkeypatch.setattr(restart.Restart, "stop", lambda *_: None)
     monkeypatch.setattr(restart.Restart, "_restore", undo("role"))
-    live.connection = SimpleNamespace(approve_change=lambda: None, change=lambda work: work(None))
+    live.connection = SimpleNamespace(approve_change=lambda: None, change=change)
     live.cluster = lambda: None
     monkeypatch.setattr(moves, "Move", lambda *_: move)
     monkeypatch.setattr(moves, "take_baseline", lambda _: None)

@@ -210,7 +210,8 @@ class Scheduling:
         for correct in STATUS_PASSES:
             correct(self.ctx, cib)
         self.fencing.resting = nodes_with_maintenance(cib)
-        self._failed_probes = FailedProbes() if self.ctx.have_quorum else FailedProbes.of(cib)
+        is_frozen = self.ctx.options.no_quorum_policy == "freeze"
+        self._failed_probes = FailedProbes() if self.ctx.have_quorum else FailedProbes.of(cib, is_frozen=is_frozen)
         self.te.counts.record_existing(cib)
         self.standing.expected.mark(cib)
         hide_recovered_failures(cib)

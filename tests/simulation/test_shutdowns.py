@@ -76,6 +76,11 @@ def test_a_joiner_without_history_fences_a_dc_that_is_lost_during_its_shutdown(l
         stalls.cluster.configure(joiner.id, "status", f'<node_state id="{dc.id}">{state}</node_state>')
     stalls.net.run(0.1)
     dc.freeze(60.0)
+    if layout is PAIR:  # It lacks the CIB of its peer, so it needs `cluster unblock`.
+        stalls.measure(lambda: not stalls.net.node(joiner.id).quorate)
+        stalls.net.run(5.0)
+        assert not joiner.machine.active and not list_fenced(stalls)
+        stalls.net.do(joiner.id, lambda ring: ring.call(ring.votes.cancel_wait_for_all))
     assert_recovery_after_fencing(stalls, dc, joiner)
 
 

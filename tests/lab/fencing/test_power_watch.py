@@ -55,3 +55,17 @@ def test_a_stall_fences_nobody(cluster, fault):
 
     assert cluster.active() is victim and not cluster.power.asked
     assert not events.find(EventId.FOUND_OFF, victim)
+
+
+def test_a_requested_fencing_ends_before_the_token_timeout(cluster):
+    victim = cluster.active()
+    survivor = next(host for host in cluster.nodes if host is not victim)
+    survivor.run("hashell", "resource", "param", "power", "delete", "pcmk_delay_base", check=True)
+    cluster.wait_idle()
+
+    began = time.monotonic()
+    survivor.run("hashell", "--force", "node", "fence", victim.name, check=True, timeout=3 * TOKEN_SECONDS)
+    seconds = time.monotonic() - began
+
+    print(f"{seconds:.1f} s", survivor.run("hashell", "why", victim.name).stdout)
+    assert seconds < TOKEN_SECONDS / 3 and cluster.power.asked == [victim.name]

@@ -59,6 +59,7 @@ class EventId(StrEnum):
         "resource action interval_ms node result rc status duration_ms reason output",
         "A failure was recorded in the CIB. Every node logs it",
     )
+    ACTIVE_TWICE = "resource.active-twice", "failure", "resource nodes", "The DC found a resource active on these nodes"
     MONITOR_TRIGGERED = "monitor.triggered", "resource", "resource node reason", "An event brought a monitor forward"
     AGENT_OUTPUT = "agent.output", "resource", "resource action", "The message is a line of an agent's output"
     FOUND_OFF = "fencing.found-off", "fencing", "node devices", "These devices report that a silent member is off"

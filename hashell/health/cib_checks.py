@@ -81,7 +81,7 @@ def check_status(context: Context) -> Iterator[Check]:
         found["node"].append(Check("pending-node", State.PROBLEM, message, advice, name))
     found["resource"] += [_convert(notice, State.PROBLEM) for notice in notices if notice.strands]
     found["resource"] += [*_check_replicas(context), *_check_pending(board)]
-    is_stale = board.unwatched() or any(daemon == EXECUTOR for _, daemon, _ in board.silent)
+    is_stale = board.unwatched() or any(daemon == EXECUTOR for _, daemon, _ in board.unresponsive_daemons)
     unknown = {"resource"} if is_stale or any(resource.lost for resource in board.resources) else set()
     if board.stalled_since is not None:
         unknown = {"node", "resource"}
@@ -104,13 +104,13 @@ def _convert(problem: Problem, state: State) -> Check:
 
 def _check_pending(board: Board) -> Iterator[Check]:
     """Report the resources that are down while `status` expects them soon, because that may never happen."""
-    for view in board.find_outermost(lambda each: bool(each.coming) or each.role in ("Starting", "Stopping")):
-        state, message = State.PROBLEM, f"{view.id} is not {'promoted' if view.unled else 'running'} yet"
-        if view.coming == "probe":
+    for view in board.find_outermost(lambda each: bool(each.next_action) or each.role in ("Starting", "Stopping")):
+        state, message = State.PROBLEM, f"{view.id} is not {'promoted' if view.lacks_promoted else 'running'} yet"
+        if view.next_action == "probe":
             state, message = State.UNKNOWN, f"{view.id} is being probed, so its state is unknown"
         elif view.role == "Stopping":
             message = f"{view.id} is stopping"
-        if view.rests != view.id and not view.orphan:
+        if view.disabled_by != view.id and not view.orphan:
             advice = f"repeat the check when the cluster is idle; `why {view.id}` shows what it waits for"
             yield Check("status-resource", state, message, advice, resource=view.id)
 

@@ -86,7 +86,7 @@ class Context:
 
     def list_responsive(self) -> list[str]:
         """Return the members whose daemons should answer. The status checks report the other ones."""
-        reported = {node for node, _, _ in self.board.silent}
+        reported = {node for node, _, _ in self.board.unresponsive_daemons}
         reported |= {node.name for node in self.board.nodes if node.state == "pending"}
         members = self.list_online("member") if self.board.stalled_since is None else []
         return [node for node in members if node not in reported]

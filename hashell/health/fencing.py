@@ -34,7 +34,7 @@ def check_fencing(context: Context) -> Iterator[Check]:
             yield Check("fencing", State.OK, "each node has a fencing device", examined=CIB)
     elif not has_watchdog_fencing(context.query):
         yield Check("fencing", State.PROBLEM, "no fencing device is defined", "see `help Fencing`")
-    elif board.stonith_enabled and not board.unguarded:
+    elif board.stonith_enabled and not board.without_watchdog:
         yield Check("fencing", State.OK, "watchdog fencing is configured", examined=CIB)
     is_two_node = context.has_real_hosts and context.conf and context.conf.value("quorum.two_node") == "1"
     if is_two_node and has_fence_race(Cib(context.cib)):

@@ -47,7 +47,7 @@ def _simulate_losses(context: Context) -> Iterator[Check]:
     unfit = [c for c in context.results if c.excludes_node and c.node not in context.board.places(c.resource)]
     root = with_bans(cib.root, ((each.resource, each.node) for each in unfit))
     survival = FaultSimulator(root, 1, context.working_set.now, context.ring)
-    for view in (view for view in context.board.resources if view.unled):
+    for view in (view for view in context.board.resources if view.lacks_promoted):
         message = f"{view.id} has no primary, so its failover cannot be simulated"
         yield Check(_ID, State.UNKNOWN, message, f"see `why {view.id}`", resource=view.id)
     for loss in (loss for loss in survival.losses if loss.nodes):
@@ -95,7 +95,7 @@ def _assess(context: Context, survival: FaultSimulator, outcome: Outcome, unfit:
         first = next(iter(stranded.values()))
         message = f"if {node} failed now, no node would take over {abbreviate_names(list(stranded))}"
         causes = (each.message for each in unfit if tops.get(each.resource) is tops[first])
-        unscored = (each.what for each in context.board.unscored if each.subject == tops[first].id)
+        unscored = (each.what for each in context.board.unpromotable if each.subject == tops[first].id)
         _, listed = find_current_nodes(context.cib, first) or ("", [])
         is_only_copy = listed == [node] and len(context.board.places(first)) > 1
         outdated = [f"only {node} is listed as having the current data; see `why {first}`"] if is_only_copy else []

@@ -46,7 +46,9 @@ def inspect_subject(context: Context, subject: str) -> list[Check]:
         nodes = sorted(online, key=lambda node: node != subject)[: _MAX_HOSTS if failed else 1]
         found = _inspect(context, nodes, set(), failed) if subject in online else []
         return [*(check for check in found if check.node == subject), *_inspect_links(context, subject)]
-    has_failed = any(base_name(each.resource) in resources and not each.refused for each in context.board.failures)
+    has_failed = any(
+        base_name(each.resource) in resources and not each.agent_unavailable for each in context.board.failures
+    )
     tops = {top.id for top in context.working_set.resources if any(base_name(p.id) == subject for p in top.walk())}
     active = context.board.places(subject)
     allowed = {node for top in tops for node in context.eligible.get(top, ())} | active.keys()

@@ -65,7 +65,9 @@ def _mark_absences_unknown(board: Board) -> Board:
     """
     nodes = (replace(node, state="unknown") if node.state in ("offline", "UNCLEAN") else node for node in board.nodes)
     resources = (
-        view if view.nodes else replace(view, role="Unknown", veiled=True, idle=False, unseen=False, coming="")
+        view
+        if view.nodes
+        else replace(view, role="Unknown", hidden_by_acl=True, inactive=False, unseen=False, next_action="")
         for view in board.resources
     )
     return replace(board, nodes=tuple(nodes), resources=tuple(resources))

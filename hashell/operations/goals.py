@@ -104,7 +104,7 @@ def find_unmet_goals(cib: Cib, board: Board, goals: Iterable[Goal]) -> list[Unme
         elif goal.state is State.READY and not goal.name and board.maintenance:
             unmet.append(UnmetGoal("", "the cluster is still in maintenance"))
         elif views := trees.get(goal.name):
-            is_pending = is_arming or any(view.coming for view in views)
+            is_pending = is_arming or any(view.next_action for view in views)
             node = goal.node if goal.state is State.ON_NODE else ""
             unmet += [UnmetGoal(name, f"{name} {text}", is_pending, node) for name, text in _compare(goal, views)]
             if goal.state is State.CLEAN:
@@ -142,7 +142,7 @@ def _find_recurrences(goal: Goal, views: list[ResourceView], board: Board) -> It
 
     names = {base_name(view.id) for view in views}
     for each in board.failures:
-        if base_name(each.resource) in names and goal.node in ("", each.node) and not each.refused:
+        if base_name(each.resource) in names and goal.node in ("", each.node) and not each.agent_unavailable:
             text = failure_text(each.operation, each.resource, each.node, each.result, each.reason)
             yield UnmetGoal(base_name(each.resource), f"the failure recurred: {text}")
 
@@ -189,7 +189,7 @@ def _compare_with_configuration(views: list[ResourceView]) -> Iterator[tuple[str
     for view in views:
         if not view.managed or view.maintenance:
             continue
-        if view.idle and not view.nodes:
+        if view.inactive and not view.nodes:
             yield base_name(view.id), "is not running"
         elif view.kind == "primitive" and view.nodes:
             if view.target_role.lower() == "stopped":

@@ -198,7 +198,7 @@ def _select_unmanaged(board: Board, changed: set[str], cibs: Sequence[Element]) 
     """Return the running resources, unmanaged or in maintenance, whose definitions or constraints change."""
     constraints = (each for cib in cibs for each in cib.iterfind("configuration/constraints/*"))
     affected = changed.union(*(list_references(each) for each in constraints if each.get("id") in changed))
-    unmanaged = (view for view in board.resources if not view.managed or view.maintenance or view.left_alone)
+    unmanaged = (view for view in board.resources if not view.managed or view.maintenance or view.part_in_maintenance)
     return sorted(affected & {base_name(view.id) for view in unmanaged if view.nodes})
 
 

@@ -311,7 +311,9 @@ def _exempt_resources(board: Board, names: Collection[str]) -> Board:
     """Return the cluster status as if the named resources had no failed actions and were not expected to run."""
     return replace(
         board,
-        resources=tuple(replace(view, idle=False) if base_name(view.id) in names else view for view in board.resources),
+        resources=tuple(
+            replace(view, inactive=False) if base_name(view.id) in names else view for view in board.resources
+        ),
         failures=tuple(failure for failure in board.failures if base_name(failure.resource) not in names),
     )
 

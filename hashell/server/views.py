@@ -196,7 +196,7 @@ class ViewBuilder:
         if self.restriction is None:
             snapshot = self._reader.read(state.cib, when=state.when)
             board = with_daemon_state(snapshot.board, state.cib, state.daemons, state.when)
-            return replace(snapshot, board=with_hung_controller(board, state.daemons.silent))
+            return replace(snapshot, board=with_hung_controller(board, state.daemons.unresponsive_controller))
         user = self.restriction.user
         cib = acl.filter_readable(state.cib, user, self.restriction.groups)
         if cib is None:

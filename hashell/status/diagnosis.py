@@ -33,8 +33,15 @@ def with_diagnoses(board: Board, cib: _Element, now: float) -> Board:
     """
     found: tuple[Problem, ...] = ()
     is_whole = board.have_quorum and not any(node.state == "UNCLEAN" for node in board.nodes)
-    if is_whole and not (board.partial or board.drawn or board.no_device) and len(board.resources) <= _MAX_RESOURCES:
-        down = [*find_inactive(board), *(view.id for view in board.resources if view.unled and not view.coming)]
+    if (
+        is_whole
+        and not (board.partial or board.config_only or board.no_device)
+        and len(board.resources) <= _MAX_RESOURCES
+    ):
+        down = [
+            *find_inactive(board),
+            *(view.id for view in board.resources if view.lacks_promoted and not view.next_action),
+        ]
         if down or _may_be_stuck(board):
             with suppress(HashellError):
                 found = tuple(_diagnose(cib, now, down))
@@ -45,9 +52,10 @@ def _may_be_stuck(board: Board) -> bool:
     """Return whether a resource may have to stop while another, which the cluster cannot stop, is active."""
     if board.maintenance or all(view.managed or not view.nodes for view in board.resources):
         return False
-    leaving = {node.name for node in board.nodes if node.shutdown or node.standby or node.ill}
-    return bool(board.held) or any(
-        view.nodes and (view.rests or view.blocked or leaving.intersection(view.nodes)) for view in board.resources
+    leaving = {node.name for node in board.nodes if node.shutdown or node.standby or node.health_issues}
+    return bool(board.move_constraints) or any(
+        view.nodes and (view.disabled_by or view.blocked or leaving.intersection(view.nodes))
+        for view in board.resources
     )
 
 

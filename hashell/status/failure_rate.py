@@ -66,7 +66,7 @@ def with_failure_rates(board: Board, looks: Sequence[FailureSnapshot]) -> Board:
             if before is None or before.count > first.count:
                 break  # it had not failed yet, or was cleaned up since
             first = before
-        return replace(failure, lately=failure.count - first.count + 1, began=first.when)
+        return replace(failure, recent_count=failure.count - first.count + 1, recent_since=first.when)
 
     again = any(failure.count > 1 for failure in board.failures)
     return replace(board, failures=tuple(map(paced, board.failures))) if again else board

@@ -49,7 +49,7 @@ async def _write_snapshots(shots: SnapshotSource) -> str:
         shot = await shots.snapshot()
         if shot.cib is not None:
             _write(cib_frame(shot.cib))
-        hang = [(node, since) for node, daemon, since in shot.board.silent if daemon == CONTROLLER]
+        hang = [(node, since) for node, daemon, since in shot.board.unresponsive_daemons if daemon == CONTROLLER]
         if shot.board.stalled_since is not None:
             hang.append((STALLED_RING, shot.board.stalled_since))
         last = hang[-1] if hang else None  # earlier ones are recorded in the CIB

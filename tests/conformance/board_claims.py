@@ -113,8 +113,8 @@ def _of_needs(cib: etree._Element, board: Board) -> Iterator[str]:
 
     A blocked start may be a notice instead, if its dependency was stopped deliberately or lacks a ticket.
     """
-    idle = {view.key for view in board.resources if view.idle}
-    rests = {view.key for view in board.resources if view.rests or view.ticket}
+    idle = {view.key for view in board.resources if view.inactive}
+    rests = {view.key for view in board.resources if view.disabled_by or view.ticket}
     told = " ".join(problem.what for problem in problems_of(board))
     ws = _decided(cib)
     for top in ws.resources:

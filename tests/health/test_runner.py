@@ -65,7 +65,7 @@ def test_only_configurations_that_endanger_availability_or_data_fail(
 def test_examples_raise_no_false_alarm(settle: Settle, name: str) -> None:
     context = settle((EXAMPLES / f"{name}.crm").read_text())
     # No agent runs here, so a clone may have no promotion score, and hence no primary.
-    resources = tuple(replace(view, unled=False) for view in context.board.resources)
+    resources = tuple(replace(view, lacks_promoted=False) for view in context.board.resources)
     context.board = replace(context.board, resources=resources)
     assert not list_failed(context) & {"failover", "replicas", "safeguards"}
 

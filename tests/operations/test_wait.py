@@ -104,7 +104,7 @@ def test_a_lagging_subscription_does_not_fail_the_wait() -> None:
 
 def test_an_expected_start_is_awaited() -> None:
     down = board_of(without(cluster(), "db"))
-    starting = replace(down, resources=tuple(replace(view, coming="start") for view in down.resources))
+    starting = replace(down, resources=tuple(replace(view, next_action="start") for view in down.resources))
     assert wait(down, starting, board_of(cluster()), goals=[Goal("db", State.STARTED)]) == ExitCode.OK
 
 

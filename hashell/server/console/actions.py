@@ -46,7 +46,7 @@ _OFFERS: Mapping[str, Offer] = {
         "Start",
         "Start {}",
         "Allows {} to run. The cluster chooses the node.",
-        lambda view, board: _is_disabled(view) or view.rests or not (view.nodes or view.problem),
+        lambda view, board: _is_disabled(view) or view.disabled_by or not (view.nodes or view.problem),
     ),
     "manage": Offer(
         "Manage",
@@ -85,7 +85,7 @@ _OFFERS: Mapping[str, Offer] = {
         "Clear constraints",
         "Clear constraints of {}",
         "Removes the move and ban constraints of {}, so that the cluster chooses its node again.",
-        lambda view, board: any(constraint.resource == view.id for constraint in board.held),
+        lambda view, board: any(constraint.resource == view.id for constraint in board.move_constraints),
     ),
     "promote": Offer(
         "Promote",
@@ -189,7 +189,7 @@ class Menus:
         return self._select(node, on_node=True)
 
     def list_for_resource(self, view: ResourceView) -> list[str]:
-        if view.veiled or view.orphan:
+        if view.hidden_by_acl or view.orphan:
             return ["cleanup"] if view.orphan else []
         return self._select(view)
 

@@ -115,13 +115,13 @@ def _describe_node(node: NodeView, board: Board, menus: Menus) -> dict[str, Any]
         node.kind: node.kind != "member",
         "standby": node.standby,
         "maintenance": node.maintenance,
-        "unhealthy": bool(node.ill),
+        "unhealthy": bool(node.health_issues),
     }
     return {
         "id": node.name,
         "target": node.name,
         "state": node.state.capitalize(),
-        "tone": "warn" if node.healthy and node.ill else _NODE_TONES.get(node.state, "warn"),
+        "tone": "warn" if node.healthy and node.health_issues else _NODE_TONES.get(node.state, "warn"),
         "flags": [flag for flag, is_set in flags.items() if is_set and flag != node.state],
         "running": node.running,
         "available": node.healthy,
@@ -183,10 +183,10 @@ def _put_problems_first(resources: Iterable[dict[str, Any]]) -> list[dict[str, A
 def _rate_resource(view: ResourceView) -> str:
     if view.problem:
         return "bad"
-    if view.veiled or view.unseen:
+    if view.hidden_by_acl or view.unseen:
         return "unknown"
-    if view.coming or view.role.endswith("ing"):  # Starting, Promoting and so on
+    if view.next_action or view.role.endswith("ing"):  # Starting, Promoting and so on
         return "busy"
     if not view.serves:
         return "off"
-    return "warn" if view.unwatched or view.orphan or view.demoted or view.rests or not view.managed else "ok"
+    return "warn" if view.unwatched or view.orphan or view.demoted or view.disabled_by or not view.managed else "ok"

@@ -57,7 +57,9 @@ class Facts:
         board = with_warnings(board, self.cib)
         board = self.pace.told(board, self.now) if self.pace is not None else board
         if self.daemons:
-            board = with_hung_controller(with_pending_starts(board, self.cib, self.now), self.beside.silent)
+            board = with_hung_controller(
+                with_pending_starts(board, self.cib, self.now), self.beside.unresponsive_controller
+            )
         elif not self.stale:
             board = mark_config_only(board, self.cib)
         return with_diagnoses(board, self.cib, self.now)

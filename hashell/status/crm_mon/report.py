@@ -53,9 +53,9 @@ def full_report(facts: Facts, form: str, directed: Callable[[str], str] = str) -
     if form in ("xml", "html"):
         return status_report(facts, form).rstrip("\n")
     board = facts.board()
-    unknown = {view.key: "being probed" for view in board.resources if view.coming == "probe"}
+    unknown = {view.key: "being probed" for view in board.resources if view.next_action == "probe"}
     unknown |= {view.key: NOT_SEEN for view in board.resources if view.unseen}
-    unknown |= {view.key: "hidden by ACLs" for view in board.resources if view.veiled}
+    unknown |= {view.key: "hidden by ACLs" for view in board.resources if view.hidden_by_acl}
     facts.display = replace(facts.display, unknown=unknown, is_probing=is_probing(board, facts.cib))
     worst_first, noticed = problems_of(board), notices_of(board)
     problems, notices = ([directed(each.text) for each in found] for found in (worst_first, noticed))

@@ -36,4 +36,4 @@ def mark_hidden(view: ResourceView) -> ResourceView:
     """
     if not view.orphan:
         return view
-    return replace(view, role="Unknown", orphan=False, veiled=True, failed=False, blocked=False, managed=True)
+    return replace(view, role="Unknown", orphan=False, hidden_by_acl=True, failed=False, blocked=False, managed=True)

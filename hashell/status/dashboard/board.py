@@ -53,7 +53,7 @@ class NodeView:
     dc: bool = False
     kind: str = "member"  # member, remote or guest; bundle nodes are guests
     running: int = 0  #: active resource instances
-    within: str = ""  # the resource that hosts a guest node
+    launcher: str = ""  # the resource that hosts a guest node
     left: bool = False  #: the connection to a remote node was stopped on purpose
     lost: bool = False  # unreachable and not yet fenced
     vanished: bool = False  # offline without a clean shutdown, while fencing is disabled
@@ -63,9 +63,9 @@ class NodeView:
     fail_standby: bool = False  # in standby because of on-fail=standby
     maintenance: bool = False  # set even if `state` shows something more urgent
     shutdown: bool = False  # it has requested its shutdown
-    ill: str = ""  # the health attributes that ban resources from the node
-    cure: str = ""  # the command that deletes the worst of them
-    puts_down: tuple[str, ...] = ()  # lease-blocked resources that it must stop before rejoining
+    health_issues: str = ""  # the health attributes that ban resources from the node
+    health_remedy: str = ""  # the command that deletes the worst of them
+    stops_before_join: tuple[str, ...] = ()  # lease-blocked resources that it must stop before rejoining
     missing_controller: MissingController | None = None
 
     @property
@@ -104,40 +104,40 @@ class ResourceView:
     target_role: str = ""
     managed: bool = True
     maintenance: bool = False
-    left_alone: bool = False  # an active part of it is in maintenance
+    part_in_maintenance: bool = False  # an active part of it is in maintenance
     failed: bool = False
     blocked: bool = False
     orphan: bool = False
-    veiled: bool = False  # ACLs hide its configuration, so its state is unknown
+    hidden_by_acl: bool = False  # ACLs hide its configuration, so its state is unknown
     pending: str = ""
     lost: bool = False  # active only on lost nodes, so its state is unknown
-    idle: bool = False  # it, or a part of it, should run but is inactive
-    given_up: int = 0  # in a running clone, the number of primitives that failures keep stopped
-    unled: bool = False  # running, but without the promoted instance it should have
-    coming: str = ""  # the imminent action: "start" (including promotion) or "probe"
-    rests: str = ""  # the deliberately stopped resource that keeps it down: itself or a dependency
+    inactive: bool = False  # it, or a part of it, should run but is inactive
+    failed_instances: int = 0  # in a running clone, the number of primitives that failures keep stopped
+    lacks_promoted: bool = False  # running, but without the promoted instance it should have
+    next_action: str = ""  # the imminent action: "start" (including promotion) or "probe"
+    disabled_by: str = ""  # the deliberately stopped resource that keeps it down: itself or a dependency
     demoted: bool = False  # deliberately left without a promoted instance
-    ended: int = 0  # time of the deliberate stop or demotion in epoch seconds, 0 = unknown
+    disabled_at: int = 0  # time of the deliberate stop or demotion in epoch seconds, 0 = unknown
     ticket: str = ""  # a required ticket that this site lacks
     unseen: bool = False  # it may be running in another partition
     unmonitored: int = 0  # if it runs without a monitor for its role, an unused interval in seconds
 
     @property
     def problem(self) -> bool:
-        missing = (self.idle or self.unled) and not (self.coming or self.unseen)
-        return self.failed or self.blocked or self.lost or self.given_up > 0 or missing
+        missing = (self.inactive or self.lacks_promoted) and not (self.next_action or self.unseen)
+        return self.failed or self.blocked or self.lost or self.failed_instances > 0 or missing
 
     @property
     def unwatched(self) -> bool:
         """Whether the resource is active but unmonitored, because of maintenance or a missing monitor operation."""
-        return bool(self.nodes) and (self.maintenance or self.left_alone or self.unmonitored > 0)
+        return bool(self.nodes) and (self.maintenance or self.part_in_maintenance or self.unmonitored > 0)
 
     @property
     def state(self) -> str:
         """The resource's role as displayed, with a note if it is unknown or out of date."""
-        if self.coming == "probe" or self.unseen:
+        if self.next_action == "probe" or self.unseen:
             return "Unknown"
-        before = (self.maintenance or self.left_alone) and bool(self.nodes) and self.role not in _NOT_UP
+        before = (self.maintenance or self.part_in_maintenance) and bool(self.nodes) and self.role not in _NOT_UP
         return "Lost" if self.lost else f"was {self.role}" if before else self.role
 
     @property
@@ -150,16 +150,19 @@ class ResourceView:
         disabled = self.target_role.lower() == "stopped"
         marks = {
             "FAILED": self.failed,
-            "SHOULD RUN": self.idle and not (self.coming or self.unseen),
-            "NOT PROMOTED": self.unled and not self.coming,
-            "about to start": self.coming == "start",
-            "being probed": self.coming == "probe",
+            "SHOULD RUN": self.inactive and not (self.next_action or self.unseen),
+            "NOT PROMOTED": self.lacks_promoted and not self.next_action,
+            "about to start": self.next_action == "start",
+            "being probed": self.next_action == "probe",
             NOT_SEEN: self.unseen,
-            f"waits for {self.rests}": bool(self.rests) and self.rests != self.id and not self.nodes and not disabled,
+            f"waits for {self.disabled_by}": bool(self.disabled_by)
+            and self.disabled_by != self.id
+            and not self.nodes
+            and not disabled,
             f"no ticket {self.ticket}": bool(self.ticket) and not self.nodes,
             "blocked": self.blocked,
             "orphaned": self.orphan,
-            "hidden by ACLs": self.veiled,
+            "hidden by ACLs": self.hidden_by_acl,
             "maintenance": self.maintenance,
             "unmanaged": not self.managed and not self.maintenance,
             "not monitored": bool(self.unmonitored) and not self.maintenance,
@@ -189,14 +192,14 @@ class FailureView:
     reason: str
     when: int  #: the last time, epoch seconds, 0 = unknown
     count: int = 1  # the fail count on that node
-    refused: bool = False  # a probe reporting only that the agent cannot run on that node
+    agent_unavailable: bool = False  # a probe reporting only that the agent cannot run on that node
     parameter: str = ""  # the resource parameters that the reason mentions
     settings: str = ""  # all of its parameters on that node, without secrets
     hint: str = ""  # what this kind of failure usually means
     log: str = ""  # the service's log file on that node, or the command that shows it
-    lately: int = 0  # number of failures between `began` and `when`, 0 = unknown
-    began: int = 0  #: epoch seconds
-    over: bool = False  # superseded by a later start or stop, and the resource is not banned from the node
+    recent_count: int = 0  # number of failures between `recent_since` and `when`, 0 = unknown
+    recent_since: int = 0  #: epoch seconds
+    superseded: bool = False  # superseded by a later start or stop, and the resource is not banned from the node
     output: str = ""  #: an excerpt of the output of the agent or unit
 
 
@@ -245,12 +248,12 @@ class Board:
     dc: str = ""
     have_quorum: bool = False
     partial: bool = False  # ACLs hide part of the CIB, so cluster health is unknown
-    drawn: bool = False  # a configuration file without node state
+    config_only: bool = False  # a configuration file without node state
     maintenance: bool = False
     stonith_enabled: bool = True
-    unguarded: tuple[str, ...] = ()  # nodes that lack the watchdog that the cluster relies on
+    without_watchdog: tuple[str, ...] = ()  # nodes that lack the watchdog that the cluster relies on
     unfenced: tuple[tuple[str, FencingGap], ...] = ()  # nodes that cannot be fenced, and why
-    silent: tuple[tuple[str, str, int], ...] = ()  # (node, unresponsive daemon, since when)
+    unresponsive_daemons: tuple[tuple[str, str, int], ...] = ()  # (node, unresponsive daemon, since when)
     stalled_since: int | None = None  # when the ring stopped delivering messages; 0 if unknown, None if it works
     no_device: bool = False  # fencing is enabled, but there is neither a device nor a watchdog
     version: tuple[int, int, int] = (0, 0, 0)
@@ -261,27 +264,27 @@ class Board:
     failures: tuple[FailureView, ...] = ()
     fencing: tuple[FencingEvent, ...] = ()
     fenced: tuple[FencingEvent, ...] = ()  # the events that are recent or whose target is still offline
-    held: tuple[MoveConstraintView, ...] = ()
+    move_constraints: tuple[MoveConstraintView, ...] = ()
     stop_all: bool = False  # stop-all-resources
     no_quorum: str = ""  # no-quorum-policy
     confined: tuple[ConfinedView, ...] = ()
     granted_tickets: tuple[str, ...] = ()
-    resting_tickets: tuple[str, ...] = ()  # granted tickets that are in standby
+    standby_tickets: tuple[str, ...] = ()  # granted tickets that are in standby
     # The fence devices of each UNCLEAN node, and of all online nodes if a device has failed.
     fencers: tuple[tuple[str, tuple[str, ...]], ...] = ()
     voters: tuple[tuple[str, bool], ...] = ()  # each voter and whether it is a current member
-    shut_out: tuple[str, ...] = ()  # nodes that keep failing to join the membership
+    unable_to_join: tuple[str, ...] = ()  # nodes that keep failing to join the membership
     membership: Membership = field(default_factory=Membership)
     risks: tuple[Problem, ...] = ()  #: failed probes and, in the monitor, failed health checks
-    unscored: tuple[Problem, ...] = ()  #: notices about clones whose replicas cannot be promoted
+    unpromotable: tuple[Problem, ...] = ()  #: notices about clones whose replicas cannot be promoted
     diagnoses: tuple[Problem, ...] = ()  #: causes and tried remedies, from `hashell.status.diagnosis`
     start_alone: StartAloneView | None = None  # of the queried node, while its only peer is absent
     storage: tuple[StorageReport, ...] = ()
     faults: tuple[ActiveFault, ...] = ()
-    lists: NodeLists | None = None  # the queried node's configured and running node lists
-    turns: tuple[RollingMarker, ...] = ()  # the current steps of a rolling migration or upgrade
+    node_lists: NodeLists | None = None  # the queried node's configured and running node lists
+    rolling_steps: tuple[RollingMarker, ...] = ()  # the current steps of a rolling migration or upgrade
     lease: LeaseView | None = None  # of the queried node, if it is blocked or lacks a configured lease
-    kept: str = ""  # the older feature set that hashell nodes are held at
+    pinned_feature_set: str = ""  # the older feature set that hashell nodes are held at
     warnings: tuple[tuple[str, str, str], ...] = ()  # configuration warnings: object id, message and remedy
     waits: tuple[Wait, ...] = ()  #: as the DC publishes them
     foreign_dc: bool = False  # the DC runs Pacemaker, while the queried node runs hashell
@@ -289,7 +292,7 @@ class Board:
     @property
     def leader(self) -> str:
         """The DC's name for display: "NONE" if there is no DC, "?" if ACLs hide it, "-" if the CIB has no status."""
-        return "?" if self.partial else "-" if self.drawn else self.dc or "NONE"
+        return "?" if self.partial else "-" if self.config_only else self.dc or "NONE"
 
     @property
     def changed_at(self) -> float:
@@ -306,7 +309,7 @@ class Board:
         the total.
         """
         ends = self._leaves()
-        given_up = sum(r.given_up for r in self.resources)
+        given_up = sum(r.failed_instances for r in self.resources)
         return sum(r.serves and not r.unwatched for r in ends), len(ends) + given_up
 
     def unwatched(self) -> int:
@@ -315,7 +318,7 @@ class Board:
 
     def count_probing(self) -> int:
         """Return the number of resources whose state is unknown until their probes finish."""
-        return sum(r.coming == "probe" for r in self._leaves())
+        return sum(r.next_action == "probe" for r in self._leaves())
 
     @property
     def unseen(self) -> tuple[str, ...]:
@@ -323,7 +326,7 @@ class Board:
 
         They may form a working partition of their own and be running resources.
         """
-        known = (self.have_quorum and self.dc) or self.partial or self.drawn
+        known = (self.have_quorum and self.dc) or self.partial or self.config_only
         members = [] if known else [n for n in self.nodes if n.kind == "member"]
         # An isolated Pacemaker node that was not DC records all peers except the DC as cleanly shut down.
         states = ("UNCLEAN", "offline") if any(n.vanished for n in members) else ("UNCLEAN",)
@@ -371,7 +374,7 @@ class Board:
         """Return whether a resource is still moving in response to the given `resource move` constraint."""
         if held.banned:
             return False
-        return self.is_busy(held.resource) or any(view.coming == "start" for view in self._inside(held.resource))
+        return self.is_busy(held.resource) or any(view.next_action == "start" for view in self._inside(held.resource))
 
     def is_busy(self, name: str) -> bool:
         """Return whether the resource or one of its descendants is changing state."""

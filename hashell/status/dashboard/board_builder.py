@@ -154,7 +154,7 @@ async def read_with_daemon_state(cluster: Cluster) -> Board:
     board = with_warnings(build_board(cib, beside), cib)
     if not cluster.live:
         return mark_config_only(board, cib)
-    return with_hung_controller(with_pending_starts(board, cib, time.time()), beside.silent)
+    return with_hung_controller(with_pending_starts(board, cib, time.time()), beside.unresponsive_controller)
 
 
 # Display order. Cluster nodes come first because they are few and control the others.
@@ -192,10 +192,10 @@ def board_of(working_set: WorkingSet, cib: etree._Element, beside: DaemonState) 
         partial=partial,
         maintenance=working_set.in_maintenance,
         stonith_enabled=working_set.fencing_enabled,
-        unguarded=tuple(
+        without_watchdog=tuple(
             node.name for node in working_set.nodes if node.online and node.attrs.get(ATTRIBUTE) == MISSING
         ),
-        silent=tuple(
+        unresponsive_daemons=tuple(
             (node.name, daemon, since)
             for node in working_set.nodes
             for daemon, since in (read_silent(node.attrs.get(SILENT, "")) if node.online else {}).items()
@@ -211,26 +211,28 @@ def board_of(working_set: WorkingSet, cib: etree._Element, beside: DaemonState) 
             )
         ),
         resources=tuple(
-            replace(view, rests=rests.get(view.key, ""), demoted=view.key in unled, ended=ends.get(view.id, 0))
+            replace(
+                view, disabled_by=rests.get(view.key, ""), demoted=view.key in unled, disabled_at=ends.get(view.id, 0)
+            )
             if view.key in rests or view.key in unled
             else _with_ticket(view, awaited.get(view.key, ""))
             for rsc in working_set.resources
             for view in (map(mark_hidden, _resource(rsc, 0, idle)) if partial else _resource(rsc, 0, idle))
         ),
         failures=tuple(failures_of(working_set)),
-        held=tuple(_list_move_constraints(cib, working_set.now)),
+        move_constraints=tuple(_list_move_constraints(cib, working_set.now)),
         stop_all=working_set.stop_all,
         no_quorum=working_set.no_quorum_policy,
         confined=tuple(find_confined_resources(working_set, rests)),
-        unscored=tuple(find_unscored_replicas(working_set)),
+        unpromotable=tuple(find_unscored_replicas(working_set)),
         granted_tickets=tuple(one.id for one in working_set.tickets.values() if one.granted),
-        resting_tickets=tuple(one.id for one in working_set.tickets.values() if one.granted and one.standby),
+        standby_tickets=tuple(one.id for one in working_set.tickets.values() if one.granted and one.standby),
         fencers=tuple(fencers_of(cib, doubted).items()) if doubted and working_set.fencing_enabled else (),
-        turns=tuple(find_rolling_markers(cib)),
+        rolling_steps=tuple(find_rolling_markers(cib)),
     )
     board = replace(board, risks=tuple(find_excluded_nodes(working_set, board)))
     if board.unseen:
-        resources = tuple(replace(r, unseen=True) if r.idle and not r.nodes else r for r in board.resources)
+        resources = tuple(replace(r, unseen=True) if r.inactive and not r.nodes else r for r in board.resources)
         board = replace(board, resources=resources)
     return with_daemon_state(
         with_failed_instances(with_unmonitored(board, working_set), working_set), cib, beside, working_set.now.epoch()
@@ -258,14 +260,14 @@ def with_daemon_state(board: Board, cib: etree._Element, beside: DaemonState, no
         fenced=find_relevant_fencing(fencing, board.nodes, cib, now),
         waits=beside.waits,
         voters=tuple(beside.voters.items()),
-        shut_out=beside.shut_out,
+        unable_to_join=beside.unable_to_join,
         membership=beside.membership,
         start_alone=_assess_start_alone(cib, beside) if beside.membership.survivor and not board.partial else None,
-        lists=beside.lists,
+        node_lists=beside.node_lists,
         storage=tuple(beside.storage),
         faults=beside.faults,
         lease=_find_missing_lease(cib, beside.lease),
-        kept=pinned_feature_set(cib) if beside.lease is not None else "",
+        pinned_feature_set=pinned_feature_set(cib) if beside.lease is not None else "",
         foreign_dc=foreign and bool(board.dc) and beside.lease is not None,
     )
 
@@ -315,7 +317,7 @@ def _node(working_set: WorkingSet, node: Node, dc: Node | None) -> NodeView:
         dc=node is dc,
         kind=kind,
         running=len(node.running_rsc),
-        within=launcher.id if launcher is not None else "",
+        launcher=launcher.id if launcher is not None else "",
         left=connection is not None and parse_role(connection.meta.get("target-role")) == Role.STOPPED,
         lost=_is_lost(node),
         vanished=node.expected_up and node_state(node) == "offline" and not working_set.fencing_enabled,
@@ -326,9 +328,9 @@ def _node(working_set: WorkingSet, node: Node, dc: Node | None) -> NodeView:
         fail_standby=node.fail_standby,
         maintenance=node.maintenance,
         shutdown=node.shutdown,
-        ill=ill,
-        cure=cure,
-        puts_down=find_stops_delaying_join(working_set.cib, node.name) if node.pending else (),
+        health_issues=ill,
+        health_remedy=cure,
+        stops_before_join=find_stops_delaying_join(working_set.cib, node.name) if node.pending else (),
         missing_controller=find_missing_controller(working_set, node),
     )
 
@@ -408,14 +410,14 @@ def _view(rsc: Resource, depth: int, idle: bool) -> ResourceView:
         target_role=rsc.meta.get("target-role", ""),
         managed=rsc.managed,
         maintenance=rsc.maintenance,
-        left_alone=any(leaf.maintenance for leaf in leaves if leaf.active_nodes),
+        part_in_maintenance=any(leaf.maintenance for leaf in leaves if leaf.active_nodes),
         failed=any(leaf.failed for leaf in leaves),
         blocked=any(leaf.blocked for leaf in leaves),
         orphan=rsc.removed,
         pending=_describe_pending(rsc),
         lost=bool(nodes) and all(is_lost(leaf) for leaf in leaves if leaf.active_nodes),
-        idle=idle,
-        unled=lacks_promoted_instance(rsc),
+        inactive=idle,
+        lacks_promoted=lacks_promoted_instance(rsc),
         ticket=next(filter(None, map(missing_ticket, leaves)), ""),
     )
 

@@ -29,9 +29,9 @@ class DaemonState:
     fencing: Sequence[FencingEvent] = ()  #: newest first
     voters: Mapping[str, bool] = field(default_factory=dict)  # for each voter, whether it is a current member
     lease: LeaseView | None = None  # of the queried node, if it supports leases
-    lists: NodeLists | None = None
-    shut_out: tuple[str, ...] = ()  # nodes that keep failing to join the membership
-    silent: str | None = None  # the result of `Cluster.silent_controller`
+    node_lists: NodeLists | None = None
+    unable_to_join: tuple[str, ...] = ()  # nodes that keep failing to join the membership
+    unresponsive_controller: str | None = None  # the result of `Cluster.find_unresponsive_controller`
     membership: Membership = field(default_factory=Membership)
     waits: tuple[Wait, ...] = ()  #: as the DC publishes them
     storage: Sequence[StorageReport] = ()
@@ -59,10 +59,10 @@ async def query_daemon_state(cluster: Cluster) -> tuple[DaemonState, _Element]:
     """
     beside = await _query_concurrently(cluster) if cluster.live else DaemonState()
     cib = await cluster.cib()
-    if beside.silent == "" and cib.find("status/node_state[@join='member']") is not None:
+    if beside.unresponsive_controller == "" and cib.find("status/node_state[@join='member']") is not None:
         # A DC may have been elected since the first query.
-        beside = replace(beside, silent=await cluster.find_unresponsive_controller(AGAIN_SECONDS))
-    if cluster.live and beside.silent is None:
+        beside = replace(beside, unresponsive_controller=await cluster.find_unresponsive_controller(AGAIN_SECONDS))
+    if cluster.live and beside.unresponsive_controller is None:
         from hashell.client.dc_waits import read_waits
 
         beside = replace(beside, waits=await read_waits(cluster.source))

@@ -32,7 +32,7 @@ def report_missing_controllers(board: Board, *, overdue: bool) -> Iterator[Probl
     reported = {each.node for each in (*wait_problems(waits), *wait_notices(waits))}
     for node in board.nodes if board.dc else ():
         name, missing = node.name, node.missing_controller
-        if missing is None or missing.is_overdue != overdue or node.puts_down or name in reported:
+        if missing is None or missing.is_overdue != overdue or node.stops_before_join or name in reported:
             continue
         what = f"{missing.text}, which can block starts and promotions ({missing.deadline})"
         advice = "; if this lasts, " + (missing.repair or f"restart the cluster services on {name}")

@@ -16,7 +16,7 @@ def group_failure_problems(board: Board, names: set[str]) -> Iterator[Problem]:
     """Yield a problem for each failure of the named resources, merging identical failures on different nodes."""
     found: dict[tuple[str, str, str, str], list[FailureView]] = {}
     for f in board.failures:
-        if base_name(f.resource) in names and not f.refused:
+        if base_name(f.resource) in names and not f.agent_unavailable:
             found.setdefault((base_name(f.resource), f.operation, f.result, f.reason), []).append(f)
     for (name, operation, result, reason), failures in found.items():
         nodes = list(dict.fromkeys(f.node for f in failures))
@@ -41,11 +41,11 @@ def describe_frequency(failures: Sequence[FailureView]) -> str:
 
     An example is ` 7 times in 10 min`.
     """
-    count, lately = sum(f.count for f in failures), sum(f.lately for f in failures)
+    count, lately = sum(f.count for f in failures), sum(f.recent_count for f in failures)
     if lately > 1:
         return (
             f" {lately} times in "
-            f"{format_span(max(f.when for f in failures) - min(f.began for f in failures if f.lately))}"
+            f"{format_span(max(f.when for f in failures) - min(f.recent_since for f in failures if f.recent_count))}"
         )
     return f" {count} times" if count > 1 else ""
 

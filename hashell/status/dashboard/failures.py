@@ -43,12 +43,12 @@ def failures_of(ws: WorkingSet) -> Iterator[FailureView]:
             output=read_output(entry),
             when=integer(entry.get("last-rc-change")),
             count=_count(entry, attributes.get(node, {})),
-            refused=Entry(entry).is_masked_probe(),
+            agent_unavailable=Entry(entry).is_masked_probe(),
             parameter=_find_blamed_parameters(params, reason),
             settings=" ".join(_format_parameter(*each) for each in params.items() if not each[0].startswith("pcmk_")),
             hint=_interpret(ws, entry),
             log=find_service_log(read_agent(rsc.xml).spec, params) if rsc is not None else "",
-            over=latest.get(base_name(name), 0) > integer(entry.get("last-rc-change")) + _RECOVERY_SECONDS
+            superseded=latest.get(base_name(name), 0) > integer(entry.get("last-rc-change")) + _RECOVERY_SECONDS
             and not _is_banned(ws, rsc, node),
         )
 

@@ -52,7 +52,7 @@ def report_unfenceable_nodes(board: Board) -> Iterator[Problem]:
             yield Problem(what, f"resource constraints {device}", _WHERE, "resource", device)
         else:
             what = f"{gap}, and no other device can fence {abbreviate_names(names)}: {FENCING_GAP_EFFECT}"
-            since = next((r.ended for r in board.resources if r.id == device), 0)
+            since = next((r.disabled_at for r in board.resources if r.id == device), 0)
             yield Problem(
                 what, f"resource start {device}", "; {} re-enables the device", "resource", device, since=since
             )
@@ -194,7 +194,7 @@ def _can_unblock(board: Board) -> bool:
 def _find_failed_devices(board: Board) -> dict[str, tuple[str, str]]:
     """Map each node without a running fence device to a device that failed and a description of the failure."""
     found: dict[str, tuple[str, str]] = {}
-    current = replace(board, failures=tuple(f for f in board.failures if not f.over))
+    current = replace(board, failures=tuple(f for f in board.failures if not f.superseded))
     up = {r.id for r in board.resources if r.serves}
     for node, devices in board.fencers if board.have_quorum else ():
         told = {

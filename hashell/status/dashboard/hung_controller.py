@@ -29,10 +29,12 @@ def with_hung_controller(board: Board, node: str | None, since: int = 0) -> Boar
     if node == STALLED_RING:
         return replace(board, stalled_since=since)
     node = board.dc if node == "" else node
-    told = any(name == node and daemon == CONTROLLER for name, daemon, _ in board.silent)
+    told = any(name == node and daemon == CONTROLLER for name, daemon, _ in board.unresponsive_daemons)
     if told or not any(each.name == node and each.state not in ("offline", "UNCLEAN") for each in board.nodes):
         return board
     resources = board.resources
     if node == board.dc:
-        resources = tuple(replace(view, coming="") if view.coming else view for view in resources)
-    return replace(board, silent=(*board.silent, (str(node), CONTROLLER, since)), resources=resources)
+        resources = tuple(replace(view, next_action="") if view.next_action else view for view in resources)
+    return replace(
+        board, unresponsive_daemons=(*board.unresponsive_daemons, (str(node), CONTROLLER, since)), resources=resources
+    )

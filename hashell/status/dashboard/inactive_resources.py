@@ -113,7 +113,9 @@ def with_failed_instances(board: Board, ws: WorkingSet) -> Board:
 def _with_missing_count(view: ResourceView, count: int) -> ResourceView:
     word, _, runs = view.role.rpartition(" ")
     return (
-        replace(view, given_up=count, role=f"{word} {runs}/{int(runs) + count}") if count and runs.isdigit() else view
+        replace(view, failed_instances=count, role=f"{word} {runs}/{int(runs) + count}")
+        if count and runs.isdigit()
+        else view
     )
 
 

@@ -42,11 +42,11 @@ def notices_of(board: Board) -> list[Problem]:
         *_move_notices(board),
         *_unmonitored_notices(board),
         *_confinement_notices(board),
-        *board.unscored,
+        *board.unpromotable,
         *describe_faults(board, notices=True),
     ]
     found += [*_standby(board), *_rejoin_notices(board), *_fencing_notices(board)]
-    if board.drawn:
+    if board.config_only:
         found = list(report_no_fence_device(board, "nothing would be started"))
     found += _configuration_notices(board)
     return attribute_to_author([replace(notice, severe=False, notice=True) for notice in found], board)
@@ -91,10 +91,10 @@ def format_problem_count(problems: int, notices: int) -> str:
 
 def _tickets(board: Board) -> Iterator[Problem]:
     waiting: dict[str, list[str]] = {}
-    for view in board.find_outermost(lambda each: bool(each.ticket) and not each.nodes and not each.rests):
+    for view in board.find_outermost(lambda each: bool(each.ticket) and not each.nodes and not each.disabled_by):
         waiting.setdefault(view.ticket, []).append(view.id)
     for ticket, names in waiting.items():
-        rests = ticket in board.resting_tickets
+        rests = ticket in board.standby_tickets
         what = (
             f"ticket {ticket} {'is in standby' if rests else 'is not granted to this site'}: "
             f"{_describe_waiting(names)} for it"
@@ -109,10 +109,10 @@ def _stopped_notices(board: Board) -> Iterator[Problem]:
     told = {gap.device for _, gap in board.unfenced if not gap.barred} | {node.name for node in board.nodes}
     demoted = [view.id for view in board.resources if view.demoted and view.nodes]
     waiting: dict[str, list[str]] = {name: [] for name in demoted}
-    for view in board.find_outermost(lambda each: bool(each.rests) and not each.nodes):
-        waiting.setdefault(view.rests, []).extend([view.id] if view.id != view.rests else [])
+    for view in board.find_outermost(lambda each: bool(each.disabled_by) and not each.nodes):
+        waiting.setdefault(view.disabled_by, []).extend([view.id] if view.id != view.disabled_by else [])
     plain = [name for name, others in waiting.items() if not others and name not in told and name not in demoted]
-    ends = {view.id: view.ended for view in board.resources}
+    ends = {view.id: view.disabled_at for view in board.resources}
     for name, others in waiting.items():
         if others or name in demoted or (name in plain and len(plain) <= _MAX_STOPPED_NOTICES):
             state, verb, effect = _DEMOTED if name in demoted else ("stopped", "start", "; {} starts it")
@@ -126,7 +126,7 @@ def _stopped_notices(board: Board) -> Iterator[Problem]:
 
 def _maintenance(board: Board) -> Iterator[Problem]:
     if board.maintenance:
-        if not board.turns:  # otherwise the migration or upgrade is reported instead
+        if not board.rolling_steps:  # otherwise the migration or upgrade is reported instead
             what = "the cluster is in maintenance: nothing is monitored, so the status may be out of date"
             yield Problem(what, "maintenance off", "; {} ends maintenance", state=MAINTENANCE)
         return
@@ -149,7 +149,7 @@ def _move_notices(board: Board) -> Iterator[Problem]:
     The notice names the move's location constraint and the command that cancels the move. The constraint may be
     temporary, because the client that requested the move can remove it afterwards.
     """
-    for held in filter(board.is_moving, board.held):
+    for held in filter(board.is_moving, board.move_constraints):
         what = f"{held.resource} is moving to {held.node} ({held.id})"
         yield Problem(what, f"resource clear {held.resource}", "; {} cancels the move", "constraint", held.id)
 
@@ -179,7 +179,7 @@ def _confinement_notices(board: Board) -> Iterator[Problem]:
 
 
 def _standby(board: Board) -> Iterator[Problem]:
-    having = {turn.node for turn in board.turns}
+    having = {turn.node for turn in board.rolling_steps}
     for node in board.nodes:
         if node.standby and node.name not in having:
             here = [] if node.lost else board.on(node.name)  # unknown for a lost node
@@ -205,18 +205,18 @@ def explain_pending_nodes(board: Board) -> dict[str, str]:
     """Return, by name, why each pending node has not joined, with the fencing deadline if it runs no controller."""
     return {
         node.name: f"{missing.text} ({missing.deadline})"
-        if (missing := node.missing_controller) and not node.puts_down
-        else describe_pending_node(node.name, node.puts_down)
+        if (missing := node.missing_controller) and not node.stops_before_join
+        else describe_pending_node(node.name, node.stops_before_join)
         for node in board.nodes
         if node.state == "pending"
     }
 
 
 def _rejoin_notices(board: Board) -> Iterator[Problem]:
-    for node in (each for each in board.nodes if each.puts_down):
+    for node in (each for each in board.nodes if each.stops_before_join):
         name = node.name
         yield Problem(
-            describe_pending_node(name, node.puts_down),
+            describe_pending_node(name, node.stops_before_join),
             f"history failover {name}",
             "; {} shows details",
             "node",

@@ -20,5 +20,5 @@ def mark_config_only(board: Board, cib: etree._Element) -> Board:
     if board.partial or cib.find("status/node_state") is not None:
         return board
     nodes = (node if node.state in _CONFIGURED else replace(node, state="drawn", lost=False) for node in board.nodes)
-    resources = (replace(view, idle=False, unled=False) for view in board.resources)
-    return replace(board, drawn=True, nodes=tuple(nodes), resources=tuple(resources))
+    resources = (replace(view, inactive=False, lacks_promoted=False) for view in board.resources)
+    return replace(board, config_only=True, nodes=tuple(nodes), resources=tuple(resources))

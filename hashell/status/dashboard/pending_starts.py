@@ -47,16 +47,20 @@ def with_pending_starts(board: Board, cib: etree._Element, now: float, forgotten
     expected soon after that time, which the CIB does not record.
     """
     judged = list(_pending_actions(board.resources, _plan(board, cib, now, forgotten), _find_failing(board)))
-    if all(view.coming == coming for view, coming in judged):
+    if all(view.next_action == coming for view, coming in judged):
         return board
-    resources = tuple(view if view.coming == coming else replace(view, coming=coming) for view, coming in judged)
+    resources = tuple(
+        view if view.next_action == coming else replace(view, next_action=coming) for view, coming in judged
+    )
     return replace(board, resources=resources)
 
 
 def _plan(board: Board, cib: etree._Element, now: float, forgotten: float) -> dict[str, set[str]]:
     """Return the ids of the resources that the cluster is about to start, promote or probe, keyed by action."""
     plan: dict[str, set[str]] = {"start": set(), "promote": set(), "monitor": set()}
-    waits = any(view.idle or view.unled for view in board.resources) and len(board.resources) <= _MAX_RESOURCES
+    waits = (
+        any(view.inactive or view.lacks_promoted for view in board.resources) and len(board.resources) <= _MAX_RESOURCES
+    )
     if not waits or not board.dc:
         return plan
     busy = _find_busy(cib, now) - _find_failing(board)  # a resource that keeps failing is always busy
@@ -75,7 +79,11 @@ def _can_make_progress(board: Board) -> bool:
 
 def _find_failing(board: Board) -> set[str]:
     """Return the names of resources with an unresolved operation failure, without clone instance numbers."""
-    return {base_name(failure.resource) for failure in board.failures if not failure.refused and not failure.over}
+    return {
+        base_name(failure.resource)
+        for failure in board.failures
+        if not failure.agent_unavailable and not failure.superseded
+    }
 
 
 def _find_busy(cib: etree._Element, now: float) -> set[str]:
@@ -87,7 +95,7 @@ def _find_busy(cib: etree._Element, now: float) -> set[str]:
 
 def is_probing(board: Board, cib: etree._Element) -> bool:
     """Return whether probes are running or about to run."""
-    return any(view.coming == "probe" for view in board.resources) or cib.find(_PROBE) is not None
+    return any(view.next_action == "probe" for view in board.resources) or cib.find(_PROBE) is not None
 
 
 def group_pending_starts(board: Board) -> dict[str, list[str]]:
@@ -96,8 +104,8 @@ def group_pending_starts(board: Board) -> dict[str, list[str]]:
     A resource is omitted if its parent is listed.
     """
     found: dict[str, list[str]] = {}
-    for view in board.find_outermost(lambda each: bool(each.coming) or each.role == "Starting"):
-        found.setdefault("being probed" if view.coming == "probe" else "starting", []).append(view.id)
+    for view in board.find_outermost(lambda each: bool(each.next_action) or each.role == "Starting"):
+        found.setdefault("being probed" if view.next_action == "probe" else "starting", []).append(view.id)
     return found
 
 
@@ -107,13 +115,15 @@ def _pending_actions(
     """Yield each resource with the scheduled action that will bring it up ("probe" or "start"), or ""."""
     probed = planned["monitor"]
     begun = probed | {view.key for view in views if view.key in planned["start"] and base_name(view.id) not in failing}
-    comes = [(not v.idle or v.key in begun) and (not v.unled or v.key in planned["promote"]) for v in views]
+    comes = [
+        (not v.inactive or v.key in begun) and (not v.lacks_promoted or v.key in planned["promote"]) for v in views
+    ]
     for index, view in enumerate(views):
-        if not any(planned.values()) or not (view.idle or view.unled):
+        if not any(planned.values()) or not (view.inactive or view.lacks_promoted):
             yield view, ""
             continue
         inside = [view, *takewhile(partial(_is_within, view), views[index + 1 :])]
-        word = "probe" if any(part.idle and part.key in probed for part in inside) else "start"
+        word = "probe" if any(part.inactive and part.key in probed for part in inside) else "start"
         yield view, word if all(comes[index : index + len(inside)]) else ""
 
 

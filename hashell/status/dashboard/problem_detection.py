@@ -60,7 +60,7 @@ def problems_of(board: Board) -> list[Problem]:
     if board.partial:
         what = "ACLs hide part of the cluster from you, so its health cannot be determined"
         return [Problem(what, "help Security", "; {} explains access control", severe=False)]
-    if board.drawn:
+    if board.config_only:
         return []
     broken = list(_failed_resource_problems(board))
     found = [
@@ -78,30 +78,33 @@ def problems_of(board: Board) -> list[Problem]:
     found += [problem for problem in broken if problem.node]
     # Guest nodes are reported through their resource, and a rolling operation restarts its own node.
     half = list(_incomplete_membership_problems(board))
-    having = {*(turn.node for turn in board.turns), *(problem.node for problem in half)}
+    having = {*(turn.node for turn in board.rolling_steps), *(problem.node for problem in half)}
     found += [
         _offline_problem(board, node)
         for node in board.nodes
         if node.state == "offline" and node.kind != "guest" and node.name not in having
     ]
-    found += [*half, *map(_unhealthy_problem, (node for node in board.nodes if node.ill and node.state == "online"))]
+    found += [
+        *half,
+        *map(_unhealthy_problem, (node for node in board.nodes if node.health_issues and node.state == "online")),
+    ]
     for one in (each for each in board.confined if each.is_disconnected and each.places):
         what, name, node = f"{one.resource} lacks a failover target: {one.text()}", one.resource, one.nodes[0]
         found.append(Problem(what, f"why {name} {node}", _WHY, "resource", name, node, severe=False))
     found += _past_failure_problems(board)
     found += list_storage_problems(board)
-    for held in (each for each in board.held if not board.is_moving(each)):
+    for held in (each for each in board.move_constraints if not board.is_moving(each)):
         remedy, advice = f"resource clear {held.resource}", ": {} removes the constraint"
         found.append(Problem(held.text(), remedy, advice, "constraint", held.id, severe=False))
     if not board.stonith_enabled:
         found.append(report_fencing_disabled(board))
-    elif board.unguarded and not any(is_fence_agent(resource.agent) for resource in board.resources):
+    elif board.without_watchdog and not any(is_fence_agent(resource.agent) for resource in board.resources):
         what = (
-            f"no watchdog is active on {abbreviate_names(list(board.unguarded))}: "
+            f"no watchdog is active on {abbreviate_names(list(board.without_watchdog))}: "
             "if the node is lost, its resources cannot fail over"
         )
         found.append(Problem(what, "help Fencing", "; {} explains how to set it up", severe=False))
-    found += [*_missing_voters(board), *(describe_rolling_step(board, turn) for turn in board.turns)]
+    found += [*_missing_voters(board), *(describe_rolling_step(board, turn) for turn in board.rolling_steps)]
     found = explain_absences(board.membership, [*found, *board.risks], NO_QUORUM)
     found += [*describe_faults(board, notices=False), *_lease(board), *find_mixed_cluster_problems(board)]
     return sorted(found, key=lambda problem: (not problem.severe, problem.resolved))
@@ -129,7 +132,9 @@ def _root_causes(board: Board) -> Iterator[Problem]:
         yield _without_quorum(board)
     if not board.dc:
         yield Problem("no DC elected: no actions are being scheduled", "corosync status", RING, state=NO_DC)
-    for since in (since for node, daemon, since in board.silent if (node, daemon) == (board.dc, CONTROLLER)):
+    for since in (
+        since for node, daemon, since in board.unresponsive_daemons if (node, daemon) == (board.dc, CONTROLLER)
+    ):
         what = f"the DC {board.dc} is not responding: no resources are started or recovered"
         yield Problem(
             what, "corosync diff", _UNRESPONSIVE_DC_ADVICE.format(board.dc), "node", board.dc, board.dc, since
@@ -192,9 +197,13 @@ def _not_running_problems(board: Board) -> Iterator[Problem]:
     members = {node.name for node in board.nodes if node.kind == "member" and node.state != "offline"}
     for name in find_inactive(board):
         kept, diagnosis = confined.get(name), diagnoses.get(name)
-        own = [each for each in board.failures if base_name(each.resource) == name and (each.refused or not each.over)]
+        own = [
+            each
+            for each in board.failures
+            if base_name(each.resource) == name and (each.agent_unavailable or not each.superseded)
+        ]
         if members <= {each.node for each in own}:  # only then do failed probes explain it
-            own = [replace(each, refused=False) for each in own]
+            own = [replace(each, agent_unavailable=False) for each in own]
         is_stopped_anyway = not board.have_quorum and board.no_quorum == "stop"
         failures = [] if is_stopped_anyway else list(group_failure_problems(replace(board, failures=(*own,)), {name}))
         if kept is not None and not kept.places and board.have_quorum:
@@ -219,7 +228,7 @@ def _not_running_problems(board: Board) -> Iterator[Problem]:
             what += " (no quorum)"
         yield Problem(what, f"why {waiting[0]}", _WHY, "resource", waiting[0], down=True)
     for r in board.resources:
-        if r.unled and not r.coming:
+        if r.lacks_promoted and not r.next_action:
             where = "on any node" if board.have_quorum else "on any reachable node"
             what = f"{r.id} is not promoted {where}"
             yield diagnoses.get(r.id) or Problem(what, f"why {r.id}", _WHY, "resource", r.id, down=True)
@@ -227,7 +236,7 @@ def _not_running_problems(board: Board) -> Iterator[Problem]:
 
 def _unresponsive_daemon_problems(board: Board) -> Iterator[Problem]:
     """Yield a problem for each unresponsive daemon. If it is the executor, the node's resource states may be stale."""
-    for node, daemon, since in board.silent:
+    for node, daemon, since in board.unresponsive_daemons:
         if (node, daemon) == (board.dc, CONTROLLER):
             continue  # already reported as a root cause
         unseen = ": nothing is started, stopped or monitored there" if daemon == EXECUTOR else ""
@@ -242,7 +251,7 @@ def find_inactive(board: Board) -> list[str]:
     if they are about to start or another problem already covers them.
     """
     told = _find_unreachable_remotes(board) | devices_reported_with_nodes(board)
-    down = board.find_outermost(lambda each: each.idle and not (each.nodes or each.coming or each.unseen))
+    down = board.find_outermost(lambda each: each.inactive and not (each.nodes or each.next_action or each.unseen))
     return list(dict.fromkeys(r.id for r in down if r.id not in told and not (r.failed or r.blocked)))
 
 
@@ -253,7 +262,7 @@ def _find_unreachable_remotes(board: Board) -> set[str]:
 
 def _offline_problem(board: Board, node: NodeView) -> Problem:
     name = node.name
-    if name in board.shut_out:
+    if name in board.unable_to_join:
         return _cannot_join_problem(name)
     if node.connecting:
         what = f"{name} is offline: {node.connecting} is trying to connect to it"
@@ -282,7 +291,7 @@ def _missing_voters(board: Board) -> Iterator[Problem]:
     for name in (name for name, here in board.voters if not here):
         remedy = f"cluster start {'--all' if board.unseen else name}"
         off = Problem(f"voter {name} is offline, and {what}", remedy, advice, "node", name, name)
-        yield _cannot_join_problem(name) if name in board.shut_out else off
+        yield _cannot_join_problem(name) if name in board.unable_to_join else off
 
 
 def _cannot_join_problem(name: str) -> Problem:
@@ -290,22 +299,22 @@ def _cannot_join_problem(name: str) -> Problem:
 
 
 def _unhealthy_problem(node: NodeView) -> Problem:
-    what = f"{node.name} is unhealthy and unavailable for failover ({node.ill})"
-    return Problem(what, node.cure or f"why {node.name}", CLEANUP, "node", node.name, node.name, severe=False)
+    what = f"{node.name} is unhealthy and unavailable for failover ({node.health_issues})"
+    return Problem(what, node.health_remedy or f"why {node.name}", CLEANUP, "node", node.name, node.name, severe=False)
 
 
 def _incomplete_membership_problems(board: Board) -> Iterator[Problem]:
     """Yield a problem for each node whose join or removal was interrupted."""
     members = [node for node in board.nodes if node.kind == "member"]
-    if board.lists is None or not board.dc:
+    if board.node_lists is None or not board.dc:
         return
-    for name in board.lists.find_incomplete_joins(node.name for node in members):
+    for name in board.node_lists.find_incomplete_joins(node.name for node in members):
         what = (
             f"{name} has not joined, but corosync.conf counts its vote: the next node failure may cause loss of quorum"
         )
         advice = f"; `cluster join -c {board.dc}` on {name} completes the join, or {{}} removes it"
         yield Problem(what, f"cluster remove {name}", advice, "node", name, name, severe=False)
-    for name in board.lists.find_incomplete_removals(node.name for node in members if node.state == "offline"):
+    for name in board.node_lists.find_incomplete_removals(node.name for node in members if node.state == "offline"):
         what = f"{name} was removed from corosync.conf but is still in the CIB"
         yield Problem(what, f"cluster remove {name}", "; {} finishes its removal", "node", name, name, severe=False)
 
@@ -349,13 +358,13 @@ def _past_failure_problems(board: Board) -> Iterator[Problem]:
     # If the resource is running again, its parameters need no correction.
     failures = (replace(f, parameter="") if again.get(base_name(f.resource)) else f for f in board.failures)
     for problem in group_failure_problems(replace(board, failures=tuple(failures)), names):
-        is_over = all(f.over for f in board.failures if base_name(f.resource) == problem.subject)
+        is_over = all(f.superseded for f in board.failures if base_name(f.resource) == problem.subject)
         yield replace(problem, what=problem.what + again[problem.subject], resolved=is_over)
 
 
 def _describe_recovery(board: Board, name: str) -> str:
     """Return a clause stating that a failed resource is running again, or where it now runs; otherwise ""."""
-    failed = {f.node for f in board.failures if base_name(f.resource) == name and not f.refused}
+    failed = {f.node for f in board.failures if base_name(f.resource) == name and not f.agent_unavailable}
     up = [
         r for r in board.resources if r.kind == "primitive" and r.serves and not r.unwatched and base_name(r.id) == name
     ]
@@ -407,8 +416,8 @@ def find_mixed_cluster_problems(board: Board) -> Iterator[Problem]:
     One reports that the CRM feature set is pinned so that nodes with an older release can rejoin. The other reports
     that the DC runs Pacemaker rather than hashell.
     """
-    if board.kept:
-        what = f"the feature set is held at {board.kept} so that nodes with an older release can rejoin"
+    if board.pinned_feature_set:
+        what = f"the feature set is held at {board.pinned_feature_set} so that nodes with an older release can rejoin"
         yield Problem(
             what, "cluster migrate --finish", "; {} raises the feature set, which locks such nodes out", severe=False
         )

@@ -126,7 +126,7 @@ def _tickets(old: Board, new: Board, when: float) -> Iterator[Event]:
 
 
 def _describe_ticket(board: Board, name: str) -> str:
-    if name in board.resting_tickets:
+    if name in board.standby_tickets:
         return "standby"
     return "granted" if name in board.granted_tickets else "revoked"
 
@@ -155,12 +155,12 @@ def _resources(old: Board, new: Board, when: float, cib: etree._Element | None) 
         if was == r:
             continue
         name, node = place
-        if was is None and r.coming == "probe" and not node:  # its state is not known yet
+        if was is None and r.next_action == "probe" and not node:  # its state is not known yet
             yield _report_resource(when, name, f"{name} is new")
         elif was is not None and _differs_only_in_maintenance(was, r):
             # The cluster or the node has an event of its own.
             if old.maintenance == new.maintenance and not toggled.intersection(r.nodes):
-                mode = "on" if r.maintenance or r.left_alone else "off"
+                mode = "on" if r.maintenance or r.part_in_maintenance else "off"
                 yield _report_resource(when, name, f"{name}: maintenance {mode}")
         elif was is None:
             yield _report_resource(
@@ -168,7 +168,7 @@ def _resources(old: Board, new: Board, when: float, cib: etree._Element | None) 
             )
         elif (was.state != r.state or was.nodes != r.nodes) and _describe_state(was, node) != _describe_state(r, node):
             yield _report_resource(when, name, f"{name}: {_describe_change(was, r, node)}", r.problem)
-        elif was.problem != r.problem and not r.coming:  # an imminent start gets its own event
+        elif was.problem != r.problem and not r.next_action:  # an imminent start gets its own event
             yield _report_resource(
                 when,
                 name,
@@ -182,7 +182,7 @@ def _resources(old: Board, new: Board, when: float, cib: etree._Element | None) 
 
 
 def _differs_only_in_maintenance(was: ResourceView, now: ResourceView) -> bool:
-    is_toggled = (was.maintenance or was.left_alone) != (now.maintenance or now.left_alone)
+    is_toggled = (was.maintenance or was.part_in_maintenance) != (now.maintenance or now.part_in_maintenance)
     return is_toggled and (was.role, was.nodes, was.problem) == (now.role, now.nodes, now.problem)
 
 
@@ -235,7 +235,7 @@ def _removal_events(
         if top is not None and (name, node) in forgotten:
             yield _report_resource(when, name, f"{name}: Unknown on {node}")
         elif top is not None and node:
-            yield _report_resource(when, name, f"{name}: Stopped on {node}", top.idle and not top.coming)
+            yield _report_resource(when, name, f"{name}: Stopped on {node}", top.inactive and not top.next_action)
         elif name not in told:
             told.add(name)
             yield _report_resource(when, name, f"{name} was removed")

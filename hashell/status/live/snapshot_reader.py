@@ -191,9 +191,11 @@ def _merge_boards(old: Board, part: Board, tops: list[str]) -> Board | None:
     """
     if part.failures or [(n.name, n.state) for n in part.nodes] != [(n.name, n.state) for n in old.nodes]:
         return None
-    if any(view.idle for view in part.resources) and any(view.rests or view.demoted for view in old.resources):
+    if any(view.inactive for view in part.resources) and any(
+        view.disabled_by or view.demoted for view in old.resources
+    ):
         return None  # it may depend on a disabled resource outside `part`
-    if any(view.idle or view.ticket for view in part.resources) and any(view.ticket for view in old.resources):
+    if any(view.inactive or view.ticket for view in part.resources) and any(view.ticket for view in old.resources):
         return None  # a missing ticket also keeps dependent resources stopped
     fresh = _blocks(part.resources)
     known = _blocks(old.resources)

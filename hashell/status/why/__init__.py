@@ -65,7 +65,7 @@ def build_explanation(
     explanation = add_waits(explanation, cib, waits)
     if fencing or any(map(is_failure, cib.iter("lrm_rsc_op"))):
         board = build_board(cib, DaemonState(fencing), now.epoch() if now else None)
-        explanation = lead_with_failures(explanation, cib, replace(board, shut_out=tuple(excluded)))
+        explanation = lead_with_failures(explanation, cib, replace(board, unable_to_join=tuple(excluded)))
     # During an outage, a remark about the loss of a node would read like the cause.
     is_well = not any(answer.question in (INCIDENT, "stopped") for answer in explanation.answers)
     if lease is not None and not node and is_well:

@@ -97,7 +97,7 @@ def build_resource_details(
         story.by_hand = list_manual_repairs(explanation)
     except HashellError as error:
         story.add("Why", str(error).splitlines())
-    if any(view.veiled and view.id == name for view in shot.board.resources):
+    if any(view.hidden_by_acl and view.id == name for view in shot.board.resources):
         return story  # a user who cannot read the configuration cannot change it either
     failures = [f for f in shot.board.failures if f.resource.partition(":")[0] == name.partition(":")[0]]
     story.add(
@@ -159,7 +159,7 @@ def build_node_details(
     what = {
         "UNCLEAN": "it may still run resources: it has to be fenced before they start elsewhere",
         "offline": "it is not in the cluster",
-        "pending": describe_pending_node("it", view.puts_down),
+        "pending": describe_pending_node("it", view.stops_before_join),
         "standby": "it accepts no resources until it is online again",
         "maintenance": "its resources are not managed or monitored",
     }
@@ -168,9 +168,9 @@ def build_node_details(
         story.suggest_commands(f"node fence {name}")
     state = view.state + (f": {what[view.state]}" if view.state in what else "")
     lines = [f"{state} (id {view.id}{', the DC' if view.dc else ''})"]
-    if view.ill:
-        lines.append(f"unhealthy, so it accepts no resources: {view.ill}")
-        story.suggest_commands(view.cure)
+    if view.health_issues:
+        lines.append(f"unhealthy, so it accepts no resources: {view.health_issues}")
+        story.suggest_commands(view.health_remedy)
     story.add("State", lines)
     story.add(
         "Runs here",
@@ -212,7 +212,7 @@ def build_node_details(
     if view.state == "UNCLEAN" and not wait and (name not in shot.board.unseen or shot.board.no_quorum == "ignore"):
         story.suggest_commands(f"node fence {name}", f"node clearstate {name}")
     if view.state == "offline" and name not in shot.board.unseen:
-        story.suggest_commands("corosync status" if name in shot.board.shut_out else view.start_command())
+        story.suggest_commands("corosync status" if name in shot.board.unable_to_join else view.start_command())
     story.suggest_commands(*(f"resource cleanup {f.resource} {name}" for f in shot.board.failures if f.node == name))
     return story
 

@@ -72,8 +72,8 @@ def lead_with_failures(explanation: Explanation, cib: _Element, board: Board) ->
 def _is_relevant(failure: FailureView, own: Collection[str], cited: Collection[str], *, is_down: bool) -> bool:
     name = base_name(failure.resource)
     if is_down:
-        return (name in cited or (name in own and failure.operation == "stop")) and not failure.over
-    return (name in own or name in cited) and not (failure.over or failure.refused)
+        return (name in cited or (name in own and failure.operation == "stop")) and not failure.superseded
+    return (name in own or name in cited) and not (failure.superseded or failure.agent_unavailable)
 
 
 def _explain_failures(failures: Sequence[FailureView], cib: _Element, board: Board) -> Iterator[Answer]:
@@ -155,7 +155,7 @@ def explain_fencing(failures: Sequence[Event], fencing: FencingEvent, board: Boa
     rule = f"{name} might still have been running" if action == "stop" else f"the {action} has on-fail=fence"
     offline = next((node for node in board.nodes if node.name == fencing.target and node.state == "offline"), None)
     remedy = offline.start_command() if offline else f"history resource {name}"
-    remedy = "corosync status" if offline and offline.name in board.shut_out else remedy
+    remedy = "corosync status" if offline and offline.name in board.unable_to_join else remedy
     text = (
         f"fix the cause on {fencing.target}" if offline else f"{fencing.target} has rejoined, but the failure may recur"
     )

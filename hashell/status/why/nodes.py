@@ -66,7 +66,7 @@ def explain_node(
         last = None  # it belongs to an earlier loss, and would be mistaken for this one's result
     answers = []
     if last is not None and (failures := find_causes(cib, last, fencing)):
-        answers += explain_fencing(failures, last, replace(build_board(cib), shut_out=tuple(excluded)))
+        answers += explain_fencing(failures, last, replace(build_board(cib), unable_to_join=tuple(excluded)))
     if last is not None:
         answers.append(_fencing_answer(last, records, remote=node.is_pacemaker_remote(), with_reason=not answers))
     if records is not None and not node.unclean and (stall := describe_recent_stall(cib, name, last, records)):

@@ -63,7 +63,7 @@ def _seconds_until_expiry(shot: Snapshot) -> float | None:
     """
     ends = [event.when + RECENT_FENCING_SECONDS - shot.when for event in shot.board.fenced]
     ends = [left for left in ends if left > 0]
-    if any(view.coming for view in shot.board.resources):
+    if any(view.next_action for view in shot.board.resources):
         ends.append(GRACE)
     return min(ends) + 1 if ends else None
 

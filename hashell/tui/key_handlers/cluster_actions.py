@@ -293,7 +293,7 @@ class ClusterActions(MonitorBase):
             self.ask(Action("clear", resource.id))
 
     def _remove_constraint(self, name: str) -> None:
-        held = next((held for held in self.view.shown.board.held if held.id == name), None)
+        held = next((held for held in self.view.shown.board.move_constraints if held.id == name), None)
         if held is not None:
             self.ask(Action("clear", held.resource))
         else:
@@ -392,7 +392,7 @@ class ClusterActions(MonitorBase):
 
     def _fence(self, node: NodeView) -> None:
         if node.kind == "guest":
-            self.warn(f"cannot fence guest node {node.name}: restart its resource {node.within} instead")
+            self.warn(f"cannot fence guest node {node.name}: restart its resource {node.launcher} instead")
             return
         action = Action("fence", node.name, asked=time.time())
         question, effect = prompt_for(action)

@@ -106,7 +106,7 @@ def _state(view: ClusterView) -> list[HeaderItem]:
     runs, resources = board.count_running()
     if board.partial:
         return [HeaderItem(name, "head", 1)]
-    if board.drawn:
+    if board.config_only:
         return [HeaderItem(name, "head", 1), HeaderItem("offline configuration, no cluster", "mark")]
     trouble = any(r.problem for r in board.resources)
     unwatched = board.unwatched()

@@ -30,7 +30,7 @@ def summary(view: ClusterView, age: float) -> Iterator[str]:
     if view.trouble:
         yield f"STALE: {view.trouble}. What follows is {age:.0f} seconds old."
     yield from (f"Attention: {piece.text}." for piece in cluster_warnings(board))
-    if board.drawn:
+    if board.config_only:
         yield "This is an offline configuration, without a cluster."
         return
     yield from problem_lines(view)

@@ -68,7 +68,7 @@ def names_of(views: Sequence[ClusterView]) -> list[str]:
 
 
 def _quorum(board: Board) -> Cell:
-    if board.partial or board.drawn:
+    if board.partial or board.config_only:
         return ("?" if board.partial else "-", "")
     return ("yes", "") if board.have_quorum else ("NO", "bad")
 
@@ -89,7 +89,7 @@ def cluster_row(number: int, name: str, view: ClusterView, age: float) -> Row:
         state,
         (board.leader, "bad" if board.leader == "NONE" else ""),
         _quorum(board),
-        (f"{online}/{len(board.nodes)}", "" if board.drawn or online == len(board.nodes) else "bad"),
+        (f"{online}/{len(board.nodes)}", "" if board.config_only or online == len(board.nodes) else "bad"),
         (f"{runs}/{resources}", "" if runs == resources else "warn"),
         (wrong, "warn" if view.trouble or problems else "dim"),
     )

@@ -125,7 +125,10 @@ def _hidden_connections(resources: list[ResourceView]) -> set[str]:
 def _problem_resources(board: Board) -> set[str]:
     """Return the resources that a reported problem refers to, regardless of their state."""
     subjects = {problem.subject for problem in problems_of(board)}
-    return {base_name(name) for name in (*subjects, *(held.resource for held in board.held if held.id in subjects))}
+    return {
+        base_name(name)
+        for name in (*subjects, *(held.resource for held in board.move_constraints if held.id in subjects))
+    }
 
 
 def _matches_filters(view: ResourceView, parts: tuple[ResourceView, ...], told: set[str] | None, text: str) -> bool:
@@ -144,10 +147,12 @@ def _matches_filters(view: ResourceView, parts: tuple[ResourceView, ...], told: 
 
 def _node_row(board: Board) -> Row:
     cells: list[Cell] = [("(nodes)", "head")]
-    cells += [(_node_text(node), "warn" if node.ill else _STATE.get(node.state, "bad")) for node in board.nodes]
+    cells += [
+        (_node_text(node), "warn" if node.health_issues else _STATE.get(node.state, "bad")) for node in board.nodes
+    ]
     up = sum(node.state == "online" for node in board.nodes)
     count = (f"{up}/{len(board.nodes)} online", "ok" if up == len(board.nodes) else "warn")
-    cells += [("", "") if board.drawn else count, ("", ""), ("", "")]
+    cells += [("", "") if board.config_only else count, ("", ""), ("", "")]
     return Row("(nodes)", tuple(cells), "node")
 
 
@@ -160,7 +165,7 @@ def _kind_row(board: Board) -> Iterator[Row]:
 
 def _node_text(node: NodeView) -> str:
     both = " standby" if node.standby and node.state != "standby" else ""
-    return node.state + both + " unhealthy" * bool(node.ill) + (" DC" if node.dc else "")
+    return node.state + both + " unhealthy" * bool(node.health_issues) + (" DC" if node.dc else "")
 
 
 def _row(board: Board, view: ResourceView, parts: tuple[ResourceView, ...], folded: bool) -> Row:
@@ -191,7 +196,7 @@ def _resource_cell(view: ResourceView, node: str) -> Cell:
         return ("BLOCKED", "bad")
     if view.failed:
         return ("FAILED", "bad")
-    if view.veiled:
+    if view.hidden_by_acl:
         return ("run?", "mark")
     word = _SHORT.get(view.role, view.role)
     if view.unwatched and view.role in _RUNNING_ROLES:

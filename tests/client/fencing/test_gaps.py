@@ -156,7 +156,7 @@ def test_a_device_that_is_parked_with_its_node_is_not_missed_in_the_monitor_eith
     reader = Reader()
     assert next(view for view in reader.read(before).board.resources if view.id == "f").nodes == ("node2",)
     for board in (reader.read(root).board, build_board(root)):
-        assert [view.id for view in board.resources if view.idle] == ["web", "rest"]
+        assert [view.id for view in board.resources if view.inactive] == ["web", "rest"]
 
 
 def test_nobody_is_advised_to_let_a_device_run_on_its_own_target() -> None:

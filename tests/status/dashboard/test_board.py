@@ -181,4 +181,4 @@ def test_constraint_on_the_promoted_role_is_described_as_such(
 ) -> None:
     constraints = cib.find("configuration/constraints")
     constraints[:] = [etree.fromstring(f'<rsc_location id="cli-{name}-web" rsc="web" score="-INFINITY" {where}/>')]
-    assert [held.text() for held in build_board(cib).held] == [f"{says} (cli-{name}-web)"]
+    assert [held.text() for held in build_board(cib).move_constraints] == [f"{says} (cli-{name}-web)"]

@@ -34,4 +34,4 @@ async def test_dc_elected_during_the_query_is_not_reported_as_unresponsive(statu
         find_unresponsive_controller=silent_controller,
     )
     beside, _ = await query_daemon_state(cast(Cluster, cluster))
-    assert beside.silent == silent
+    assert beside.unresponsive_controller == silent

@@ -172,7 +172,7 @@ def test_a_dependent_resource_waits_for_the_ticket_unless_its_dependency_runs(is
     states = state(1, ran("ip", "start" if is_frozen else "stop"), ran("web", "stop"))
     root = etree.fromstring(cib(primitive("ip") + primitive("web"), constraints, nodes=1, states=states))
     web = next(view for view in build_board(root, now=NOW).resources if view.id == "web")
-    assert (web.idle, web.ticket) == ((True, "") if is_frozen else (False, "paris"))
+    assert (web.inactive, web.ticket) == ((True, "") if is_frozen else (False, "paris"))
 
 
 def test_a_group_member_that_no_node_can_run_is_one_problem() -> None:

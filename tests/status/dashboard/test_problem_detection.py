@@ -200,7 +200,7 @@ _LEFT = "node2 is left in standby: node3 was lost while running {}; {} resumes t
 )
 def test_rolling_upgrade_step_and_a_node_lost_during_it_are_reported(turn: RollingMarker, lost: int, told: str) -> None:
     board = snapshot_of(cluster(lost=lost), when=NOW).board
-    texts = {problem.text: problem.severe for problem in problems_of(replace(board, turns=(turn,)))}
+    texts = {problem.text: problem.severe for problem in problems_of(replace(board, rolling_steps=(turn,)))}
     assert texts[told] == ("left in standby" in told)
     assert any(text.startswith("node3 is offline") for text in texts) == bool(lost and turn.node != "node3")
 

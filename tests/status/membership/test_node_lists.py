@@ -49,8 +49,8 @@ def test_incomplete_join_and_removal_are_problems_with_a_remedy() -> None:
     others = problems_of(board)
     names = tuple(node.name for node in board.nodes if node.kind == "member")
     half = [
-        replace(board, lists=NodeLists((*names, "node9"), names)),
-        replace(board, lists=NodeLists(names, (*names, "node9"))),
+        replace(board, node_lists=NodeLists((*names, "node9"), names)),
+        replace(board, node_lists=NodeLists(names, (*names, "node9"))),
     ]
     for one, says in zip(half, ("node9 has not joined", "node9 was removed from corosync.conf")):
         (problem,) = [each for each in problems_of(one) if each not in others]

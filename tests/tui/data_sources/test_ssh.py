@@ -147,7 +147,7 @@ async def test_hung_controller_is_reported_over_ssh(
     program(tools / "hashell", f"#!/bin/sh\ncat {tmp_path / 'frames'}\nexec sleep 60\n")
     here = await connect_by_ssh("db1")
     try:
-        while not (found := (await here.snapshot()).board.silent):
+        while not (found := (await here.snapshot()).board.unresponsive_daemons):
             assert await here._more()
         assert found == (("node1", CONTROLLER, 1_700_000_000),)
     finally:
@@ -163,7 +163,7 @@ async def test_dc_of_a_pacemaker_cluster_is_checked_over_ssh(
     here = await connect_by_ssh("db1")
 
     async def silent(*nodes: str) -> None:
-        while [node for node, _, _ in (await here.snapshot()).board.silent] != [*nodes]:
+        while [node for node, _, _ in (await here.snapshot()).board.unresponsive_daemons] != [*nodes]:
             assert await here._more()
 
     try:

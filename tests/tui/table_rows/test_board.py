@@ -36,5 +36,5 @@ def test_many_healthy_connections_are_hidden_unless_searched_for() -> None:
 def test_problem_filter_includes_a_running_resource_with_a_problem() -> None:
     held = MoveConstraintView("cli-prefer-web", "web", "node1", banned=False)
     other = replace(SERVICE, key="db", id="db")
-    board = Board(dc="node1", have_quorum=True, resources=(other, SERVICE), held=(held,))
+    board = Board(dc="node1", have_quorum=True, resources=(other, SERVICE), move_constraints=(held,))
     assert [row.key for row in board_rows(board, Folds(), only_problems=True)] == ["(nodes)", "web"]

@@ -278,7 +278,7 @@ class Drill:
 
     def _check_failures(self) -> None:
         for each in self._session.board().failures:
-            if each not in self._failures and not each.refused:
+            if each not in self._failures and not each.agent_unavailable:
                 text = failure_text(each.operation, each.resource, each.node, each.result, each.reason)
                 raise _surprise(text, f"`why {each.resource}` shows details")
 

@@ -271,7 +271,7 @@ class WatchedCluster(SessionCluster):
     def troubles(self) -> Sequence[str]:
         board = self._session.board()
         # Stopped resources are checked separately (`missing`). The node being worked on gets no exemption here.
-        found = problems_of(replace(board, turns=()))
+        found = problems_of(replace(board, rolling_steps=()))
         severe = [problem.what for problem in found if problem.severe and not problem.down]
         return [*severe, *(f"{node.name} is joining" for node in board.nodes if node.state == "pending")]
 

@@ -182,10 +182,10 @@ def _disable(session: Session, instance: Instance, node: str) -> None:
     """Have a probe ban the instance from the node, because a start on an incomplete backup would end in fencing."""
     instance.disable()
     instance.release()
-    if not any(each.refused for each in _list_failures(session, instance.id, node)):
+    if not any(each.agent_unavailable for each in _list_failures(session, instance.id, node)):
         run_actions(session, Action("refresh", instance.id, node))
     for _ in attempts(_PROBE_SECONDS, _POLL_SECONDS):
-        if any(each.refused for each in _list_failures(session, instance.id, node)):
+        if any(each.agent_unavailable for each in _list_failures(session, instance.id, node)):
             return
     message = f"the cluster has not probed {instance.id} on {node} within {_PROBE_SECONDS:.0f} s"
     raise failed(message, "`status` shows what it waits for; then repeat the command", reason="timed-out")
@@ -200,7 +200,7 @@ def _wait_for_streaming(session: Session, instance: Instance, node: str) -> None
     cause = f"it is not streaming after {_STREAMING_SECONDS:.0f} s"
     for _ in attempts(_STREAMING_SECONDS, _POLL_SECONDS):
         # The probe that failed on the old data may still be recorded.
-        if failures := [each for each in _list_failures(session, name, node) if not each.refused]:
+        if failures := [each for each in _list_failures(session, name, node) if not each.agent_unavailable]:
             cause = failure_text(failures[0].operation, name, node, failures[0].result, failures[0].reason)
             break
         views = session.board().resources

@@ -26,8 +26,10 @@ from hashell.client.resource_history import (
     HistoryPlace,
     find_cleaned_failures,
     find_histories,
+    has_fail_count,
     has_failure,
     select_deletable,
+    select_duplicates,
 )
 from hashell.client.sources import LiveSource
 from hashell.client.storage_errors import ChangeNotStored, ChangeProvisional, ChangeUnconfirmed, find_storage_failure
@@ -425,6 +427,7 @@ class LiveCluster(Cluster):
         remote = is_remote(cib, node)
         await self._check_delete_permission(places)
         if self._cib.user and not places:  # the attribute manager would act with this process's rights
+            await self._delete_duplicates(cib, resource, node, operation)
             return
         async with self._daemons.open_attrd() as attrd:
             if not resource and not self._cib.user:
@@ -432,8 +435,9 @@ class LiveCluster(Cluster):
             for name in dict.fromkeys(place.agent.id for place in places) or ([resource] if resource else []):
                 await attrd.clear_failures(name, operation or None, interval or None, node or None, remote=remote)
         await self._forget(places)
-        if places:
+        if places or has_fail_count(cib, resource, node):
             self.change_count += 1
+        await self._delete_duplicates(cib, resource, node, operation)  # last, or the old history would renew them
 
     async def refresh(self, resource: str = "", node: str = "") -> None:
         cib = await self.cib()
@@ -471,6 +475,15 @@ class LiveCluster(Cluster):
                 await self._cib.delete_xpath(xpath, CallOption.DRYRUN)
         except CibError as error:
             raise self._daemons.explain_result(what, error.rc) from None
+
+    async def _delete_duplicates(self, cib: etree._Element, resource: str, node: str, operation: str) -> None:
+        for record in () if operation else select_duplicates(cib, resource, node):
+            try:
+                async with self._daemons.translate_errors("the CIB manager", 120):
+                    await self._cib.delete_xpath(record.path)
+            except CibError as error:
+                raise self._daemons.explain_result(f"clearing the history of {record.resource}", error.rc) from None
+            self.change_count += 1
 
     async def _forget(self, places: list[HistoryPlace]) -> None:
         if not places:

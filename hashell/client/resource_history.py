@@ -11,6 +11,7 @@ from hashell.client.connection_host import host_of
 from hashell.client.diagnostics import failed
 from hashell.lightclass import dataclass
 from hashell.model.cib.node_kinds import NodeKind, remote_nodes
+from hashell.model.operation.duplicates import Duplicate, find_copies, read_duplicates
 from hashell.model.operation.history import needs_cleanup, was_active
 from hashell.model.query.agent import read_agent
 from hashell.model.values.scalars import is_true
@@ -68,12 +69,31 @@ def find_histories(cib: etree._Element, resource: str, node: str) -> Iterator[Hi
 
 
 def has_failure(cib: etree._Element, place: HistoryPlace) -> bool:
-    """Return whether a resource has a failed operation or a fail count on a node."""
+    """Return whether a resource has a failed operation or a fail count on a node, or is one of several copies."""
     state = f"status/node_state[@uname='{place.node}']"
     operations = cib.iterfind(f"{state}/lrm/lrm_resources/lrm_resource[@id='{place.agent.id}']/lrm_rsc_op")
     names = (nvpair.get("name", "") for nvpair in cib.iterfind(f"{state}/transient_attributes//nvpair"))
     prefix = f"fail-count-{place.agent.id}#"
-    return any(map(needs_cleanup, operations)) or any(name.startswith(prefix) for name in names)
+    if any(map(needs_cleanup, operations)) or any(name.startswith(prefix) for name in names):
+        return True
+    return place.node in find_copies(cib, place.agent.id).get(place.agent.id, ())
+
+
+def has_fail_count(cib: etree._Element, resource: str, node: str) -> bool:
+    """Return whether a primitive has a fail count, which needs no history. An empty argument matches all."""
+    path = "status/node_state[not($node) or @uname=$node]/transient_attributes//nvpair[starts-with(@name, $prefix)]"
+    return bool(cib.xpath(path, node=node, prefix=f"fail-count-{resource}#" if resource else "fail-count-"))
+
+
+def select_duplicates(cib: etree._Element, resource: str, node: str) -> list[Duplicate]:
+    """Return the records of resources that were active twice, which a cleanup with these arguments deletes."""
+    wanted = _members(cib, resource)
+    return [
+        record
+        for record in read_duplicates(cib)
+        if (not resource or record.resource in wanted or record.resource.split(":")[0] in wanted)
+        and (not node or node in record.nodes)
+    ]
 
 
 def select_deletable(places: Iterable[HistoryPlace], node: str) -> list[HistoryPlace]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.status.dashboard.board import Board
-    from hashell.status.why.explanation import Answer
+    from hashell.status.why.explanation import Answer, Cause
 
 #: Larger clusters are left to `why`, because one scheduler run would delay the status noticeably.
 _MAX_RESOURCES = 500
@@ -69,8 +69,9 @@ def _diagnose(cib: _Element, now: float, down: list[str]) -> Iterator[Problem]:
     adviser = Adviser(case)
     for node in case.ws.nodes:
         for answer in map(adviser.advise, explain_blocked_stops(case, node)):
-            what = f"{answer.text}: {describe_chain(answer.causes)}"
-            yield Problem(what, *_phrase_advice(answer, node.name), "node", node.name, node.name)
+            main = _find_main(answer.causes, "")
+            what = f"{answer.text}: {describe_chain([main])}"
+            yield Problem(what, *_phrase_advice(answer, main, node.name), "node", node.name, node.name)
     traced = []
     for name in down[:_MAX_TRACED]:
         answers = list_answers(case, case.resource(name))
@@ -86,21 +87,32 @@ def _diagnose(cib: _Element, now: float, down: list[str]) -> Iterator[Problem]:
     for name, answer in list(nearest.values())[:_MAX_DIAGNOSES]:
         advised = adviser.advise(answer)
         state = "promoted on any node" if answer.question == "role" else "running"
-        own = advised.causes[: len(answer.causes)]
-        main = next((each for each in own if any(part.remedy for part in walk([each]))), own[0])
+        main = _find_main(advised.causes[: len(answer.causes)], name)
         what = f"{name} is not {state}: {describe_chain([main])}" + f" ({main.id})" * bool(main.id and main.because)
-        yield Problem(what, *_phrase_advice(advised, name), "resource", name, down=True)
+        yield Problem(what, *_phrase_advice(advised, main, name), "resource", name, down=True, cause=main.id)
 
 
-def _phrase_advice(answer: Answer, subject: str) -> tuple[str, str]:
-    """Return the least harmful remedy of an answer, and the advice of a `Problem` that suggests it.
+def _find_main(causes: Sequence[Cause], name: str) -> Cause:
+    """Return the one chain of causes to state: that of the least harmful remedy, or of the resource's own failure.
+
+    Another remedy, such as starting a further node, would leave the failure's cause in place.
+    """
+    from hashell.status.why.explanation import walk
+
+    remedied = [each for each in causes if any(part.remedy for part in walk([each]))]
+    main = min(remedied or causes[:1], key=lambda each: not name or each.failed != name)
+    return replace(main, because=(_find_main(main.because, name),)) if main.because else main
+
+
+def _phrase_advice(answer: Answer, main: Cause, subject: str) -> tuple[str, str]:
+    """Return the remedy for the stated cause of an answer, and the advice of a `Problem` that suggests it.
 
     A remedy that gives something up or needs further steps is left to `why`, which has room to say so.
     """
-    from hashell.status.why.explanation import LAST_RESORT, walk
+    from hashell.status.why.explanation import walk
 
-    best = next((cause for cause in walk(answer.causes) if cause.remedy), None)
-    if best is None or best.kind == LAST_RESORT or any(cause.kind == "next" for cause in answer.causes):
+    best = next((cause for cause in walk([main]) if cause.remedy), None)
+    if best is None or any(cause.kind == "next" for cause in answer.causes):
         return f"why {subject}", "; {} shows what would help"
     if best.remedy.startswith(("why ", "history ")):
         return best.remedy, "; {} shows details"

@@ -10,7 +10,13 @@ from lxml import etree
 
 from hashell.client.diagnostics import failed
 from hashell.client.live_cluster import _build_patch
-from hashell.client.resource_history import HistoryPlace, find_histories, has_failure, select_deletable
+from hashell.client.resource_history import (
+    HistoryPlace,
+    find_histories,
+    has_failure,
+    select_deletable,
+    select_duplicates,
+)
 from hashell.client.undo.history_file import Record
 from hashell.grammar.editable_cib import Cib
 from hashell.model.cib.document import CallOption, Rc
@@ -91,6 +97,9 @@ class Session:
     async def cleanup(self, resource: str = "", node: str = "", *_operation: str) -> None:
         cib = self.read()
         self._forget(select_deletable((p for p in find_histories(cib, resource, node) if has_failure(cib, p)), node))
+        for record in select_duplicates(cib, resource, node):
+            deletion = cib_messages.command("cib_delete", section=record.path, options=CallOption.XPATH)
+            self._world.ask_cib(self.node.id, deletion)
 
     async def refresh(self, resource: str = "", node: str = "") -> None:
         self._forget(select_deletable(find_histories(self.read(), resource, node), node))

@@ -27,8 +27,11 @@ MIGRATIONS: Final = ("migrate_to", "migrate_from")
 #: Attributes of a failure: an excerpt of the output, and the run that printed it. Updates are merged into a record, so
 #: both outlast that run.
 OUTPUT, OUTPUT_RUN = "hashell-output", "hashell-output-run"
+_DEGRADED: Final = (OcfCode.DEGRADED, OcfCode.DEGRADED_PROMOTED)
+#: The results which show that a resource runs.
+RUNNING: Final = (OcfCode.OK, OcfCode.PROMOTED, *_DEGRADED)
 # Probe results that are not failures.
-_FOUND: Final = (OcfCode.OK, OcfCode.NOT_RUNNING, OcfCode.PROMOTED, OcfCode.DEGRADED, OcfCode.DEGRADED_PROMOTED)
+_FOUND: Final = (OcfCode.NOT_RUNNING, *RUNNING)
 _PROMOTED: Final = (("promote", OcfCode.OK), ("monitor", OcfCode.PROMOTED), ("monitor", OcfCode.DEGRADED_PROMOTED))
 # Parameters treated as private if the agent marks none.
 _USUALLY_PRIVATE: Final = frozenset({"passwd", "password"})
@@ -172,22 +175,28 @@ def is_failure(entry: etree._Element) -> bool:
 
     See docs/reference/scheduler-model.md 12.3.
     """
-    if "_last_failure_" not in (entry.get("id") or ""):
-        return False
+    return "_last_failure_" in (entry.get("id") or "") and not _is_conclusive_probe(entry)
+
+
+def _is_conclusive_probe(entry: etree._Element) -> bool:
     probe = entry.get("operation") == "monitor" and entry.get("interval", "0") == "0"
     done = integer_of(entry, "op-status", -1) == ExecStatus.DONE
-    return not (probe and done and integer_of(entry, "rc-code", -1) in _FOUND)
+    return probe and done and integer_of(entry, "rc-code", -1) in _FOUND
 
 
 def needs_cleanup(entry: etree._Element) -> bool:
-    """Return whether an `<lrm_rsc_op>` records a failure that stays until a cleanup.
+    """Return whether an `<lrm_rsc_op>` records a result that the status lists as a failure.
 
-    A failed migration keeps its own entry instead of becoming the last failure, and raises no fail count.
+    The scheduler judges each entry by its result, whatever its id. A failed migration and a degraded result never
+    become the last failure, and a failed probe remains as the last operation after its fail count has been cleared.
     """
-    if entry.get("operation") not in MIGRATIONS:
-        return is_failure(entry)
-    status = integer_of(entry, "op-status", ExecStatus.PENDING)
-    return status != ExecStatus.PENDING and (status != ExecStatus.DONE or entry.get("rc-code") != "0")
+    status, rc = integer_of(entry, "op-status", ExecStatus.PENDING), integer_of(entry, "rc-code", -1)
+    if is_failure(entry) or rc in _DEGRADED:
+        return True
+    if status in (ExecStatus.PENDING, ExecStatus.CANCELLED) or _is_conclusive_probe(entry):
+        return False
+    key = TransitionKey.parse(entry.get("transition-key"))
+    return status != ExecStatus.DONE or rc != (key.target_rc if key else OcfCode.OK)
 
 
 def has_failed(resource: etree._Element) -> bool:

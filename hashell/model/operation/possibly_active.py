@@ -48,6 +48,11 @@ def _is_erased(history: etree._Element) -> bool:
     return history.get(MARK) == "true" and next(results, None) is None
 
 
+def has_joined(state: etree._Element) -> bool:
+    """Return whether a `<node_state>` shows a joined node, whose history is therefore current."""
+    return bool(_HAS_JOINED(state))
+
+
 def may_be_active(history: etree._Element) -> bool:
     """Return whether the resource of an `<lrm_resource>` may still run if its node's cluster daemons have exited.
 

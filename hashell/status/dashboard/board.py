@@ -21,6 +21,7 @@ from hashell.status.pending_nodes import MissingController
 if TYPE_CHECKING:
     from hashell.client.fencing.gaps import FencingGap
     from hashell.model.faults import ActiveFault
+    from hashell.model.operation.duplicates import Duplicate
     from hashell.model.wait_reasons import Wait
     from hashell.stack.wire.cib.storage_report import StorageReport
     from hashell.status.dashboard.problem import Problem
@@ -262,6 +263,7 @@ class Board:
     nodes: tuple[NodeView, ...] = ()
     resources: tuple[ResourceView, ...] = ()
     failures: tuple[FailureView, ...] = ()
+    duplicates: tuple[Duplicate, ...] = ()  # resources that were active twice and have not been cleaned up
     fencing: tuple[FencingEvent, ...] = ()
     fenced: tuple[FencingEvent, ...] = ()  # the events that are recent or whose target is still offline
     move_constraints: tuple[MoveConstraintView, ...] = ()

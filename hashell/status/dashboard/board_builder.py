@@ -16,6 +16,7 @@ from hashell.lightclass import replace
 from hashell.model.cib.feature_set import pinned_feature_set
 from hashell.model.cib.version import CibVersion
 from hashell.model.fencing_lease_policy import SchedulerInputPreparer
+from hashell.model.operation.duplicates import read_duplicates
 from hashell.model.operation.unfinished import add_pending_entries, find_stops_delaying_join
 from hashell.model.options.cluster import NEWER_NAMES, ignores_newer_names
 from hashell.model.options.self_fencing import ATTRIBUTE, MISSING
@@ -220,6 +221,7 @@ def board_of(working_set: WorkingSet, cib: etree._Element, beside: DaemonState) 
             for view in (map(mark_hidden, _resource(rsc, 0, idle)) if partial else _resource(rsc, 0, idle))
         ),
         failures=tuple(failures_of(working_set)),
+        duplicates=tuple(read_duplicates(cib)),
         move_constraints=tuple(_list_move_constraints(cib, working_set.now)),
         stop_all=working_set.stop_all,
         no_quorum=working_set.no_quorum_policy,

@@ -4,12 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from hashell.model.operation.duplicates import Duplicate
 from hashell.model.values.ids import base_name
 from hashell.status.dashboard.board import Board, FailureView, failure_text
 from hashell.status.dashboard.problem import Problem
 from hashell.status.time_formats import format_span
 
 CLEANUP = "; fix the cause, then run {}"
+CHECK_DATA = "check its data, and what starts it outside the cluster (such as an enabled unit)"
+
+
+def describe_duplicate(record: Duplicate) -> Problem:
+    """Return the problem of a resource that was active twice. It is not severe, so it blocks no rolling restart."""
+    name, nodes = record.resource, " and ".join(record.nodes)
+    what = f"{name} was active on {nodes} at the same time, which may have damaged its data"
+    remedy, advice = f"resource cleanup {base_name(name)}", f"; {CHECK_DATA}, then run {{}}"
+    return Problem(what, remedy, advice, "resource", base_name(name), severe=False, last=record.when)
 
 
 def group_failure_problems(board: Board, names: set[str]) -> Iterator[Problem]:

@@ -173,7 +173,7 @@ def report_pending_fencing(board: Board) -> Iterator[Problem]:
         if board.maintenance and board.have_quorum and event is None and not bare:
             what = "it is not fenced and its resources are not recovered, as the cluster is in maintenance"
             remedy, advice = "maintenance off", "; {} ends maintenance"
-        if (has_failed or gap is not None) and event is None and _can_unblock(board):
+        if (has_failed or gap is not None) and event is None and board.membership.can_unblock:
             advice += f"; if you have verified that {name} is powered off, run `cluster unblock --confirm-down`"
         yield Problem(
             state + what + _describe_waiting(board, name, lost=name in unclean) + _describe_recovered(board, name),
@@ -184,11 +184,6 @@ def report_pending_fencing(board: Board) -> Iterator[Problem]:
             name,
             event.when if event else 0,
         )
-
-
-def _can_unblock(board: Board) -> bool:
-    """Return whether only wait_for_all withholds quorum, and no missing node is known to be running."""
-    return board.membership.waits_for_all and not any(peer.is_running for peer in board.membership.absent)
 
 
 def _find_failed_devices(board: Board) -> dict[str, tuple[str, str]]:

@@ -43,15 +43,11 @@ def explain_absences(membership: Membership, problems: Sequence[Problem], no_quo
 
 
 def _explain_quorum(membership: Membership, problem: Problem) -> Problem:
-    if membership.abstention is not None:
-        advice = "; start the missing node, because it may have newer data; if it is lost for good, see {}"
-        problem = replace(problem, what=membership.describe_wait(), remedy="help Quorum", advice=advice)
-    elif membership.waits_for_all:
-        advice = "; start the missing node, or if it stays down, {} fences it and starts the resources here"
-        problem = replace(problem, what=membership.describe_wait(), remedy="cluster unblock", advice=advice)
-    if any(each.is_running for each in membership.absent):
-        problem = replace(problem, remedy="corosync status quorum", advice="; {} shows the votes")
-    return problem
+    if not membership.is_blocked and not any(each.is_running for each in membership.absent):
+        return problem
+    remedy, advice = membership.advise_on_wait()
+    what = membership.describe_wait() if membership.is_blocked else problem.what
+    return replace(problem, what=what, remedy=remedy, advice=f"; {advice}")
 
 
 def find_excluded_nodes(ws: WorkingSet, board: Board) -> Iterator[Problem]:

@@ -33,6 +33,7 @@ class Problem:
     by: str = ""  # the user responsible
     state: str = ""  # the subject's state, used to date the problem from the matching event
     has_countdown: bool = False  # its text includes the time that remains, and so keeps changing
+    cause: str = ""  # of a diagnosis, the id of the CIB element that it blames
 
     @property
     def sign(self) -> str:

@@ -13,8 +13,10 @@ from hashell.model.wait_reasons import WaitReason
 from hashell.status.dashboard.board import Board, NodeView, ResourceView
 from hashell.status.dashboard.dc_waits import report_missing_controllers, wait_problems
 from hashell.status.dashboard.failure_messages import (
+    CHECK_DATA,
     CLEANUP,
     advise_on_failure,
+    describe_duplicate,
     describe_frequency,
     failure_times,
     group_failure_problems,
@@ -115,12 +117,13 @@ def _is_multiply_active(view: ResourceView) -> bool:
 
 
 def _multiple_active_problems(board: Board) -> Iterator[Problem]:
-    """Yield a problem for each blocked resource that is active on several nodes, which risks data corruption."""
-    for r in board.resources:
-        if _is_multiply_active(r):
-            what = f"{r.id} is active on {abbreviate_names(list(r.nodes))} at the same time, which may corrupt its data"
-            advice = ": stop it manually on all but one node, then run {}"
-            yield Problem(what, f"resource cleanup {base_name(r.id)}", advice, "resource", r.id, r.nodes[0])
+    """Yield a problem for each blocked resource that is active on several nodes, and for each that was."""
+    blocked = {r.key: r for r in board.resources if _is_multiply_active(r)}
+    for r in blocked.values():
+        what = f"{r.id} is active on {abbreviate_names(list(r.nodes))} at the same time, which may corrupt its data"
+        advice = f": stop it manually on all but one node, {CHECK_DATA}, then run {{}}"
+        yield Problem(what, f"resource cleanup {base_name(r.id)}", advice, "resource", r.id, r.nodes[0])
+    yield from (describe_duplicate(each) for each in board.duplicates if each.resource not in blocked)
 
 
 def _root_causes(board: Board) -> Iterator[Problem]:
@@ -207,13 +210,13 @@ def _not_running_problems(board: Board) -> Iterator[Problem]:
         is_stopped_anyway = not board.have_quorum and board.no_quorum == "stop"
         failures = [] if is_stopped_anyway else list(group_failure_problems(replace(board, failures=(*own,)), {name}))
         if kept is not None and not kept.places and board.have_quorum:
-            general = diagnosis or Problem("", f"why {name}", _WHY, "resource", name, down=True)
-            yield replace(general, what=f"{name} is not running: {kept.text()}")
+            banned = Problem(f"{name} is not running: {kept.text()}", f"why {name}", _WHY, "resource", name, down=True)
+            yield _with_remedy(banned, diagnosis, is_same_cause=diagnosis is None or diagnosis.cause in kept.rules)
         elif failures:
             is_futile = diagnosis is not None and not diagnosis.remedy.startswith("resource cleanup ")
             for failed in failures:
-                advised = replace(diagnosis, since=failed.since) if diagnosis and is_futile else failed
-                yield replace(advised, what=f"{name} is not running: {failed.what}", severe=True, down=True)
+                down = replace(failed, what=f"{name} is not running: {failed.what}", severe=True, down=True)
+                yield _with_remedy(down, diagnosis if is_futile else None, is_same_cause=False)
         elif diagnosis is not None:
             yield diagnosis
         else:
@@ -232,6 +235,15 @@ def _not_running_problems(board: Board) -> Iterator[Problem]:
             where = "on any node" if board.have_quorum else "on any reachable node"
             what = f"{r.id} is not promoted {where}"
             yield diagnoses.get(r.id) or Problem(what, f"why {r.id}", _WHY, "resource", r.id, down=True)
+
+
+def _with_remedy(problem: Problem, diagnosis: Problem | None, *, is_same_cause: bool) -> Problem:
+    """Return a problem with the tried remedy of a diagnosis, and with the cause that this remedy removes."""
+    if diagnosis is None:
+        return problem
+    is_stated = is_same_cause or diagnosis.remedy.startswith(("why ", "history "))
+    cause = "" if is_stated else f"; also, {diagnosis.what.partition(': ')[2]}"
+    return replace(problem, what=problem.what + cause, remedy=diagnosis.remedy, advice=diagnosis.advice)
 
 
 def _unresponsive_daemon_problems(board: Board) -> Iterator[Problem]:

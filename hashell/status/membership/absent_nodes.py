@@ -110,6 +110,25 @@ class Membership:
         """Whether the partition has enough members for quorum, but waits for absent ones."""
         return self.waits_for_all or self.abstention is not None
 
+    @property
+    def can_unblock(self) -> bool:
+        """Whether only wait_for_all withholds quorum, and no missing node is known to be running."""
+        return self.waits_for_all and not any(each.is_running for each in self.absent)
+
+    def advise_on_wait(self) -> tuple[str, str]:
+        """Return the command for a partition without quorum, and advice with a {} placeholder for it."""
+        if any(each.is_running for each in self.absent):
+            return "corosync status quorum", "{} shows the votes"
+        if self.abstention is not None:
+            return (
+                "help Quorum",
+                "start the missing node, because it may have newer data; if it is lost for good, see {}",
+            )
+        return (
+            "cluster unblock",
+            "start the missing node, or if it stays down, {} fences it and starts the resources here",
+        )
+
     def describe_wait(self) -> str:
         """Return the message for a partition that is blocked."""
         names = " ".join(each.node for each in self.absent) or "the quorum device"

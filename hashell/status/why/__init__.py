@@ -7,18 +7,21 @@ renders as lines. The detail views add failures, operations and logs.
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
 from hashell.client.fencing.history import FencingEvent
+from hashell.client.resource_history import select_duplicates
 from hashell.lightclass import replace
 from hashell.model.operation.history import is_failure
+from hashell.model.values.dates import format_local_time
 from hashell.model.wait_reasons import Wait
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.daemon_state import DaemonState
+from hashell.status.dashboard.failure_messages import CHECK_DATA, describe_duplicate
 from hashell.status.membership.ring_status import RingView
 from hashell.status.why.dc_waits import add_waits
-from hashell.status.why.explanation import INCIDENT, Explanation
+from hashell.status.why.explanation import INCIDENT, Answer, Cause, Explanation
 from hashell.status.why.failover import HostFindings, takeover_answers
 from hashell.status.why.failure_summary import lead_with_failures
 from hashell.status.why.resources import explain_resource
@@ -66,12 +69,21 @@ def build_explanation(
     if fencing or any(map(is_failure, cib.iter("lrm_rsc_op"))):
         board = build_board(cib, DaemonState(fencing), now.epoch() if now else None)
         explanation = lead_with_failures(explanation, cib, replace(board, unable_to_join=tuple(excluded)))
+    explanation = replace(explanation, answers=(*_explain_duplicates(cib, name, node), *explanation.answers))
     # During an outage, a remark about the loss of a node would read like the cause.
     is_well = not any(answer.question in (INCIDENT, "stopped") for answer in explanation.answers)
     if lease is not None and not node and is_well:
         failover = takeover_answers(cib, name, lease, hosts, ring)
         explanation = replace(explanation, answers=(*explanation.answers, *failover))
     return explanation
+
+
+def _explain_duplicates(cib: _Element, name: str, node: str) -> Iterator[Answer]:
+    for record in select_duplicates(cib, name, node):
+        problem = describe_duplicate(record)
+        text = f"the cluster found that at {format_local_time(record.when)}"
+        cause = Cause(kind="active-twice", text=text, first=CHECK_DATA, remedy=problem.remedy)
+        yield Answer(question=INCIDENT, text=problem.what, causes=(cause,))
 
 
 def render_explanation(explanation: Explanation, form: str) -> list[str]:

@@ -67,8 +67,14 @@ def _clean(session: Session, verb: str, words: list[str]) -> tuple[str, str]:
 
 
 def cleanup(session: Session, words: list[str]) -> None:
+    count = session.connection.change_count
     resource, node = _clean(session, "cleanup", words)
-    session.note(f"cleaned up {resource}{f' on {node}' if node else ''}")
+    subject = f"{resource}{f' on {node}' if node else ''}"
+    if session.connection.change_count > count:
+        session.note(f"cleaned up {subject}")
+    else:
+        refresh = " ".join(["resource refresh", *(word for word in words if word != "force")])
+        session.note(f"nothing to clean up for {subject}; `{refresh}` probes again even without a failure")
 
 
 def refresh(session: Session, words: list[str]) -> None:

@@ -15,6 +15,7 @@ from hashell.model.cib.alerts import RESOURCE, AlertEvent
 from hashell.model.cib.document import CallOption
 from hashell.model.exit_codes import ExitCode
 from hashell.model.operation import PENDING, Operation, OperationResult, TransitionKey, failure_records
+from hashell.model.operation.digest import operation_digest
 from hashell.model.operation.history import (
     NO_UUID,
     NOT_RECORDED,
@@ -425,14 +426,17 @@ class NodeExecutor:
     def _delete(self, request: etree._Element, op: Operation, asker: Requester) -> None:
         node = request.get("on_node") or self.node
         if request.get("mode") != "cib" and node.lower() == self.node.lower():
-            if known := self.state.resources.get(op.resource):
-                self.order(UnregisterResource(op.resource), known.agent)
-            self.state.forget(op.resource)
+            self._forget(op.resource)
         path = self._resource_path(op.resource, node)
         op.action, op.call_id, op.result = "delete", 0, OperationResult(0, ExecStatus.DONE)
         self.ctx.cib(
             "cib_delete", path, None, CallOption.XPATH, lambda rc, _output: self._finish_deletion(rc, op, asker)
         )
+
+    def _forget(self, resource: str) -> None:
+        if known := self.state.resources.get(resource):
+            self.order(UnregisterResource(resource), known.agent)
+        self.state.forget(resource)
 
     def _finish_deletion(self, rc: int, op: Operation, asker: Requester) -> None:
         if rc:
@@ -480,7 +484,11 @@ class NodeExecutor:
             self.ctx.deliver(answer, host)
 
     def clear_failures(self, message: etree._Element) -> None:
-        """Execute a `clear_failcount` action: remove the resource's fail count and last failure entry."""
+        """Execute a `clear_failcount` action: remove the resource's fail count and last failure entry.
+
+        If the agent has rejected parameters that have changed since, the whole history is removed, so that the DC
+        probes the resource again. That probe would otherwise ban the resource from the node for good.
+        """
         request = payload(message)
         target = next(request.iterchildren("primitive"), None) if request is not None else None
         if request is None or target is None:
@@ -488,6 +496,10 @@ class NodeExecutor:
         parameters, node, name = parameters_of(request), request.get("on_node") or self.node, _history_id(target)
         task, interval = parameters.get("CRM_meta_operation", ""), integer(parameters.get("CRM_meta_interval"))
         self.ctx.emit(AttrdClearFailures(node, name, task, interval, remote=self.ctx.remote(node) is not None))
+        if node.lower() == self.node.lower() and self._has_outdated_rejection(name, parameters):
+            self._forget(name)
+            self.ctx.cib("cib_delete", self._resource_path(name), None, CallOption.XPATH)
+            return
         record_is = f"@id={xpath_literal(f'{name}_last_failure_0')}"
         if task:
             record_is += f" and @operation={xpath_literal(task)} and @interval='{interval}'"
@@ -495,6 +507,15 @@ class NodeExecutor:
         known = self.state.resources.get(name)
         if known and known.failed and (not task or known.failed.key == f"{name}_{task}_{interval}"):
             known.failed = None  # or it would be uploaded when the node joins again
+
+    def _has_outdated_rejection(self, resource: str, parameters: Mapping[str, str]) -> bool:
+        """Return whether a resource's last result is a probe that found it unable to run with other parameters."""
+        known = self.state.resources.get(resource)
+        last = known.last if known else None
+        if last is None or last.action != "monitor" or self.state.operations_of(resource):
+            return False
+        is_changed = operation_digest(last.parameters, recurring=False) != operation_digest(parameters, recurring=False)
+        return is_changed and last.result.rc in (OcfCode.INVALID_PARAM, OcfCode.NOT_INSTALLED)
 
     def delete_history(self, node: str) -> None:
         """Remove a node's operation history from the CIB."""

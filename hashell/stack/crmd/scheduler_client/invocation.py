@@ -26,6 +26,7 @@ from hashell.stack.crmd.scheduler_client.corrections import (
     nodes_with_maintenance,
     record_takeovers,
 )
+from hashell.stack.crmd.scheduler_client.duplicates import record_duplicates
 from hashell.stack.crmd.scheduler_client.failed_probes import FailedProbes
 from hashell.stack.crmd.scheduler_client.orphan_bundles import Bundles
 from hashell.stack.crmd.state_tables import State
@@ -209,6 +210,7 @@ class Scheduling:
         self.te.slow_remotes.hide(cib)
         for correct in STATUS_PASSES:
             correct(self.ctx, cib)
+        record_duplicates(self.ctx, cib)
         self.fencing.resting = nodes_with_maintenance(cib)
         is_frozen = self.ctx.options.no_quorum_policy == "freeze"
         self._failed_probes = FailedProbes() if self.ctx.have_quorum else FailedProbes.of(cib, is_frozen=is_frozen)

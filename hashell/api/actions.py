@@ -19,6 +19,7 @@ from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import substitute
 from hashell.model.cib import acl
 from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.operation.duplicates import read_duplicates
 from hashell.model.values.scalars import is_true
 from hashell.operations.actions import DECLARATIONS, Action, edit_copy, require_known
 from hashell.operations.caller import Caller, deny
@@ -155,6 +156,9 @@ class ActionRequest:
             )
             for resource, operation, node in sorted(old - new):
                 yield Change(resource, "failure", "delete", f"{operation} of {resource} failed on {node}", "")
+            for record in sorted({*read_duplicates(self._before)} - {*read_duplicates(after)}):
+                was = f"{record.resource} was active on {' and '.join(record.nodes)}"
+                yield Change(record.resource, "failure", "delete", was, "")
         elif self._runner.declaration.on_ticket:
             was, now = (_describe_ticket(cib, self._target) for cib in (self._before, after))
             if was != now:

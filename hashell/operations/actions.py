@@ -17,6 +17,7 @@ from hashell.grammar.edit import meta_attributes, nodes, nvpairs, relocation
 from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
+from hashell.model.operation.duplicates import read_duplicates
 from hashell.operations.goals import Goal, State
 
 if TYPE_CHECKING:
@@ -226,9 +227,13 @@ def _set_maintenance(cib: Cib, action: Action) -> None:
 
 
 def _predict_cleanup(cib: _Element, action: Action) -> _Element:
+    from hashell.client.resource_history import select_duplicates
     from hashell.status.simulation.cleanup import without_failures
 
-    return without_failures(cib, action.subject, action.argument)
+    cleaned = without_failures(cib, action.subject, action.argument)
+    for record in select_duplicates(cib, action.subject, action.argument) if action.verb == "cleanup" else ():
+        record.remove_from(cleaned)
+    return cleaned
 
 
 def _predict_down(cib: _Element, action: Action) -> _Element:
@@ -413,6 +418,7 @@ def rollback_edit(change: Change) -> Edit:
 def require_known(cib: Cib, names: list[str]) -> None:
     """Raise HashellError if a resource or node name is in neither the CIB's configuration nor its status."""
     ran = {e.get("id", "").partition(":")[0] for e in cib.root.iterfind("status/node_state/lrm/lrm_resources/*")}
+    ran |= {record.resource.partition(":")[0] for record in read_duplicates(cib.root)}
     if names[:1] and names[0] and names[0].partition(":")[0] not in ran:
         cib.resource(names[0])
     # Pacemaker Remote nodes have a state, and often no entry among the nodes.

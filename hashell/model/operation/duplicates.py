@@ -45,6 +45,13 @@ class Duplicate(NamedTuple):
         etree.SubElement(status, TAG, {"id": self.resource, **values})
         return status
 
+    def remove_from(self, cib: etree._Element) -> None:
+        """Delete this record from a CIB, in place."""
+        for status in cib.iterfind("status"):
+            for element in status.findall(TAG):
+                if element.get("id") == self.resource:
+                    status.remove(element)
+
 
 def read_duplicates(cib: etree._Element) -> list[Duplicate]:
     """Return the records in a CIB."""

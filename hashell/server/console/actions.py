@@ -214,6 +214,11 @@ class Menus:
         words = command.split()
         if any(word.startswith("-") or "=" in word for word in words):
             return None
+        match words:
+            case ["resource", "maintenance", target, "off"]:
+                return {"action": "maintenance-off", "target": target, "node": ""}
+            case ["site", "ticket", "grant", target]:
+                return {"action": "grant", "target": target, "node": ""}
         name, arguments = " ".join(words[:2]), words[2:]
         for verb, offer in self._offers.items():
             declaration = DECLARATIONS[verb]

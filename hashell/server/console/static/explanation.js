@@ -3,7 +3,7 @@
 import { h } from "./dom.js";
 import { Query } from "./feed.js";
 import { formatTime, matches } from "./text.js";
-import { callout, muted, withCommands } from "./widgets.js";
+import { callout, completeCommand, muted, withRemedies } from "./widgets.js";
 
 // Each request runs the scheduler on a node that may be busy with a failover.
 const PAUSE_MS = 4000;
@@ -39,7 +39,7 @@ function answerSection({ text, output, evidence = [], causes }) {
   const quotes = evidence.map((quote) => `${formatTime(quote.time)} ${quote.node} ${quote.source}: ${quote.text}`);
   const lines = quotes.length ? quotes : output;
   return h("div", {},
-    h("h3", {}, withCommands(text)),
+    h("h3", {}, withRemedies(text)),
     lines.length > 0 && h("pre", { class: "output" }, lines.join("\n")),
     causeList(causes));
 }
@@ -47,8 +47,8 @@ function answerSection({ text, output, evidence = [], causes }) {
 function causeList(causes) {
   return causes.length > 0 && h("ul", { class: "causes" }, causes.map((cause) =>
     h("li", {},
-      withCommands(cause.text),
+      withRemedies(cause.text),
       cause.id && h("span", { class: "muted" }, ` (${cause.id})`),
-      cause.remedy && muted("In the shell: ", h("code", {}, cause.remedy)),
+      cause.remedy && muted("In a terminal: ", h("code", {}, completeCommand(cause.remedy))),
       causeList(cause.because))));
 }

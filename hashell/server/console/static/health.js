@@ -3,7 +3,7 @@
 import { byId, h, render } from "./dom.js";
 import { Query } from "./feed.js";
 import { formatCount, formatTime } from "./text.js";
-import { callout, muted, symbol, withCommands } from "./widgets.js";
+import { callout, completeCommand, muted, symbol, withRemedies } from "./widgets.js";
 
 // The tone and the name of each state, the most urgent first.
 const STATES = {
@@ -82,7 +82,7 @@ function checkList(checks) {
     h("li", { class: "problem" },
       symbol(...STATES[state]),
       h("div", { class: "text" },
-        h("strong", {}, withCommands(message)),
-        (advice || command) && muted(withCommands(advice), " ",
-          command && !advice.includes(command) && h("code", {}, command)))))));
+        h("strong", {}, withRemedies(message)),
+        (advice || command) && muted(withRemedies(advice), " ",
+          command && !advice.includes(command) && h("code", {}, completeCommand(command))))))));
 }

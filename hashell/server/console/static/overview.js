@@ -5,7 +5,7 @@ import { byId, h, render } from "./dom.js";
 import { queryExplanation, summarize } from "./explanation.js";
 import { ResourceTable } from "./resources.js";
 import { formatCount, formatTime } from "./text.js";
-import { Folds, badge, muted, stateBadge, symbol, withCommands } from "./widgets.js";
+import { Folds, badge, muted, stateBadge, symbol, withRemedies } from "./widgets.js";
 
 const SHOWN_PROBLEMS = 4;
 const SHOWN_NODES = 8;
@@ -68,9 +68,9 @@ export class OverviewPage {
     return h("li", { key, class: "problem" },
       symbol(tone, SEVERITIES[tone]),
       h("div", { class: "text" },
-        h("strong", {}, withCommands(text)), " ", h("span", { class: "muted" }, times.join(", ")),
-        cause && h("p", {}, withCommands(cause)),
-        muted(withCommands(advice))),
+        h("strong", {}, withRemedies(text)), " ", h("span", { class: "muted" }, times.join(", ")),
+        cause && h("p", {}, withRemedies(cause)),
+        muted(withRemedies(advice))),
       h("div", { class: "buttons" },
         details.find(kind, subject) && h("button", { onclick: () => details.open(kind, subject) }, "Details"),
         action && actionButton(this.app, action)));

@@ -2,7 +2,7 @@
 
 import { byId, h, render } from "./dom.js";
 import { formatCount } from "./text.js";
-import { Folds, badge, callout, dialogFrame, muted, withCommands } from "./widgets.js";
+import { Folds, badge, callout, dialogFrame, muted, withCommands, withRemedies } from "./widgets.js";
 
 const SHOWN_STEPS = 10;
 // The disruptions, the most serious first.
@@ -162,7 +162,7 @@ export class PlanDialog {
     };
     return h("div", { class: `callout ${{ error: "bad", warning: "warn" }[severity] ?? "info"}` },
       h("p", {}, withCommands(text)),
-      remedy && h("p", {}, withCommands(remedy)),
+      remedy && h("p", {}, withRemedies(remedy)),
       onLocate && line > 0 && h("button", { class: "link", onclick }, `Go to line ${line}`));
   }
 

@@ -23,6 +23,18 @@ export function withCommands(text) {
   return text.split(/`([^`]+)`/).map((part, index) => (index % 2 ? h("code", {}, part) : part));
 }
 
+const SHELL_COMMAND = /^(cluster|configure|corosync|help|history|maintenance|node|resource|site|status|verify|why)( |$)/;
+
+/** Return a command of hashell's shell as it is typed in a terminal, and any other text unchanged. */
+export function completeCommand(text) {
+  return SHELL_COMMAND.test(text) ? `hashell ${text}` : text;
+}
+
+/** Describe advice like `withCommands`, with commands that can be pasted into a terminal. */
+export function withRemedies(text) {
+  return withCommands(text.replace(/`([^`]+)`/g, (_, command) => `\`${completeCommand(command)}\``));
+}
+
 export function callout(tone, text) {
   return text && h("p", { class: `callout ${tone}`, role: tone === "bad" && "alert" }, withCommands(text));
 }

@@ -30,6 +30,20 @@ def test_300_resources_keep_focus_and_filter_while_they_change(site, console):
     expect(rows).to_have_count(1)
 
 
+def test_remedy_is_a_button_or_a_complete_command(site, console):
+    site.shell("-w", "resource", "maintenance", "queue", "on")
+    site.shell("-w", "configure", "primitive", "bare", "ocf:pacemaker:Dummy")
+    problems = console.page.locator("#problems")
+    expect(problems.locator("code", has_text="configure monitor")).to_have_text("hashell configure monitor bare 10s")
+    expect(problems.locator("code", has_text="maintenance")).to_have_text("hashell resource maintenance queue off")
+    console.audit("remedies")
+    problems.get_by_role("button", name="End maintenance…").click()
+    console.confirm()
+    expect(problems).not_to_contain_text("in maintenance")
+    site.shell("-w", "resource", "stop", "bare")
+    site.shell("-w", "configure", "delete", "bare")
+
+
 def test_150_resources_in_groups_fit_in_two_screens_and_problems_stay_visible(site, console):
     page = console.page
     overview = site.serve("node1").request("GET", "/v1/console/overview", token=site.admin_token).json

@@ -7,16 +7,19 @@ fail at the first wrong decision.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from itertools import combinations
 from typing import TYPE_CHECKING
 
 from lxml import etree
 
+from hashell.model.events import EventId
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.operation import Operation, TransitionKey
+from hashell.model.operation.duplicates import read_duplicates
 from hashell.stack.crmd.effects import ExecuteOperation, InvokeScheduler
 from hashell.stack.crmd.membership.peers import JoinPhase
 from hashell.stack.crmd.wait_reasons import check_waits
-from hashell.stack.effects import AskCib, Effect, SendPeer
+from hashell.stack.effects import AskCib, Effect, LogLine, SendPeer
 from hashell.stack.wire.access.permission_rules import SHUTDOWN
 from hashell.stack.wire.attrd.messages import FEATURE_SET_ATTRIBUTE
 from hashell.stack.wire.pacemaker.envelope import payload
@@ -57,6 +60,7 @@ class ControllerInvariants:
             match effect:
                 case InvokeScheduler(unhurried=False) if effect.reference == core.scheduling._awaited:
                     yield from self._check_input(effect.cib)
+                    yield from self._check_duplicates(effect.cib, effects)
                 case SendPeer() if effect.element.get("crm_task") == "join_confirm":
                     self._record_join(effect.to or "")
                 case SendPeer() if effect.element.get("crm_task") == "lrm_invoke":
@@ -105,6 +109,27 @@ class ControllerInvariants:
             elif owner is not None and owner.ready and owner.core.ctx.dc == owner.invariants._dc == ctx.name:
                 for fact in owner.invariants._missing_facts(state, attributes=not wait_expired):
                     yield f"R2: the scheduler input lacks {fact} of {peer.name}"
+
+    def _check_duplicates(self, cib: etree._Element, effects: Iterable[Effect]) -> Iterator[str]:
+        """A resource is recorded as active twice only if it was, and always if two joined nodes have reported that."""
+        world = self._process.world
+        events = [each.event for each in effects if isinstance(each, LogLine) and each.event]
+        logged = {event["resource"]: event["nodes"].split() for event in events if event.id is EventId.ACTIVE_TWICE}
+        for id, nodes in logged.items():
+            if any((id, *pair) not in world.judge.overlaps for pair in combinations(nodes, 2)):
+                yield f"{id} is recorded as active on {nodes} at once, which it was not"
+        for id, *nodes in sorted(world.judge.overlaps):
+            is_recorded = id in logged or any(record.resource == id for record in read_duplicates(cib))
+            if not is_recorded and all(self._has_reported_running(cib, id, node) for node in nodes):
+                yield f"{id} is active on {nodes}, and that is not recorded"
+
+    def _has_reported_running(self, cib: etree._Element, id: str, name: str) -> bool:
+        node, peer = self._node(name), self._process.core.ctx.peers.get(name)
+        if not (node and peer and peer.active and id in node.machine.active) or id in node.machine.changing:
+            return False
+        entries = f"status/node_state[@uname='{name}'][@join='member']//lrm_resource[@id='{id}']/*"
+        doubts = f"{entries}[@rc-code!='0' or @op-status!='0' or @under-way or @operation='migrate_to']"
+        return bool(cib.xpath(f"{entries}[@id='{id}_last_0'][@operation!='stop']")) and not cib.xpath(doubts)
 
     def _missing_facts(self, state: etree._Element, *, attributes: bool) -> Iterator[str]:
         """Yield the facts that this node has held unchanged since its join and that its `<node_state>` lacks."""

@@ -15,6 +15,7 @@ from __future__ import annotations
 
 from collections import Counter
 from enum import StrEnum
+from itertools import combinations
 from typing import TYPE_CHECKING, NamedTuple
 
 from tests.simulation.sites import GUEST, JOB, REMOTE, REPLICATED, list_related
@@ -69,6 +70,7 @@ class Judge:
         self.at_risk: set[int] = set()  #: those, or all hosts if the rest are no majority
         self.shut_down: set[str] = set()  #: the nodes that were told to stop since all was calm
         self.instances: set[tuple[str, str]] = set()  #: each node and resource that was active since all was calm
+        self.overlaps: set[tuple[str, str, str]] = set()  #: each resource, and two nodes on which it was active at once
         self.disruptions: list[Disruption] = []  #: since all was calm
         self._guest_fault: KnownFault | None = None  #: whose condition has arisen since all was calm
         self.favourite = ""  #: the node that must win the fence race that is under way
@@ -189,6 +191,7 @@ class Judge:
     def started(self, resource: str, node: Node, *, again: bool) -> None:
         """Check a start that has begun. The resource may already be running on that node."""
         self.instances.add((node.name, resource))
+        self.record_overlap(resource)
         if again and not self.waivers.covers(Check.KEEPS_RUNNING, node.name, resource):
             self._world.violated(f"{resource} is started on {node.name}, where it runs")
         if node is self.spared:
@@ -209,6 +212,15 @@ class Judge:
             holders = [other for other in holders if not other.machine.is_blocked(resource)]
         if len(holders) > 1 and resource not in self.copied | self.unprotected:
             self._world.violated(f"{resource} is active on {[holder.name for holder in holders]}")
+
+    def record_overlap(self, resource: str) -> None:
+        """Note on which nodes a resource is active at once, apart from those where an expired lease blocks it."""
+        blocked = [
+            n.name for n in self._world.nodes.values() if resource in self.covered and n.machine.is_blocked(resource)
+        ]
+        holders = sorted(name for name in self._world.holders(resource) if name not in blocked)
+        if resource not in self.copied:
+            self.overlaps.update((resource, *pair) for pair in combinations(holders, 2))
 
     def promoting(self, node: Node) -> None:
         others = [each.name for each in self._world.nodes.values() if each.machine.replica.primary and each != node]

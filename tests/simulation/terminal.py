@@ -129,6 +129,7 @@ class Terminal(Connection):
         session.preferences.values = {"core.check_mode": "relaxed"}  # The simulated agents declare no parameters.
         session.apply_preferences()
         session.connection = self
+        session.terminal = line.startswith("configure edit")
         session.confirm_risks = lambda risks, **_: self._heed(risks)
         try:
             yield from self._call(lambda: run_words(session, split_words(logical_lines(line)[0])))

@@ -73,8 +73,8 @@ def find_excluded_nodes(ws: WorkingSet, board: Board) -> Iterator[Problem]:
             effect = f"{top.id} lacks an instance" if node in missing.get(top, ()) else "it cannot fail over there"
             reason = f": {failure.reason}" if failure.reason else ""
             what = f"{name} cannot run on {node}, so {effect} ({failure.result}){reason}"
-            verb, advice = "refresh", "; fix the cause, then run {}"
+            remedy, advice = f"resource refresh {name} {node}", "; fix the cause, then run {}"
             if cause := find_rebuild_cause(failure.reason):
                 what = f"{name} needs a rebuild on {node}, so {effect}: {cause}"
-                verb, advice = "rebuild", "; {} copies the primary and keeps the old data"
-            yield Problem(what, f"resource {verb} {name} {node}", advice, "resource", top.id, node, severe=False)
+                remedy, advice = f"resource rebuild {name} {node}", "; {} copies the primary and keeps the old data"
+            yield Problem(what, remedy, advice, "resource", top.id, node, severe=False)

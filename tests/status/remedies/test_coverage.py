@@ -1,0 +1,108 @@
+"""Every command that the status can suggest only reads, or a test follows it."""
+
+from __future__ import annotations
+
+import ast
+from collections import Counter
+from pathlib import Path
+
+import pytest
+
+from hashell.shell.command_traits import classify_command
+from tests.status.remedies import test_following
+from tests.status.remedies.sources import find_suggestions, list_modules
+
+TESTS = Path(__file__).parents[2]
+_LIVE = "status/remedies/test_following_live.py::test_reload_and_restart_end_their_faults"
+_UNBLOCK = "health/test_unblock.py::test_unblock_starts_resources_on_a_lone_node_only_after_confirmation"
+_BROKEN_OFF = "lab/deploy/test_cluster_broken_off.py::test_interrupted_"
+#: The suggestions that need real daemons or hosts, each with the test that runs the command in that situation.
+ELSEWHERE = [
+    ("faults.RELOAD: corosync reload", _LIVE),
+    ("faults.RESTART_NEEDED: cluster restart", _LIVE),
+    ("faults.POWER_ON: node clearstate", "lab/fencing/test_dead_server.py::test_remedy_leaves_the_server_off"),
+    ("absent_nodes.advise_on_wait: cluster unblock", _UNBLOCK),
+    ("fencing_problems.report_pending_fencing: cluster unblock", _UNBLOCK),
+    ("start_alone.list_start_alone_notices: cluster unblock", _UNBLOCK),
+    (
+        "start_alone.list_start_alone_problems: cluster unblock",
+        "lab/fencing/test_start_alone.py::test_only_the_holder_fences_across_a_cut_link",
+    ),
+    (
+        "problem_detection._incomplete_membership_problems: cluster join",
+        f"{_BROKEN_OFF}join_is_reported_and_completed_by_repeating_it",
+    ),
+    ("problem_detection._incomplete_membership_problems: cluster remove", f"{_BROKEN_OFF}join_is_undone_by_remove"),
+    (
+        "problem_detection._incomplete_membership_problems: cluster remove",
+        f"{_BROKEN_OFF}removal_is_reported_and_completed_by_repeating_it",
+    ),
+    (
+        "problem_detection.find_mixed_cluster_problems: cluster migrate",
+        "lab/migration/test_migrate_older.py::test_finishing_the_migration_raises_the_feature_set",
+    ),
+    (
+        "problem_detection.find_mixed_cluster_problems: configure property",
+        "lab/remote/test_remote_mixed.py::test_connection_moves_under_a_hashell_dc",
+    ),
+    (
+        "rolling_markers.command: cluster migrate",
+        "lab/migration/test_migrate.py::test_migration_killed_at_any_moment_is_completed_by_the_next_call",
+    ),
+    (
+        "rolling_markers.command: cluster upgrade",
+        "lab/procedures/test_procedures.py::test_routine_work_fences_nothing_and_loses_no_write",
+    ),
+    (
+        "missing_nodes.find_excluded_nodes: resource rebuild",
+        "lab/databases/test_paf_rounds.py::test_lost_primary_returns_as_a_standby_and_keeps_its_old_data",
+    ),
+]
+#: Texts that look like suggestions, but are none.
+NOT_ADVICE = [
+    "absent_nodes._REJECTIONS: node id",
+    "missing_nodes.explain_absences: cluster start",  # withdraws that advice
+    *["failures.describe_hold: resource guard"] * 3,  # names the cause
+]
+#: No test follows these yet; docs/reference/limitations.md says so. This list may only shrink.
+UNFOLLOWED = [
+    "absent_nodes._CAUSES: cluster restart",
+    "absent_nodes._CAUSES: cluster start",
+    "faults.BROKEN_MODULE: cluster restart",
+    "faults.STALE_CONFIGURATION: cluster restart",
+    "lease_view.remedy: cluster restart",
+    "start_alone.list_start_alone_notices: cluster remove",
+]
+
+
+def list_changing(module: str, source: str) -> list[str]:
+    found = (each for each in find_suggestions(module, source) if each.command != "corosync diff")  # it reads by SSH
+    return [str(each) for each in found if "*" in each.command or not classify_command(each.command.split()).tells]
+
+
+def test_every_suggestion_that_changes_something_is_followed() -> None:
+    suggested = Counter(each for path in list_modules() for each in list_changing(path.stem, path.read_text()))
+    simulated = [each for test in vars(test_following).values() for each in getattr(test, "follows", ())]
+    covered = Counter([*simulated, *(each for each, _ in ELSEWHERE), *NOT_ADVICE, *UNFOLLOWED])
+    assert list(suggested - covered) == [], "add a test to test_following.py"
+    assert not covered.keys() - suggested.keys(), "the status no longer suggests these"
+
+
+@pytest.mark.parametrize(("suggestion", "test"), ELSEWHERE)
+def test_named_test_exists(suggestion: str, test: str) -> None:
+    path, _, name = test.partition("::")
+    functions = [node.name for node in ast.parse((TESTS / path).read_text()).body if isinstance(node, ast.FunctionDef)]
+    assert name in functions, suggestion
+
+
+def test_new_remedy_is_found_wherever_it_is_worded() -> None:
+    source = '''
+_TABLE = {"kind": "cluster stop {node}"}
+
+def report(name):
+    """Mentions `node standby`."""
+    yield Problem(f"resource {name} is odd, somehow", f"resource restart {name}", "; or run `node fence n1`")
+    yield Problem("odd", "corosync status", "; {} shows why")
+'''
+    expected = ["new._TABLE: cluster stop", "new.report: resource restart", "new.report: node fence"]
+    assert list_changing("new", source) == expected

@@ -24,6 +24,7 @@ from hashell.operations.context import Context
 from hashell.operations.conversion import convert_board, convert_event, convert_explanation, convert_report
 from hashell.operations.proposal import TextRequest, propose
 from hashell.operations.results import Configuration, Event, Explanation, Health, Plan, Result, Status
+from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.live.event_detection import events_between
 from hashell.status.live.snapshot_reader import Reader
@@ -98,12 +99,9 @@ class Cluster:
 
     def status(self) -> Status:
         """Return the cluster's current status: the state of its nodes and resources, and any problems."""
-        from hashell.status.diagnosis import with_diagnoses
-
         board = self._begin().board_with_membership()
         if self._caller.is_status_hidden():
             board = replace(board, partial=True)
-        board = with_diagnoses(board, self._caller.cib().root, time.time())
         # The controller's waits bypass ACLs, and could name hidden resources.
         return convert_board(replace(board, waits=()) if self._caller.connection.user else board)
 
@@ -281,7 +279,7 @@ def follow_events(context: Context, timeout: float | None) -> Iterator[Event]:
     def read() -> Snapshot:
         changed.clear()
         context.run(context.cluster().alive())
-        return reader.read(context.cib().root, tuple(context.run(context.cluster().fencing_history())))
+        return reader.read(context.cib().root, DaemonState(context.run(context.cluster().fencing_history())))
 
     def follow(old: Snapshot) -> Iterator[Event]:
         while context.connection.opened is not None:

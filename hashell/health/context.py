@@ -17,8 +17,9 @@ from hashell.model.query import CibQuery
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.status.allowed_nodes import find_eligible_nodes, list_colocations
-from hashell.status.dashboard.board_builder import read_board, read_full_status, read_with_daemon_state
+from hashell.status.dashboard.board_builder import read_board, read_full_status
 from hashell.status.diagnosis import with_diagnoses
+from hashell.status.live.snapshot_reader import read_current_status
 from hashell.status.membership.peer_diagnosis import inspect_absent_nodes
 from hashell.status.membership.status_collector import read_ring
 from hashell.status.why.advice import Adviser
@@ -44,11 +45,10 @@ class Context:
         self.source = connection.cluster().source
         self.is_live = isinstance(self.source, LiveSource)
         self.settings = self.source.settings if isinstance(self.source, LiveSource) else NodeSettings()
-        self.board = connection.result_of(
-            (read_with_daemon_state if self.is_live else read_board)(connection.cluster())
-        )
+        self.board = connection.result_of((read_current_status if self.is_live else read_board)(connection.cluster()))
         self.cib = connection.cib().root
-        self.board = with_diagnoses(self.board, self.cib, find_present(self.source))
+        if not self.is_live:  # a file is checked as it is, even if it has no node state
+            self.board = with_diagnoses(self.board, self.cib, find_present(self.source))
         self.ring = connection.run(read_ring(self.settings)) if self.is_live else None
         if scope.peers:
             membership = inspect_absent_nodes(self.source, self.board.membership, _HOST_TIMEOUT)

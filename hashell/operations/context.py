@@ -76,10 +76,10 @@ class Context(ABC):
         return self.connection.result_of(read_board(self.cluster()))
 
     def board_with_membership(self) -> Board:
-        """Return the cluster status from the CIB plus live daemon state, such as membership. Raises HashellError."""
-        from hashell.status.dashboard.board_builder import read_with_daemon_state
+        """Return the complete status, from the CIB and the daemons' state. Raises HashellError."""
+        from hashell.status.live.snapshot_reader import read_current_status
 
-        return self.connection.result_of(read_with_daemon_state(self.cluster()))
+        return self.connection.result_of(read_current_status(self.cluster()))
 
     @property
     def checks_risks(self) -> bool:

@@ -15,6 +15,7 @@ from functools import cached_property
 from lxml import etree
 
 from hashell import api
+from hashell.client.sources import LiveSource
 from hashell.lightclass import replace
 from hashell.model.cib import acl
 from hashell.model.events import Event, EventId
@@ -25,9 +26,7 @@ from hashell.server.change_history import ObservedChange, observe_change
 from hashell.server.responses import HttpError, encode_json
 from hashell.stack.wire.pacemaker.unix_accounts import unix_groups
 from hashell.status.dashboard.acl_filter import has_history
-from hashell.status.dashboard.board_builder import with_daemon_state
 from hashell.status.dashboard.daemon_state import DaemonState
-from hashell.status.dashboard.hung_controller import with_hung_controller
 from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.live.event_log import ObservedEvents
 from hashell.status.live.snapshot_reader import Reader
@@ -147,9 +146,9 @@ class ViewBuilder:
 
     latest: View
 
-    def __init__(self, restriction: Restriction | None) -> None:
+    def __init__(self, restriction: Restriction | None, source: LiveSource | None = None) -> None:
         self.restriction = restriction
-        self._reader = Reader()
+        self._reader = Reader(source)
         self._observed = ObservedEvents()
         self._backlog: Backlog | None = None
         self._cib: etree._Element | None = None
@@ -194,9 +193,7 @@ class ViewBuilder:
 
     def _read(self, state: ClusterState) -> Snapshot:
         if self.restriction is None:
-            snapshot = self._reader.read(state.cib, when=state.when)
-            board = with_daemon_state(snapshot.board, state.cib, state.daemons, state.when)
-            return replace(snapshot, board=with_hung_controller(board, state.daemons.unresponsive_controller))
+            return self._reader.read(state.cib, state.daemons, state.when)
         user = self.restriction.user
         cib = acl.filter_readable(state.cib, user, self.restriction.groups)
         if cib is None:

@@ -39,7 +39,7 @@ class Watcher:
         self._answered = 0.0
         self._outdated = asyncio.Event()
         self._subscribers: set[asyncio.Event] = set()
-        self._unrestricted = ViewBuilder(None)
+        self._unrestricted = ViewBuilder(None, source)
         self._builders: dict[str, tuple[ClusterState, ViewBuilder]] = {}
         self._lock = asyncio.Lock()
         self.is_healthy = False

@@ -18,6 +18,7 @@ from hashell.status.dashboard.board_builder import build_board
 
 if TYPE_CHECKING:
     from hashell.client.sources import Source
+    from hashell.status.dashboard.daemon_state import DaemonState
 
 # Length of the observation window, in seconds.
 PERIOD = 600.0
@@ -36,11 +37,8 @@ class FailureRateTracker:
         self._looks: list[FailureSnapshot] = []
         self._asked = False
 
-    def told(self, board: Board, now: float) -> Board:
-        """Return the cluster status with each resource failure annotated with how often it occurred recently.
-
-        `now` is in epoch seconds.
-        """
+    def add_rates(self, daemons: DaemonState, board: Board, now: float) -> DaemonState:
+        """Return the daemons' state with how often each failure on a board has occurred before `now`."""
         again = {failure.resource for failure in board.failures if failure.count > 1}
         if again and not self._asked:
             self._asked = True
@@ -48,32 +46,20 @@ class FailureRateTracker:
         self._looks = [look for look in self._looks if now - look[0] <= PERIOD]
         if not self._looks or self._looks[-1][1] != board.failures:
             self._looks.append((now, board.failures))
-        return with_failure_rates(board, self._looks)
+        rates = {failure.key: self._measure(failure) for failure in board.failures} if again else {}
+        return replace(daemons, failure_rates=rates)
 
-
-def with_failure_rates(board: Board, looks: Sequence[FailureSnapshot]) -> Board:
-    """Return the cluster status with failure rates computed from the fail counts in earlier snapshots.
-
-    The snapshots (`looks`) must be oldest first.
-    """
-
-    def paced(failure: FailureView) -> FailureView:
+    def _measure(self, failure: FailureView) -> tuple[int, int]:
+        """Return how often a failure has occurred in the period, and when it first did."""
         first = failure
-        for _, failures in reversed(looks):
-            before = next((each for each in failures if _failure_key(each) == _failure_key(failure)), None)
+        for _, failures in reversed(self._looks):
+            before = next((each for each in failures if each.key == failure.key), None)
             if before is None and first.count > 1:
                 continue  # the history is briefly empty while a new DC collects it from all nodes
             if before is None or before.count > first.count:
                 break  # it had not failed yet, or was cleaned up since
             first = before
-        return replace(failure, recent_count=failure.count - first.count + 1, recent_since=first.when)
-
-    again = any(failure.count > 1 for failure in board.failures)
-    return replace(board, failures=tuple(map(paced, board.failures))) if again else board
-
-
-def _failure_key(failure: FailureView) -> tuple[str, str, str]:
-    return failure.resource, failure.node, failure.operation
+        return failure.count - first.count + 1, first.when
 
 
 def _load_saved_snapshot(source: Source, start: float, names: Collection[str]) -> list[FailureSnapshot]:

@@ -76,6 +76,9 @@ class ClusterView:
         self._notices = attribute_to_author(
             add_start_times(notices_of(shot.board), events, self._notices, now), shot.board
         )
+        if shot.is_reduced:
+            what = "another release runs on that host: storage problems, faults and waits are not shown"
+            self._notices.append(Problem(what, "status", "; run {} there to see them", severe=False, notice=True))
 
     def events(self) -> list[Event]:
         """Return the cluster events to display: those observed live, or those in a past or simulated state's CIB."""

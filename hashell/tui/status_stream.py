@@ -8,8 +8,7 @@ import os
 import sys
 
 from hashell.client.sources import Source
-from hashell.model.unresponsive_daemons import CONTROLLER, STALLED_RING
-from hashell.status.live.frames import KEEPALIVE_FRAME, cib_frame, fencing_frame
+from hashell.status.live.frames import KEEPALIVE_FRAME, cib_frame, state_frame
 from hashell.tui.data_sources.clusters import target_for_source
 from hashell.tui.data_sources.feed import COALESCE_SECONDS, PULSE_SECONDS, SnapshotSource, run_until_first_done
 
@@ -42,21 +41,12 @@ async def _write_snapshots(shots: SnapshotSource) -> str:
     changed = asyncio.Event()
     shots.on_change(changed.set)
     changed.set()
-    fencing = b""
     while True:
         await changed.wait()
         changed.clear()
         shot = await shots.snapshot()
-        if shot.cib is not None:
-            _write(cib_frame(shot.cib))
-        hang = [(node, since) for node, daemon, since in shot.board.unresponsive_daemons if daemon == CONTROLLER]
-        if shot.board.stalled_since is not None:
-            hang.append((STALLED_RING, shot.board.stalled_since))
-        last = hang[-1] if hang else None  # earlier ones are recorded in the CIB
-        frame = fencing_frame(shot.board.fencing, last, shot.ring)
-        if frame != fencing:
-            fencing = frame
-            _write(frame)
+        assert shot.cib is not None
+        _write(state_frame(shot) + cib_frame(shot.cib))  # a reader shows the CIB as soon as it arrives
         await asyncio.sleep(COALESCE_SECONDS)
 
 

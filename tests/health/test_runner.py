@@ -20,7 +20,9 @@ from hashell.health.runner import run_checks
 from hashell.lightclass import replace
 from hashell.stack.wire.cib.storage_report import StorageReport
 from hashell.status.dashboard.board_builder import build_board
+from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.live.snapshot_reader import Reader
 from hashell.tui.data_sources.health_watch import HealthWatch
 from tests.health.conftest import Settle
 from tests.stack.test_cloud import NITRO, write_dmi
@@ -141,12 +143,12 @@ def test_exporter_never_serves_an_outdated_ok(settle: Settle, cib_file: Path) ->
 
 
 def test_monitor_lists_failed_checks(settle: Settle, hashell: Hashell, tmp_path: Path) -> None:
-    board, output = settle("property no-quorum-policy=ignore").board, tmp_path / "health.json"
+    cib, output = settle("property no-quorum-policy=ignore").cib, tmp_path / "health.json"
     watch = HealthWatch(changed := Mock(), ["cat", str(output)])
     for text, expected in ((hashell("--output-as=json", "cluster", "health").out, "ignore"), ("", "did not complete")):
         output.write_text(text)
         asyncio.run(watch.refresh())
-        (problem,) = problems_of(watch.add_to(board))
+        (problem,) = problems_of(Reader().read(cib, DaemonState(failed_checks=watch.problems)).board)
         assert expected in problem.what
     assert changed.call_count == 2
 

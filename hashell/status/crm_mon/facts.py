@@ -10,13 +10,9 @@ from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.stack.pengine import unpack_constraint_section
-from hashell.status.dashboard.board_builder import board_of, build_board, read_status
-from hashell.status.dashboard.config_warnings import with_warnings
+from hashell.status.dashboard.assembly import assemble_status
+from hashell.status.dashboard.board_builder import board_of, read_full_status, read_status
 from hashell.status.dashboard.daemon_state import DaemonState, query_daemon_state
-from hashell.status.dashboard.hung_controller import with_hung_controller
-from hashell.status.dashboard.offline_status import mark_config_only
-from hashell.status.dashboard.pending_starts import with_pending_starts
-from hashell.status.diagnosis import with_diagnoses
 from hashell.status.failure_rate import FailureRateTracker
 
 if TYPE_CHECKING:
@@ -45,24 +41,17 @@ class Facts:
     pace: FailureRateTracker | None = None  # failure rates, for live clusters
 
     def board(self) -> Board:
-        """Analyse the cluster status to find the problems and notices that a crm_mon-style report shows.
-
-        The analysis includes ticket constraints, even if the rest of the report ignores them as crm_mon does.
-        """
-        with_all = _with_constraints(self.display) or self.cib.find("configuration/constraints/rsc_ticket") is None
-        if with_all and not (self.beside.lease and self.beside.lease.silent):
-            board = board_of(self.ws, self.cib, self.beside)
+        """Return the status from which the report takes its problems and notices."""
+        # The unpacked CIB is reused unless it differs from the board's, which has all tickets and stopping resources.
+        differs = _with_constraints(self.display) or (self.beside.lease and self.beside.lease.silent)
+        if differs or self.cib.xpath("configuration/constraints/rsc_ticket | status//lrm_rsc_op[@op-status='-1']"):
+            base = board_of(read_full_status(self.cib, self.now), self.cib)
         else:
-            board = build_board(self.cib, self.beside, self.now)
-        board = with_warnings(board, self.cib)
-        board = self.pace.told(board, self.now) if self.pace is not None else board
-        if self.daemons:
-            board = with_hung_controller(
-                with_pending_starts(board, self.cib, self.now), self.beside.unresponsive_controller
-            )
-        elif not self.stale:
-            board = mark_config_only(board, self.cib)
-        return with_diagnoses(board, self.cib, self.now)
+            base = board_of(self.ws, self.cib)
+        daemons = self.pace.add_rates(self.beside, base, self.now) if self.pace else self.beside
+        if self.stale:
+            return assemble_status(base, self.cib, daemons, self.now, "stale")
+        return assemble_status(base, self.cib, daemons, self.now, "live" if self.daemons else "file")
 
 
 async def gather(cluster: Cluster, display: Display, request: str) -> Facts:

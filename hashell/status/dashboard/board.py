@@ -202,6 +202,11 @@ class FailureView:
     superseded: bool = False  # superseded by a later start or stop, and the resource is not banned from the node
     output: str = ""  #: an excerpt of the output of the agent or unit
 
+    @property
+    def key(self) -> str:
+        """The name under which repetitions of this failure are counted."""
+        return f"{self.resource} {self.node} {self.operation}"
+
 
 @dataclass(frozen=True)
 class MoveConstraintView:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import copy
 import time
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from lxml import etree
@@ -43,12 +43,10 @@ from hashell.stack.pengine import (
     upgrade,
 )
 from hashell.status.dashboard.acl_filter import is_partial, mark_hidden
-from hashell.status.dashboard.board import Board, MoveConstraintView, NodeView, ResourceView
-from hashell.status.dashboard.config_warnings import with_warnings
-from hashell.status.dashboard.daemon_state import DaemonState, query_daemon_state
+from hashell.status.dashboard.board import Board, FailureView, MoveConstraintView, NodeView, ResourceView
+from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.disabled_resources import find_demoted_clones, find_disabled_resources
 from hashell.status.dashboard.failures import failures_of
-from hashell.status.dashboard.hung_controller import with_hung_controller
 from hashell.status.dashboard.inactive_resources import (
     find_awaited_tickets,
     find_inactive_parts,
@@ -60,8 +58,6 @@ from hashell.status.dashboard.inactive_resources import (
 )
 from hashell.status.dashboard.missing_monitors import with_unmonitored
 from hashell.status.dashboard.missing_nodes import find_excluded_nodes
-from hashell.status.dashboard.offline_status import mark_config_only
-from hashell.status.dashboard.pending_starts import with_pending_starts
 from hashell.status.dashboard.pinned_resources import find_confined_resources, find_unplaced_devices
 from hashell.status.dashboard.recent_fencing import add_reasons, find_relevant_fencing
 from hashell.status.listing.resource_line import is_lost, pending_word, shown_role
@@ -145,18 +141,6 @@ async def read_board(cluster: Cluster) -> Board:
     return build_board(await cluster.cib(), DaemonState(fencing), find_present(cluster.source))
 
 
-async def read_with_daemon_state(cluster: Cluster) -> Board:
-    """Return the current cluster status, combining the CIB with membership and other live daemon state.
-
-    Raises HashellError.
-    """
-    beside, cib = await query_daemon_state(cluster)
-    board = with_warnings(build_board(cib, beside), cib)
-    if not cluster.live:
-        return mark_config_only(board, cib)
-    return with_hung_controller(with_pending_starts(board, cib, time.time()), beside.unresponsive_controller)
-
-
 # Display order. Cluster nodes come first because they are few and control the others.
 _KINDS = ("member", "remote", "guest")
 
@@ -168,11 +152,12 @@ async def read_node_state(cluster: Cluster, name: str) -> str:
 
 def build_board(cib: etree._Element, beside: DaemonState | None = None, now: float | None = None) -> Board:
     """Build the cluster status summary from a CIB, as of a given Unix time (by default, now)."""
-    return board_of(read_full_status(cib, time.time() if now is None else now), cib, beside or DaemonState())
+    moment = time.time() if now is None else now
+    return with_daemon_state(board_of(read_full_status(cib, moment), cib), cib, beside or DaemonState(), moment)
 
 
-def board_of(working_set: WorkingSet, cib: etree._Element, beside: DaemonState) -> Board:
-    """Build the cluster status summary from a CIB that the scheduler has already parsed."""
+def board_of(working_set: WorkingSet, cib: etree._Element) -> Board:
+    """Build the part of the status that needs only the CIB, which the scheduler has already parsed."""
     dc = working_set.dc_node
     rests = find_disabled_resources(working_set)
     users = device_users(cib, working_set.now.epoch())
@@ -234,9 +219,7 @@ def board_of(working_set: WorkingSet, cib: etree._Element, beside: DaemonState) 
     if board.unseen:
         resources = tuple(replace(r, unseen=True) if r.inactive and not r.nodes else r for r in board.resources)
         board = replace(board, resources=resources)
-    return with_daemon_state(
-        with_failed_instances(with_unmonitored(board, working_set), working_set), cib, beside, working_set.now.epoch()
-    )
+    return with_failed_instances(with_unmonitored(board, working_set), working_set)
 
 
 def _has_failed_device(working_set: WorkingSet) -> bool:
@@ -256,6 +239,8 @@ def with_daemon_state(board: Board, cib: etree._Element, beside: DaemonState, no
     fencing = add_reasons(cib, beside.fencing)
     return replace(
         board,
+        failures=tuple(_add_rate(failure, beside.failure_rates) for failure in board.failures),
+        risks=(*board.risks, *beside.failed_checks),
         fencing=fencing,
         fenced=find_relevant_fencing(fencing, board.nodes, cib, now),
         waits=beside.waits,
@@ -270,6 +255,11 @@ def with_daemon_state(board: Board, cib: etree._Element, beside: DaemonState, no
         pinned_feature_set=pinned_feature_set(cib) if beside.lease is not None else "",
         foreign_dc=foreign and bool(board.dc) and beside.lease is not None,
     )
+
+
+def _add_rate(failure: FailureView, rates: Mapping[str, tuple[int, int]]) -> FailureView:
+    count, since = rates.get(failure.key, (0, 0))
+    return replace(failure, recent_count=count, recent_since=since) if count else failure
 
 
 def _assess_start_alone(cib: etree._Element, beside: DaemonState) -> StartAloneView | None:

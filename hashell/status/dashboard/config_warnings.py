@@ -3,26 +3,10 @@
 from __future__ import annotations
 
 from copy import deepcopy
-from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.lightclass import replace
-
-if TYPE_CHECKING:
-    from hashell.status.dashboard.board import Board
-
 Warnings = tuple[tuple[str, str, str], ...]  # object id, message and remedy
-
-
-def with_warnings(board: Board, cib: etree._Element, known: Warnings | None = None) -> Board:
-    """Return the cluster status with warnings about the configuration in `cib` added.
-
-    Pass previously computed warnings as `known` to avoid checking the configuration again.
-    """
-    if board.partial:  # the hidden parts would cause false warnings
-        return board
-    return replace(board, warnings=find_config_warnings(cib) if known is None else known)
 
 
 def find_config_warnings(cib: etree._Element) -> Warnings:

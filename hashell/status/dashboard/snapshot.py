@@ -11,13 +11,12 @@ from lxml import etree
 from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import dataclass, field
 from hashell.status.dashboard.board import Board
-from hashell.status.dashboard.board_builder import board_of, read_full_status
-from hashell.status.dashboard.daemon_state import daemon_state_from_ring
+from hashell.status.dashboard.board_builder import board_of, read_full_status, with_daemon_state
+from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.listing.node_attributes import expected_value, shown_attributes
 
 if TYPE_CHECKING:
     from hashell.stack.pengine import WorkingSet
-    from hashell.status.membership.lease_view import LeaseView
     from hashell.status.membership.ring_status import RingView
 
 
@@ -54,10 +53,15 @@ class Snapshot:
     cib: etree._Element | None = None
     when: float = 0.0
     title: str = ""  #: of a saved input or a simulation
-    ring: RingView | None = None
+    daemons: DaemonState = field(default_factory=DaemonState)
     attributes: tuple[AttributeView, ...] = ()
     tickets: tuple[TicketView, ...] = ()
     changed: frozenset[tuple[str, str]] | None = None  # (node id, resource) of changed histories; None if unknown
+    is_reduced: bool = False  # the host that sent it reports only a part of the daemons' state
+
+    @property
+    def ring(self) -> RingView | None:
+        return self.daemons.ring
 
 
 def snapshot_of(
@@ -67,16 +71,15 @@ def snapshot_of(
     when: float | None = None,
     title: str = "",
     ring: RingView | None = None,
-    lease: LeaseView | None = None,
 ) -> Snapshot:
-    """Build the cluster status for display from a CIB and optional fencing, membership and lease data.
+    """Build the snapshot of a past or simulated state. A present one comes from `Reader`.
 
     The CIB is evaluated at the time `when`, in epoch seconds, by default now.
     """
     moment = time.time() if when is None else when
-    ws = read_full_status(cib, moment)
-    board = board_of(ws, cib, daemon_state_from_ring(fencing, ring, lease))
-    return Snapshot(board, cib, moment, title, ring, tuple(_attributes(ws)), tuple(_tickets(ws)))
+    ws, daemons = read_full_status(cib, moment), DaemonState(fencing).with_ring(ring)
+    board = with_daemon_state(board_of(ws, cib), cib, daemons, moment)
+    return Snapshot(board, cib, moment, title, daemons, tuple(_attributes(ws)), tuple(_tickets(ws)))
 
 
 def _attributes(ws: WorkingSet) -> Iterator[AttributeView]:

@@ -1,60 +1,85 @@
 """The format for streaming cluster status between hosts: NUL-terminated XML frames.
 
 A frame is a CIB, a fencing history as printed by `stonith_admin --history='*' --output-as=xml`, or an empty keepalive.
-hashell extends the fencing frame with any hung controller and the membership's votes. XML cannot contain NUL, so a
-shell loop around Pacemaker's tools can also write frames.
+hashell adds the daemons' state to the fencing frame, as JSON. Releases up to 1.4.0 know only that frame's XML: the
+history, any hung controller and the votes. XML cannot contain NUL, so a shell loop around Pacemaker's tools can also
+write frames.
 """
 
 from __future__ import annotations
 
 import datetime
-from collections.abc import Iterable, Iterator
+import time
+from collections.abc import Iterator
 
 from lxml import etree
 
 from hashell.client.diagnostics import Refused
 from hashell.client.fencing.history import FencingEvent
+from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
+from hashell.model.faults import ActiveFault
+from hashell.model.survivor_record import SurvivorState
+from hashell.model.text.typed_json import decode_json, encode_json
 from hashell.model.text.xml_format import parse
 from hashell.model.values.scalars import clamp_epoch, integer
+from hashell.model.wait_reasons import Wait
+from hashell.stack.wire.cib.storage_report import StorageReport
 from hashell.status.crm_mon.fencing import fence_event
+from hashell.status.dashboard.daemon_state import DaemonState
+from hashell.status.dashboard.problem import Problem
+from hashell.status.dashboard.snapshot import Snapshot
+from hashell.status.membership.lease_view import LeaseView
+from hashell.status.membership.node_lists import NodeLists
 from hashell.status.membership.ring_status import RingView
-from hashell.status.membership.ring_xml import add_ring as add_ring
-from hashell.status.membership.ring_xml import decode_ring as decode_ring
+from hashell.status.membership.ring_xml import add_ring, decode_ring
 
 # Maximum frame size.
 MAX_FRAME_BYTES = 64 * 1024 * 1024
 KEEPALIVE_FRAME = b"\0"
-
-HungController = tuple[str, int]  #: a node, and since when in epoch seconds, 0 = unknown
+# The types that the state's classes import only for type checking.
+_DEFERRED_TYPES = (ActiveFault, LeaseView, NodeLists, Problem, RingView, StorageReport, SurvivorState, Wait)
 
 
 def cib_frame(cib: etree._Element) -> bytes:
     return etree.tostring(cib) + b"\0"
 
 
-def fencing_frame(
-    events: Iterable[FencingEvent], silent: HungController | None = None, ring: RingView | None = None
-) -> bytes:
-    """Encode the fencing history as a NUL-terminated XML frame for the status stream.
-
-    The frame also carries the unresponsive controller (`silent`) and the membership (`ring`), if given.
-    """
-    root = etree.Element("fence_history")
-    if silent is not None:
-        root.set("silent", silent[0])
-        root.set("since", str(silent[1]))
-    for event in events:
+def state_frame(shot: Snapshot) -> bytes:
+    """Encode the daemons' state in a snapshot as a frame."""
+    root, daemons = etree.Element("fence_history"), shot.daemons
+    if (node := daemons.unresponsive_controller) is not None:
+        root.attrib.update({"silent": node or shot.board.dc, "since": str(daemons.unresponsive_since)})
+    for event in shot.board.fencing:
         moment = datetime.datetime.fromtimestamp(clamp_epoch(event.when), datetime.UTC)
         root.append(fence_event(event, f"{moment:%Y-%m-%d %H:%M:%S}.{event.microseconds:06d}Z"))
-    add_ring(root, ring)
+    add_ring(root, daemons.ring)
+    etree.SubElement(root, "daemons", clock=str(time.monotonic())).text = encode_json(daemons)
     return etree.tostring(root) + b"\0"
 
 
-def decode_hung_controller(root: etree._Element) -> HungController | None:
-    """Return the unresponsive controller daemon that a status stream frame reports, or None."""
-    node = root.get("silent")
-    return None if node is None else (node, integer(root.get("since")))
+def decode_state(root: etree._Element) -> DaemonState | None:
+    """Return the daemons' state in a frame, or None if the sending release has none or an incompatible one."""
+    element = root.find("daemons")
+    if element is None:
+        return None
+    try:
+        state = decode_json(DaemonState, element.text or "", _DEFERRED_TYPES)
+        offset = time.monotonic() - float(element.get("clock", ""))
+    except ValueError:
+        return None
+    if state.membership.survivor is None:
+        return state
+    node, survivor = state.membership.survivor  # its time is on the sender's monotonic clock
+    survivor = survivor._replace(began=survivor.began + offset)
+    return replace(state, membership=replace(state.membership, survivor=(node, survivor)))
+
+
+def decode_older_state(root: etree._Element) -> DaemonState:
+    """Return the part of the daemons' state that every release sends."""
+    node, since = root.get("silent"), integer(root.get("since"))
+    state = DaemonState(fencing_of(root), unresponsive_controller=node, unresponsive_since=since)
+    return state.with_ring(decode_ring(root))
 
 
 def fencing_of(root: etree._Element) -> tuple[FencingEvent, ...]:

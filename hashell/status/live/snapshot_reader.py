@@ -14,20 +14,18 @@ from copy import deepcopy
 
 from lxml import etree
 
-from hashell.client.fencing.history import FencingEvent
+from hashell.client.cluster import Cluster
+from hashell.client.sources import FileSource, LiveSource, Source, find_present
 from hashell.lightclass import replace
 from hashell.model.cib.version import CibVersion
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_devices
+from hashell.status.dashboard.assembly import Origin, assemble_status
 from hashell.status.dashboard.board import Board, ResourceView
-from hashell.status.dashboard.board_builder import build_board, with_daemon_state
-from hashell.status.dashboard.config_warnings import with_warnings
-from hashell.status.dashboard.daemon_state import daemon_state_from_ring
-from hashell.status.dashboard.pending_starts import with_pending_starts
+from hashell.status.dashboard.board_builder import build_board
+from hashell.status.dashboard.daemon_state import DaemonState, query_daemon_state
 from hashell.status.dashboard.snapshot import Snapshot, snapshot_of
-from hashell.status.diagnosis import with_diagnoses
-from hashell.status.membership.lease_view import LeaseView
-from hashell.status.membership.ring_status import RingView
+from hashell.status.failure_rate import FailureRateTracker
 
 # The fraction of changed histories above which a full read is just as fast.
 _MANY = 0.2
@@ -39,55 +37,51 @@ Histories = dict[tuple[str, str], bytes]  # serialized history by (node id, reso
 class Reader:
     """Builds successive status snapshots of one cluster, incrementally where possible.
 
-    `whole` counts how often the entire CIB had to be processed.
+    It measures failure rates if it is given the live `source`. `whole` counts how often the entire CIB was processed.
     """
 
-    def __init__(self) -> None:
-        self._shot: Snapshot | None = None
+    def __init__(self, source: Source | None = None) -> None:
+        self._origin: Origin = "file" if isinstance(source, FileSource) else "live"
+        self._rates = FailureRateTracker(source) if isinstance(source, LiveSource) else None
+        self._shot: Snapshot | None = None  # from the CIB alone
+        self._board = Board()
         self._rest = b""
         self._histories: Histories = {}
         self._tops: dict[str, etree._Element] = {}
-        self._forgotten = 0.0
-        self._configured: tuple[int, ...] = ()
+        self._erased_at = 0.0
         self.whole = 0
 
-    def read(
-        self,
-        cib: etree._Element,
-        fencing: tuple[FencingEvent, ...] = (),
-        ring: RingView | None = None,
-        when: float | None = None,
-        lease: LeaseView | None = None,
-    ) -> Snapshot:
+    def read(self, cib: etree._Element, daemons: DaemonState | None = None, when: float | None = None) -> Snapshot:
         """Build a cluster status snapshot from a CIB. The caller must not modify the CIB afterwards."""
-        moment = time.time() if when is None else when
+        moment, daemons = time.time() if when is None else when, daemons or DaemonState()
         rest, histories = _fingerprint(cib)
         shot = self._update_incrementally(cib, rest, histories, moment) if self._shot is not None else None
-        version = CibVersion.of(cib)[:2]
         if shot is None:
             self.whole += 1
-            old = self._shot.board.warnings if self._shot is not None and self._configured == version else None
-            shot = snapshot_of(cib, fencing, when=moment, ring=ring, lease=lease)
-            shot = replace(shot, board=with_warnings(shot.board, cib, old))
+            shot = snapshot_of(cib, when=moment)
             self._tops = _map_top_level_resources(cib)
             for device in find_fence_devices(CibQuery(cib)):  # their status depends on constraints
                 self._tops.pop(device.id, None)
-        else:
-            shot = replace(
-                shot,
-                board=with_daemon_state(shot.board, cib, daemon_state_from_ring(fencing, ring, lease), moment),
-                ring=ring,
-            )
         if self._histories.keys() - histories.keys():
-            self._forgotten = moment
-        board = with_pending_starts(shot.board, cib, moment, self._forgotten)
-        last = self._shot.board if self._shot is not None and rest == self._rest else None
-        if last is not None and (last.resources, last.failures) == (board.resources, board.failures):
-            shot = replace(shot, board=replace(board, diagnoses=last.diagnoses))
-        else:
-            shot = replace(shot, board=with_diagnoses(board, cib, moment))
-        self._shot, self._rest, self._histories, self._configured = shot, rest, histories, version
-        return shot
+            self._erased_at = moment
+        if self._rates is not None:
+            daemons = self._rates.add_rates(daemons, shot.board, moment)
+        # A file can be edited without a new version.
+        is_same = (
+            self._shot is not None and self._origin == "live" and self._board.version[:2] == shot.board.version[:2]
+        )
+        self._board = assemble_status(
+            shot.board,
+            cib,
+            daemons,
+            moment,
+            self._origin,
+            warnings=self._board.warnings if is_same else None,
+            previous=self._board if rest == self._rest else None,
+            erased_at=self._erased_at,
+        )
+        self._shot, self._rest, self._histories = shot, rest, histories
+        return replace(shot, board=self._board, daemons=daemons)
 
     def _update_incrementally(
         self, cib: etree._Element, rest: bytes, histories: Histories, moment: float
@@ -115,6 +109,12 @@ class Reader:
             return None
         version = CibVersion.of(cib)
         return replace(old, board=replace(board, version=version), cib=cib, when=moment, changed=frozenset(changed))
+
+
+async def read_current_status(cluster: Cluster) -> Board:
+    """Return the complete status of a live cluster or a file. Raises HashellError."""
+    daemons, cib = await query_daemon_state(cluster)
+    return Reader(cluster.source).read(cib, daemons, find_present(cluster.source)).board
 
 
 def _fingerprint(cib: etree._Element) -> tuple[bytes, Histories]:

@@ -7,12 +7,12 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Iterable, Sequence
+from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from typing import Protocol, TypeVar
 
 from hashell.client.sources import LiveSource, Source
-from hashell.lightclass import dataclass
+from hashell.lightclass import dataclass, replace
 from hashell.model.survivor_record import STATE_KEY
 from hashell.model.votes import Votes
 from hashell.model.witness import WITNESS_KEY
@@ -30,16 +30,16 @@ from hashell.stack.wire.corosync.ipc_clients import (
 from hashell.stack.wire.corosync.votequorum import INFO_AUTO_TIE_BREAKER, INFO_QDEVICE_ALIVE, INFO_QDEVICE_CAST_VOTE
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.status.membership.absent_nodes import Membership
-from hashell.status.membership.node_lists import NodeLists, node_lists
+from hashell.status.membership.node_lists import node_lists
 from hashell.status.membership.ring_status import (
     MEMBER_STATUS,
     REJECTED,
     SHUT_OUT,
     WAIT_FOR_ALL,
     ListedNode,
-    build_membership,
+    RingView,
     listed_nodes,
-    parse_excluded_nodes,
+    view,
 )
 
 # Timeout in seconds for queries whose result is optional.
@@ -87,62 +87,44 @@ async def node_list(settings: NodeSettings) -> dict[int, ListedNode]:
     return listed_nodes(await read_map(settings, prefix="nodelist."))
 
 
-async def voters(settings: NodeSettings) -> dict[str, bool]:
-    """Map the name of each voter to whether it is currently a cluster member.
-
-    A voter is a node that contributes to quorum but runs no resources.
-    """
-    found: dict[str, bool] = {}
-    async with connected(CmapClient(settings)) as client:
-        for key in await client.keys("nodelist.node."):
-            if key.endswith(".only_ring") and await client.get(key) == "yes":
-                stem = key.removesuffix("only_ring")
-                nodeid = int(str(await client.get(f"{stem}nodeid")))
-                state = await client.get(f"runtime.members.{nodeid}.status")
-                found[str(await client.get(f"{stem}name") or nodeid)] = state == "joined"
-    return found
-
-
-async def voters_of(source: Source | None) -> dict[str, bool]:
-    """Map the name of each voter (quorum-only node) to whether it is currently a cluster member.
-
-    The result is empty if no membership daemon answers.
-    """
+async def read_members(source: Source | None) -> RingView | None:
+    """Return the configured and current members, without links and statistics, or None if no daemon answers."""
     if isinstance(source, LiveSource):
         with contextlib.suppress(IpcError, CorosyncError, TimeoutError, OSError):
             async with asyncio.timeout(RING_QUERY_TIMEOUT):
-                return await voters(source.settings)
-    return {}
+                return await _read_members(source.settings)
+    return None
 
 
-async def read_excluded_nodes(source: Source | None) -> tuple[str, ...]:
-    """Return the nodes that keep failing to join the membership; none if no membership daemon answers."""
-    if isinstance(source, LiveSource):
-        with contextlib.suppress(IpcError, CorosyncError, TimeoutError, OSError):
-            async with asyncio.timeout(RING_QUERY_TIMEOUT):
-                stats = await read_map(source.settings, [SHUT_OUT], which=cmap.MAP_STATS)
-                return parse_excluded_nodes(await node_list(source.settings), stats) if stats.get(SHUT_OUT) else ()
-    return ()
-
-
-async def read_membership(source: Source | None) -> Membership:
-    """Return the absent nodes and the state of wait_for_all; an empty result if no membership daemon answers."""
-    if isinstance(source, LiveSource):
-        with contextlib.suppress(IpcError, CorosyncError, TimeoutError, OSError):
-            async with asyncio.timeout(RING_QUERY_TIMEOUT):
-                return await _read_membership(source.settings)
-    return Membership()
-
-
-async def _read_membership(settings: NodeSettings) -> Membership:
+async def _read_members(settings: NodeSettings) -> RingView:
     config = await read_map(settings, [WAIT_FOR_ALL, STATE_KEY, WITNESS_KEY], "nodelist.")
     nodes = listed_nodes(config)
     config |= await read_map(settings, [MEMBER_STATUS.format(node) for node in nodes])
     keys = [REJECTED.format(node) for node in nodes if config.get(MEMBER_STATUS.format(node)) != "joined"]
-    stats = await read_map(settings, keys, which=cmap.MAP_STATS) if keys else {}
+    stats = await read_map(settings, [SHUT_OUT, *keys], which=cmap.MAP_STATS)
     found = await quorum(settings) if config.get(WAIT_FOR_ALL) else None
-    is_enough = found is not None and not found.quorate and found.votes.total >= found.votes.quorum
-    return build_membership(config, stats, has_enough_votes=is_enough)
+    votes = found.votes if found is not None and not found.quorate else None  # they matter only to a waiting partition
+    return add_node_lists(view(0, config, stats, {}, votes), settings)
+
+
+def add_node_lists(ring: RingView, settings: NodeSettings) -> RingView:
+    """Return the ring with the node list in corosync.conf. An embedded node's list is fixed, and is left out."""
+    return ring if settings.embedded else replace(ring, lists=node_lists(settings, ring.names.values()))
+
+
+async def voters_of(source: Source | None) -> Mapping[str, bool]:
+    """Map the name of each voter (quorum-only node) to whether it is a member; empty if no daemon answers."""
+    return ring.voters if (ring := await read_members(source)) else {}
+
+
+async def read_excluded_nodes(source: Source | None) -> tuple[str, ...]:
+    """Return the nodes that keep failing to join the membership; none if no membership daemon answers."""
+    return ring.shut_out if (ring := await read_members(source)) else ()
+
+
+async def read_membership(source: Source | None) -> Membership:
+    """Return the absent nodes and the state of wait_for_all; an empty result if no membership daemon answers."""
+    return ring.membership if (ring := await read_members(source)) else Membership()
 
 
 async def wait_for_member(settings: NodeSettings, node: str, timeout: float) -> bool:
@@ -152,7 +134,7 @@ async def wait_for_member(settings: NodeSettings, node: str, timeout: float) -> 
     """
     with contextlib.suppress(IpcError, CorosyncError, TimeoutError, OSError):
         async with asyncio.timeout(timeout):
-            while any(each.node == node for each in (await _read_membership(settings)).absent):
+            while any(each.node == node for each in (await _read_members(settings)).membership.absent):
                 await asyncio.sleep(0.2)
             return True
     return False
@@ -165,19 +147,6 @@ async def cancel_wait_for_all(settings: NodeSettings) -> None:
     """
     async with connected(CmapClient(settings)) as client:
         await client.set("quorum.cancel_wait_for_all", cmap.CmapType.U8, 1)
-
-
-async def node_lists_of(source: Source | None) -> NodeLists | None:
-    """Return the node list in corosync.conf together with the one that the membership daemon has loaded.
-
-    Return None if no daemon answers or the cluster is embedded.
-    """
-    if isinstance(source, LiveSource) and not source.settings.embedded:
-        with contextlib.suppress(IpcError, CorosyncError, TimeoutError, OSError):
-            async with asyncio.timeout(RING_QUERY_TIMEOUT), connected(CmapClient(source.settings)) as client:
-                keys = [key for key in await client.keys("nodelist.node.") if key.endswith(".name")]
-                return node_lists(source.settings, [str(await client.get(key)) for key in keys])
-    return None
 
 
 @dataclass(frozen=True)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 
-from hashell.lightclass import replace
 from hashell.model.survivor_record import STATE_KEY
 from hashell.model.votes import Votes
 from hashell.model.witness import WITNESS_KEY
@@ -12,8 +11,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync import cmap
 from hashell.stack.wire.corosync.ipc_clients import CfgClient, CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
-from hashell.status.membership.node_lists import node_lists
-from hashell.status.membership.queries import RING_QUERY_TIMEOUT, connected, read_map, read_vote_table
+from hashell.status.membership.queries import RING_QUERY_TIMEOUT, add_node_lists, connected, read_map, read_vote_table
 from hashell.status.membership.ring_status import SHOWN_SETTINGS, WAIT_FOR_ALL, LinkView, RingView, listed_nodes, view
 
 _SETTINGS = (*SHOWN_SETTINGS, WAIT_FOR_ALL, "totem.token", "totem.token_coefficient")
@@ -50,8 +48,7 @@ async def collect(settings: NodeSettings) -> RingView:
     ]
     stats = await read_map(settings, measured, "stats.hashell.", cmap.MAP_STATS)
     stats |= await read_map(settings, prefix="stats.srp.", which=cmap.MAP_STATS)
-    found = view(here, config, stats, links, await _votes(settings, numbers))
-    return found if settings.embedded else replace(found, lists=node_lists(settings, found.names.values()))
+    return add_node_lists(view(here, config, stats, links, await _votes(settings, numbers)), settings)
 
 
 async def read_ring(settings: NodeSettings) -> RingView | None:

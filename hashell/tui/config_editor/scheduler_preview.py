@@ -10,8 +10,8 @@ from typing import Any
 from lxml import etree
 
 from hashell.stack.launcher import python_command
-from hashell.status.live.frames import add_ring
 from hashell.status.membership.ring_status import RingView
+from hashell.status.membership.ring_xml import add_ring
 from hashell.status.simulation.forecast import Forecast, decode_forecast
 from hashell.tui.child_process import kill_child, start_child
 

@@ -6,54 +6,26 @@ import asyncio
 import contextlib
 import os
 import socket
-import time
 from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from hashell.client.cluster import Cluster
-from hashell.client.dc_waits import read_waits
 from hashell.client.diagnostics import Refused
 from hashell.client.factory import open_cluster
-from hashell.client.faults import read_faults
-from hashell.client.fencing.history import FencingEvent
 from hashell.client.host import local_hostname, read_local_conf
 from hashell.client.sources import FileSource, LiveSource, Source, embedded_nodes, find_source, is_crm_file
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import HashellError
-from hashell.model.faults import ActiveFault
-from hashell.model.wait_reasons import Wait
 from hashell.operations.fencing import FencingReasons
 from hashell.settings import NodeSettings, embedded_dir
-from hashell.status.dashboard.board import Board
-from hashell.status.dashboard.config_warnings import with_warnings
-from hashell.status.dashboard.offline_status import mark_config_only
-from hashell.status.dashboard.snapshot import Snapshot, snapshot_of
-from hashell.status.dc_waits import find_postponed_fencing
-from hashell.status.diagnosis import with_diagnoses
-from hashell.status.failure_rate import FailureRateTracker
+from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.history.replay import Replay, replay_in, replay_of
-from hashell.status.live.controller_watch import ControllerWatch
+from hashell.status.live.daemon_queries import DaemonWatch
 from hashell.status.live.snapshot_reader import Reader
-from hashell.status.membership.lease_view import LeaseView, lease_of
-from hashell.status.membership.ring_status import RingView
-from hashell.status.membership.status_collector import read_ring
 from hashell.tui.cluster_changes.executor import ChangeExecutor, ClusterChangeExecutor
 from hashell.tui.data_sources.feed import SnapshotSource
 from hashell.tui.data_sources.health_watch import HealthWatch
 from hashell.tui.data_sources.ssh import PREFIX, connect_by_ssh
-
-if TYPE_CHECKING:
-    from lxml import etree
-
-# Minimum interval between fencer and membership queries, in seconds.
-SIDE_SECONDS = 2.0
-# Membership polling interval, in seconds. Losing a voter, a link or a lease does not change the CIB.
-RING_SECONDS = 3.0
-# Polling interval for the DC's waits after a node loss, in seconds. A fencing hold lasts only a few.
-HOLD_SECONDS = 0.3
-# Seconds that a snapshot waits for the fencer.
-FENCER_TIMEOUT = 1.0
 
 
 class LiveSnapshotSource:
@@ -61,130 +33,30 @@ class LiveSnapshotSource:
 
     def __init__(self, cluster: Cluster, source: LiveSource) -> None:
         self._cluster, self._source = cluster, source
-        self._fencing: tuple[FencingEvent, ...] = ()
-        self._ring: RingView | None = None
-        self._lease: LeaseView | None = None
-        self._waits: tuple[Wait, ...] = ()
-        self._faults: tuple[ActiveFault, ...] = ()
-        self._asked = 0.0
-        self._offline: set[str] = set()
-        self._unclean: set[str] = set()
-        self._node_lost = asyncio.Event()
-        self._reader, self._pace = Reader(), FailureRateTracker(source)
+        self._reader = Reader(source)
         self._callback: Callable[[], None] = lambda: None
-        self._later: asyncio.TimerHandle | None = None
         self._reasons = FencingReasons(cluster)
-        self._controllers = ControllerWatch(cluster.find_unresponsive_controller, lambda: self._callback())
+        self._daemons = DaemonWatch(cluster, source.settings, lambda: self._callback())
         self._health = HealthWatch(lambda: self._callback())
-        self._watching: list[asyncio.Task[None]] = []
         self.alive = cluster.alive
         self.wait_lost = cluster.wait_lost
 
     def on_change(self, callback: Callable[[], None]) -> None:
         self._callback = callback
         self._cluster.on_change(callback)
-        if not self._watching:
-            self._watching = [
-                asyncio.ensure_future(each)
-                for each in (self._controllers.run(), self._watch_waits(), self._watch_ring(), self._watch_faults())
-            ]
-            if not self._source.settings.embedded and not os.geteuid():  # only root can inspect the hosts
-                self._watching.append(asyncio.ensure_future(self._health.run()))
-
-    async def _watch_waits(self) -> None:
-        eager_until = 0.0
-        while True:
-            if self._node_lost.is_set():
-                self._node_lost.clear()
-                eager_until = time.monotonic() + RING_SECONDS
-            before, self._waits = self._waits, await read_waits(self._source)
-            if before != self._waits:
-                self._callback()
-            is_eager = time.monotonic() < eager_until or find_postponed_fencing(self._waits)
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(HOLD_SECONDS if is_eager else RING_SECONDS):
-                    await self._node_lost.wait()
-
-    async def _watch_faults(self) -> None:
-        while True:
-            before, self._faults = self._faults, await read_faults(self._source)
-            if before != self._faults:
-                self._callback()
-            await asyncio.sleep(RING_SECONDS)
-
-    async def _watch_ring(self) -> None:
-        while True:
-            await asyncio.sleep(RING_SECONDS)
-            ring, lease = await read_ring(self._source.settings), await lease_of(self._source)
-            if _membership_fingerprint(ring, lease) != _membership_fingerprint(self._ring, self._lease):
-                self._callback()
+        if not self._source.settings.embedded and not os.geteuid():  # only root can inspect the hosts
+            self._daemons.start(self._health.run())
 
     async def close(self) -> None:
-        for task in self._watching:
-            task.cancel()
-        await asyncio.gather(*self._watching, return_exceptions=True)
-        if self._later is not None:
-            self._later.cancel()
+        await self._daemons.close()
         await self._cluster.close()
 
-    def _schedule_refresh(self) -> None:
-        """Schedule a refresh of the monitor's cluster status, unless one is already scheduled.
-
-        CIB notifications are not enough, because fencing and membership state can change without a CIB update.
-        """
-        if self._later is None:
-            self._later = asyncio.get_running_loop().call_later(SIDE_SECONDS + 0.1, self._refresh_now)
-
-    def _refresh_now(self) -> None:
-        self._later = None
-        self._callback()
-
     async def snapshot(self) -> Snapshot:
-        if asked := time.monotonic() - self._asked > SIDE_SECONDS:
-            await self._query_daemons()
-        else:
-            self._schedule_refresh()
-        shot = await asyncio.to_thread(self._read, await self._cluster.cib())
-        offline = {node.name for node in shot.board.nodes if node.state == "offline"}
-        if offline - self._offline and not asked:
-            await self._query_daemons()  # otherwise an earlier fencing event would be mistaken for this one
-            shot = await asyncio.to_thread(self._read, await self._cluster.cib())
-        unclean = {node.name for node in shot.board.nodes if node.state == "UNCLEAN"}
-        if unclean - self._unclean:
-            self._node_lost.set()
-        self._offline, self._unclean = offline, unclean
-        if _is_fencing(shot.board):
-            self._schedule_refresh()
-        return shot
-
-    async def _query_daemons(self) -> None:
-        """Refresh the monitor's copy of the fencing history, the membership and the fencing lease state.
-
-        If the fencer does not reply in time, the previous fencing history is kept.
-        """
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(FENCER_TIMEOUT):
-                events = await self._cluster.fencing_history()
-            self._fencing = await self._reasons.told(events)
-        self._ring, self._lease = await read_ring(self._source.settings), await lease_of(self._source)
-        self._asked = time.monotonic()
-
-    def _read(self, cib: etree._Element) -> Snapshot:
-        shot = self._reader.read(cib, self._fencing, self._ring, lease=self._lease)
-        board = self._health.add_to(replace(shot.board, waits=self._waits, faults=self._faults))
-        return replace(shot, board=self._pace.told(self._controllers.told(board), shot.when))
-
-
-def _membership_fingerprint(ring: RingView | None, lease: LeaseView | None) -> object:
-    return ring and ring.change_key(), lease and (lease.state, lease.reason, lease.stale)
-
-
-def _is_fencing(board: Board) -> bool:
-    """Return whether a node is unclean or a fencing action is pending.
-
-    The caller must then poll the fencing history, because a failed attempt causes no CIB notification.
-    """
-    return any(node.state == "UNCLEAN" for node in board.nodes) or any(e.state == "pending" for e in board.fencing)
+        cib = await self._cluster.cib()
+        daemons = await self._daemons.read(cib)
+        fencing = await self._reasons.told(daemons.fencing)
+        daemons = replace(daemons, fencing=fencing, failed_checks=self._health.problems)
+        return await asyncio.to_thread(self._reader.read, cib, daemons)
 
 
 class FileSnapshotSource:
@@ -198,10 +70,7 @@ class FileSnapshotSource:
         self.alive = cluster.alive
 
     async def snapshot(self) -> Snapshot:
-        cib = await self._cluster.cib()
-        shot = await asyncio.to_thread(snapshot_of, cib)
-        board = mark_config_only(with_warnings(shot.board, cib), cib)
-        return replace(shot, board=await asyncio.to_thread(with_diagnoses, board, cib, time.time()))
+        return await asyncio.to_thread(Reader(self._cluster.source).read, await self._cluster.cib())
 
     def on_change(self, callback: Callable[[], None]) -> None:
         self._callback = callback

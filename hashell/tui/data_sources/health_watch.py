@@ -8,9 +8,7 @@ import os
 from collections.abc import Callable, Sequence
 
 from hashell.health.results import Check, State
-from hashell.lightclass import replace
 from hashell.stack.launcher import python_command
-from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.problem import Problem
 from hashell.tui.child_process import read_output
 
@@ -27,11 +25,7 @@ class HealthWatch:
     def __init__(self, on_change: Callable[[], None], command: Sequence[str] = ()) -> None:
         self._on_change = on_change
         self._command = command or [*python_command("hashell.cli"), *_WORDS]
-        self._problems: list[Problem] = []
-
-    def add_to(self, board: Board) -> Board:
-        """Return the cluster status, extended with the latest failed or inconclusive health checks."""
-        return replace(board, risks=(*board.risks, *self._problems)) if self._problems else board
+        self.problems: tuple[Problem, ...] = ()  #: the latest failed or inconclusive checks
 
     async def run(self) -> None:
         """Run the health checks periodically until cancelled."""
@@ -54,13 +48,13 @@ class HealthWatch:
                     "the health checks did not complete, so problems on the nodes may go unreported",
                 )
             ]
-        problems = [
+        problems = tuple(
             _convert(check)
             for check in checks
             if check.state in (State.PROBLEM, State.UNKNOWN) and not check.id.startswith(_ON_BOARD)
-        ]
-        if problems != self._problems:
-            self._problems = problems
+        )
+        if problems != self.problems:
+            self.problems = problems
             self._on_change()
 
 

@@ -15,16 +15,15 @@ from collections.abc import Callable
 from lxml import etree
 
 from hashell.client.diagnostics import Refused
-from hashell.client.fencing.history import FencingEvent
 from hashell.client.ssh import choose_login
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.values.scalars import integer
-from hashell.status.dashboard.hung_controller import ANSWER_SECONDS, with_hung_controller
+from hashell.status.dashboard.daemon_state import DaemonState
+from hashell.status.dashboard.hung_controller import ANSWER_SECONDS
 from hashell.status.dashboard.snapshot import Snapshot
-from hashell.status.live.frames import Frames, HungController, decode_hung_controller, decode_ring, fencing_of
+from hashell.status.live.frames import Frames, decode_older_state, decode_state, fencing_of
 from hashell.status.live.snapshot_reader import Reader
-from hashell.status.membership.ring_status import RingView
 
 PREFIX = "ssh:"
 # Sends a heartbeat every half second, because the monitor reports a gap of one second. It also pings the DC in the
@@ -64,9 +63,8 @@ class SshSnapshotSource:
         self._host, self._process = host, process
         self._frames = Frames(host)
         self._cib: etree._Element | None = None
-        self._fencing: tuple[FencingEvent, ...] = ()
-        self._silent: HungController | None = None
-        self._ring: RingView | None = None
+        self._daemons = DaemonState()
+        self._is_reduced = False
         self._asked = 0.0, 0, ""  # the last ping: epoch seconds, its timeout and the DC's name
         self._came = asyncio.Event()
         self._pulse = asyncio.Event()
@@ -85,8 +83,8 @@ class SshSnapshotSource:
 
     async def snapshot(self) -> Snapshot:
         assert self._cib is not None
-        shot = await asyncio.to_thread(self._reader.read, self._cib, self._fencing, self._ring)
-        return shot if self._silent is None else replace(shot, board=with_hung_controller(shot.board, *self._silent))
+        shot = await asyncio.to_thread(self._reader.read, self._cib, self._daemons)
+        return replace(shot, is_reduced=self._is_reduced)
 
     def on_change(self, callback: Callable[[], None]) -> None:
         self._callback = callback
@@ -128,12 +126,14 @@ class SshSnapshotSource:
             case "answer":
                 began, seconds, dc = self._asked
                 is_late = frame.get("code") != "0" and time.time() - began > seconds - _EARLY
-                known = self._silent if self._silent is not None and self._silent[0] == dc else (dc, int(began))
-                self._silent = known if is_late and dc and dc == self._dc() else None
+                hung = dc if is_late and dc and dc == self._dc() else None
+                if hung != self._daemons.unresponsive_controller:
+                    self._daemons = replace(self._daemons, unresponsive_controller=hung, unresponsive_since=int(began))
+            case "fence_history":  # sent by hashell, which pings the DC itself
+                state = decode_state(frame)
+                self._daemons, self._is_reduced = state or decode_older_state(frame), state is None
             case _:
-                self._fencing = fencing_of(frame)
-                if frame.tag == "fence_history":  # sent by hashell, which pings the DC itself
-                    self._silent, self._ring = decode_hung_controller(frame), decode_ring(frame)
+                self._daemons = replace(self._daemons, fencing=fencing_of(frame))
 
     def _dc(self) -> str:
         """Return the name of the DC according to the CIB, or ""."""

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 from lxml import etree
 
+from hashell.client.sources import FileSource
 from hashell.model.text.xml_format import parse
-from hashell.status.dashboard import config_warnings
-from hashell.status.dashboard.board_builder import build_board
-from hashell.status.dashboard.config_warnings import with_warnings
+from hashell.status.dashboard import assembly, config_warnings
 from hashell.status.dashboard.notices import notices_of
-from hashell.status.dashboard.offline_status import mark_config_only
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.live.snapshot_reader import Reader
 from tests.stack.pengine.cibs import cib, group, ran, state
@@ -37,7 +37,7 @@ def site(*, together: bool, number: int = 1) -> str:
 
 def notices(text: str) -> list[str]:
     root = parse(text)
-    return [each.text for each in notices_of(with_warnings(build_board(root, now=NOW), root))]
+    return [each.text for each in notices_of(Reader().read(root, when=NOW).board)]
 
 
 def test_server_not_colocated_with_its_address_gives_a_notice() -> None:
@@ -60,7 +60,7 @@ def test_warnings_are_recomputed_only_when_the_configuration_changes(monkeypatch
         return original(root)
 
     original = config_warnings.find_config_warnings
-    monkeypatch.setattr(config_warnings, "find_config_warnings", counted)
+    monkeypatch.setattr(assembly, "find_config_warnings", counted)
     reader = Reader()
     for epoch, node in (("1", state(2)), ("1", state(2, online=False)), ("2", state(2))):
         root = parse(cib(site(together=False), states=state(1, ran("ip1")) + node))
@@ -72,7 +72,7 @@ def test_warnings_are_recomputed_only_when_the_configuration_changes(monkeypatch
 def test_configuration_without_status_reports_what_would_prevent_a_start() -> None:
     root = parse(cib(site(together=False), config=""))
     root.remove(root.find("status"))
-    board = mark_config_only(with_warnings(build_board(root, now=NOW), root), root)
+    board = Reader(FileSource(Path("cib.xml"))).read(root, when=NOW).board
     first, second = notices_of(board)
     assert first.what == "fencing is enabled but no fence device is configured: nothing would be started"
     assert second.subject == "web1" and problems_of(board) == []

@@ -2,13 +2,31 @@
 
 from __future__ import annotations
 
+import time
+
 import pytest
 from lxml import etree
 
 from hashell.client.fencing.history import FencingEvent
+from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
+from hashell.model.survivor_record import SurvivorRecord, SurvivorState
 from hashell.model.text.xml_format import parse
-from hashell.status.live.frames import KEEPALIVE_FRAME, Frames, cib_frame, decode_ring, fencing_frame, fencing_of
+from hashell.stack.wire.cib.storage_report import StorageReport
+from hashell.status.dashboard.daemon_state import DaemonState
+from hashell.status.dashboard.snapshot import snapshot_of
+from hashell.status.live.frames import (
+    KEEPALIVE_FRAME,
+    Frames,
+    cib_frame,
+    decode_older_state,
+    decode_state,
+    fencing_of,
+    state_frame,
+)
+from hashell.status.live.snapshot_reader import Reader
+from hashell.status.membership.absent_nodes import Membership
+from hashell.status.membership.ring_status import RingView
 from tests.status.clusters import cluster, ring_with_voter
 
 EVENTS = (
@@ -19,7 +37,7 @@ EVENTS = (
 
 @pytest.mark.parametrize("size", [1, 7, 100_000])
 def test_frames_decode_in_chunks_of_any_size(size: int) -> None:
-    data = cib_frame(cluster()) + KEEPALIVE_FRAME + fencing_frame(EVENTS) + b"\n\0"
+    data = cib_frame(cluster()) + KEEPALIVE_FRAME + state_frame(snapshot_of(cluster(), EVENTS)) + b"\n\0"
     frames = Frames("db1")
     found = [frame for i in range(0, len(data), size) for frame in frames.feed(data[i : i + size])]
     assert [None if f is None else f.tag for f in found] == ["cib", None, "fence_history", None]
@@ -45,7 +63,34 @@ def test_invalid_frame_is_refused_with_its_first_bytes() -> None:
         list(Frames("db1").feed(b"Welcome to db1!\n<cib/>\0"))
 
 
-def test_fencing_frame_carries_the_rings_votes() -> None:
-    ring = ring_with_voter(1, 2)
-    told, without = Frames("db1").feed(fencing_frame(EVENTS, None, ring) + fencing_frame(EVENTS))
-    assert (decode_ring(told), fencing_of(told), decode_ring(without)) == (ring, EVENTS, None)
+def send(state: DaemonState) -> etree._Element:
+    (frame,) = Frames("db1").feed(state_frame(Reader().read(cluster(), state)))
+    assert frame is not None
+    return frame
+
+
+@pytest.mark.parametrize("ring", [ring_with_voter(1, 2), None])
+def test_frame_has_the_parts_that_older_releases_read(ring: RingView | None) -> None:
+    state = DaemonState(EVENTS, unresponsive_controller="", unresponsive_since=7).with_ring(ring)
+    assert decode_older_state(send(state)) == replace(state, unresponsive_controller="node1")
+
+
+@pytest.mark.parametrize("text", ["", "[]", '{"faults": 1}', '{"storage": [{"error": "x"}]}', '{"voters": {"a": "b"}}'])
+def test_state_of_an_incompatible_release_is_not_used(text: str) -> None:
+    frame = send(DaemonState())
+    frame.find("daemons").text = text
+    assert decode_state(frame) is None
+
+
+def test_fields_of_a_newer_release_are_ignored() -> None:
+    frame = send(DaemonState())
+    frame.find("daemons").text = '{"novelty": 1, "storage": [{"node": "a", "error": "full", "novelty": 2}]}'
+    assert decode_state(frame) == DaemonState(storage=(StorageReport("a", "full"),))
+
+
+def test_start_alone_countdown_does_not_depend_on_the_senders_uptime() -> None:
+    survivor = SurvivorState(1, 2, SurvivorRecord(), began=100.0)
+    frame = send(DaemonState(membership=Membership(survivor=("node1", survivor))))
+    frame.find("daemons").set("clock", "130")
+    before, state, after = time.monotonic(), decode_state(frame), time.monotonic()
+    assert before - 30.001 <= state.membership.survivor[1].began <= after - 29.999

@@ -16,14 +16,15 @@ from hashell.status.membership.absent_nodes import Absence, Membership
 from tests.status.membership.test_absent_nodes import CONF
 
 SPLIT = Membership((Absence("b"),))
+JOINED, STILL_SPLIT = Mock(membership=Membership()), Mock(membership=SPLIT)
 
 
 @pytest.mark.parametrize(
     ("later", "seconds", "expected"),
     [
-        ([Membership()], 60, "joined while this command ran"),
-        ([SPLIT, Membership()], 60, "joined while this command ran"),
-        (repeat(SPLIT), 0.01, "firewall"),
+        ([JOINED], 60, "joined while this command ran"),
+        ([STILL_SPLIT, JOINED], 60, "joined while this command ran"),
+        (repeat(STILL_SPLIT), 0.01, "firewall"),
         (OSError, 60, "firewall"),
     ],
 )
@@ -34,7 +35,7 @@ def test_a_firewall_is_not_blamed_once_the_node_has_joined(
     monkeypatch.setattr(Host, "run", Mock(return_value=Mock(stdout=f"60\n\n\n{CONF}".encode())))
     monkeypatch.setattr(peer_diagnosis, "read_local_conf", lambda _: CorosyncText(CONF))
     monkeypatch.setattr(peer_diagnosis, "_MERGE_SECONDS", seconds)
-    monkeypatch.setattr(queries, "_read_membership", AsyncMock(side_effect=later))
+    monkeypatch.setattr(queries, "_read_members", AsyncMock(side_effect=later))
     (found,) = peer_diagnosis.inspect_absent_nodes(LiveSource(NodeSettings()), SPLIT).absent
     assert expected in found.explain()
     assert found.is_running, "`cluster unblock` must still refuse"

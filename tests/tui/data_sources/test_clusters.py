@@ -17,8 +17,8 @@ from hashell.settings import NodeSettings
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.live import daemon_queries
 from hashell.status.membership.ring_status import RingView
-from hashell.tui.data_sources import clusters
 from hashell.tui.data_sources.clusters import LiveSnapshotSource
 from hashell.tui.table_rows.tabs import fencing_rows
 from tests.status.clusters import cluster
@@ -30,12 +30,14 @@ class FrozenFencer(Cluster):
 
     live = True
     frozen = True
+    ignored = 0
 
     async def cib(self) -> etree._Element:
         return cluster()
 
     async def fencing_history(self, target: str = "") -> list[FencingEvent]:
         if self.frozen:
+            self.ignored += 1
             await asyncio.Event().wait()
         return [FencingEvent("node9", "off", "success", "node1", "node1", "tool", 1700000000)]
 
@@ -81,7 +83,7 @@ class FailingFencer(FrozenFencer):
 async def test_failed_fencing_is_reported_without_a_cib_change(
     monkeypatch: pytest.MonkeyPatch, root: etree._Element, before: list[FencingEvent]
 ) -> None:
-    monkeypatch.setattr(clusters, "SIDE_SECONDS", 0.0)
+    monkeypatch.setattr(daemon_queries, "POLL_SECONDS", 0.01)
     source = LiveSource(NodeSettings(ipc_prefix=f"s{uuid.uuid4().hex[:6]}-"))
     failing, changed = FailingFencer(source, root, *before), asyncio.Event()
     shots = LiveSnapshotSource(failing, source)
@@ -89,8 +91,9 @@ async def test_failed_fencing_is_reported_without_a_cib_change(
     async with asyncio.timeout(60):
         assert [*(await shots.snapshot()).board.fencing] == before
         failing.events = [fencing("failed")]
-        await changed.wait()
-        assert [*(await shots.snapshot()).board.fencing] == [fencing("failed")]
+        while [*(await shots.snapshot()).board.fencing] != [fencing("failed")]:
+            await changed.wait()
+            changed.clear()
     await shots.close()
 
 
@@ -100,8 +103,8 @@ async def test_lost_voter_is_reported_without_a_cib_change(monkeypatch: pytest.M
     async def read_ring(_settings: NodeSettings) -> RingView:
         return rings[-1]
 
-    for name, value in (("SIDE_SECONDS", 0.0), ("RING_SECONDS", 0.01), ("read_ring", read_ring)):
-        monkeypatch.setattr(clusters, name, value)
+    for name, value in (("POLL_SECONDS", 0.01), ("read_ring", read_ring)):
+        monkeypatch.setattr(daemon_queries, name, value)
     source, changed = LiveSource(NodeSettings(ipc_prefix=f"s{uuid.uuid4().hex[:6]}-")), asyncio.Event()
     shots = LiveSnapshotSource(FailingFencer(source, cluster()), source)
     await shots.snapshot()
@@ -135,8 +138,9 @@ def test_latest_fencing_counts_regardless_of_history_order() -> None:
 
 
 async def test_frozen_fencer_does_not_block_a_snapshot(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(clusters, "FENCER_TIMEOUT", 0.05)
-    monkeypatch.setattr(clusters, "SIDE_SECONDS", 0.0)
+    monkeypatch.setattr(daemon_queries, "REFRESH_SECONDS", 0.05)
+    monkeypatch.setattr(daemon_queries, "RING_QUERY_TIMEOUT", 0.1)
+    monkeypatch.setattr(daemon_queries, "POLL_SECONDS", 0.01)
     source = LiveSource(NodeSettings(ipc_prefix=f"s{uuid.uuid4().hex[:6]}-"))
     frozen = FrozenFencer(source)
     shots = LiveSnapshotSource(frozen, source)
@@ -144,30 +148,28 @@ async def test_frozen_fencer_does_not_block_a_snapshot(monkeypatch: pytest.Monke
         shot = await shots.snapshot()
         assert [node.name for node in shot.board.nodes] == ["node1", "node2", "node3"] and not shot.board.fencing
         frozen.frozen = False
-        assert [one.target for one in (await shots.snapshot()).board.fencing] == ["node9"]
-        frozen.frozen = True
+        while not (await shots.snapshot()).board.fencing:
+            await asyncio.sleep(0.01)
+        frozen.frozen, frozen.ignored = True, 0
+        while frozen.ignored < 2:
+            await asyncio.sleep(0.01)
         assert [one.target for one in (await shots.snapshot()).board.fencing] == ["node9"], "what it said last stays"
+    await shots.close()
 
 
 async def test_node_loss_shows_the_hold_before_the_next_regular_poll(monkeypatch: pytest.MonkeyPatch) -> None:
-    hold, polled, changed = (
-        Wait(WaitReason.FENCING_HOLD, Expiry.FENCE, 1, 5, ("node3",)),
-        asyncio.Event(),
-        asyncio.Event(),
-    )
+    hold, changed = Wait(WaitReason.FENCING_HOLD, Expiry.FENCE, 1, 5, ("node3",)), asyncio.Event()
+    answers = iter([(), ()])
 
     async def read_waits(_source: LiveSource) -> tuple[Wait, ...]:
-        waits = (hold,) if polled.is_set() else ()
-        polled.set()
-        return waits
+        return next(answers, (hold,))
 
-    for name, value in (("RING_SECONDS", 600), ("SIDE_SECONDS", 600), ("read_waits", read_waits)):
-        monkeypatch.setattr(clusters, name, value)
+    for name, value in (("POLL_SECONDS", 600), ("read_waits", read_waits)):
+        monkeypatch.setattr(daemon_queries, name, value)
     source = LiveSource(NodeSettings(ipc_prefix=f"s{uuid.uuid4().hex[:6]}-"))
     shots = LiveSnapshotSource(FailingFencer(source, unclean()), source)
     shots.on_change(changed.set)
     async with asyncio.timeout(60):
-        await polled.wait()
         while (await shots.snapshot()).board.waits != (hold,):
             await changed.wait()
             changed.clear()

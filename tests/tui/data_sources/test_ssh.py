@@ -12,12 +12,11 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import pretty
 from hashell.model.unresponsive_daemons import CONTROLLER
-from hashell.status.dashboard.hung_controller import with_hung_controller
-from hashell.status.dashboard.snapshot import snapshot_of
+from hashell.status.dashboard.daemon_state import DaemonState
+from hashell.status.live.snapshot_reader import Reader
 from hashell.tui import status_stream
 from hashell.tui.app import Monitor
 from hashell.tui.data_sources import ssh
@@ -136,9 +135,10 @@ async def test_hung_controller_is_reported_over_ssh(
 ) -> None:
     sent = bytearray()
     monkeypatch.setattr(status_stream, "_write", sent.extend)
-    shot = snapshot_of(cluster())
     there = SimpleNamespace(on_change=lambda callback: None, snapshot=AsyncMock())
-    there.snapshot.return_value = replace(shot, board=with_hung_controller(shot.board, "", 1_700_000_000))
+    there.snapshot.return_value = Reader().read(
+        cluster(), DaemonState(unresponsive_controller="", unresponsive_since=1_700_000_000)
+    )
     looking = asyncio.ensure_future(status_stream._write_snapshots(there))
     while sent.count(0) != 2:
         await asyncio.sleep(0)

@@ -35,7 +35,7 @@ from hashell.shell.commands.cluster.session_cluster import SessionCluster, exclu
 from hashell.shell.commands.cluster.wait_for_all import offer_with_device
 from hashell.shell.diagnostics import WrongArguments, usage_error
 from hashell.shell.session import Session
-from hashell.status.membership.queries import node_lists_of
+from hashell.status.membership.queries import read_members
 
 # The stages that can be run individually. By default, all necessary stages run.
 STAGES = {
@@ -288,7 +288,8 @@ def _find_partly_removed(session: Session, names: Collection[str]) -> list[Host]
     They are gone from corosync.conf, but still in the CIB or the running node list.
     """
     try:
-        lists = session.run(node_lists_of(session.cluster().source)) if names else None
+        ring = session.run(read_members(session.cluster().source)) if names else None
+        lists = ring.lists if ring else None
         known = {*session.cib().member_names(), *lists.ring} if lists is not None else set()
     except HashellError:
         return []

@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
+import uuid
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from hashell.lightclass import replace
 from hashell.model.unresponsive_daemons import STALLED_RING
+from hashell.settings import NodeSettings
 from hashell.status.dashboard.board_builder import build_board
+from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.hung_controller import with_hung_controller
 from hashell.status.dashboard.problem_detection import problems_of
-from hashell.status.live import controller_watch
-from hashell.status.live.controller_watch import ControllerWatch
+from hashell.status.live import daemon_queries
+from hashell.status.live.daemon_queries import DaemonWatch
+from hashell.status.live.snapshot_reader import Reader
 from tests.status.clusters import cluster
 from tests.support.patience import DEADLINE
 
@@ -21,28 +24,23 @@ NOW = 1_700_000_100.0
 
 
 async def test_a_dc_that_hangs_is_the_first_problem(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(controller_watch, "PAUSE", 0.0)
-    changed, answers = asyncio.Event(), iter([None])
-
-    async def ask(seconds: float) -> str | None:
-        return next(answers, "")
-
-    watch = ControllerWatch(ask, changed.set)
-    board = build_board(cluster(lost=3), now=NOW)
-    assert watch.told(board) == board
-    task = asyncio.ensure_future(watch.run())
+    monkeypatch.setattr(daemon_queries, "POLL_SECONDS", 0.01)
+    changed, settings = asyncio.Event(), NodeSettings(ipc_prefix=f"s{uuid.uuid4().hex[:6]}-")
+    daemons = Mock(source=None, fencing_history=AsyncMock(return_value=()), storage_reports=AsyncMock(return_value=()))
+    daemons.find_unresponsive_controller = AsyncMock(return_value=None)
+    watch, cib = DaemonWatch(daemons, settings, changed.set), cluster(lost=3)
+    assert await watch.read(cib) == DaemonState()
+    daemons.find_unresponsive_controller.return_value = ""
     async with asyncio.timeout(DEADLINE):
         await changed.wait()
-    task.cancel()
-    with contextlib.suppress(asyncio.CancelledError):
-        await task
-    first, *others = problems_of(watch.told(board))
+    await watch.close()
+    first, *others = problems_of(Reader().read(cib, await watch.read(cib), NOW).board)
     assert first.what == "the DC node1 is not responding: no resources are started or recovered"
     assert first.since and first.remedy == "corosync diff", "the ring may be the cause, and the DC well"
     assert "Only if there is none, fence node1" in first.text
     assert not [each for each in others if "not responding" in each.what]
-    successor = replace(board, dc="node2")
-    assert watch.told(successor) == successor
+    cib.set("dc-uuid", "2")
+    assert (await watch.read(cib)).unresponsive_controller is None
 
 
 def test_hung_controller_on_another_node_is_reported_by_node_name() -> None:

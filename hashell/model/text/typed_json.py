@@ -1,0 +1,69 @@
+"""Converts data classes and named tuples to JSON and back, guided by their type annotations.
+
+Fields are named, so another release can read the result: unknown fields are ignored, and missing ones get defaults.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import fields, is_dataclass
+from enum import Enum
+from types import NoneType, UnionType
+from typing import Any, TypeVar, Union, cast, get_args, get_origin, get_type_hints
+
+T = TypeVar("T")
+
+
+def encode_json(value: object) -> str:
+    """Return a value as one line of ASCII JSON."""
+    return json.dumps(_flatten(value), separators=(",", ":"))
+
+
+def _flatten(value: Any) -> Any:
+    if is_dataclass(value):
+        return {each.name: _flatten(getattr(value, each.name)) for each in fields(value)}
+    if hasattr(value, "_asdict"):
+        return _flatten(value._asdict())
+    if isinstance(value, Mapping):
+        return {key: _flatten(item) for key, item in value.items()}
+    if isinstance(value, (tuple, list, frozenset)):
+        return [_flatten(item) for item in value]
+    return value.value if isinstance(value, Enum) else value
+
+
+def decode_json(kind: type[T], text: str | bytes, deferred: Iterable[type] = ()) -> T:
+    """Restore a value from `encode_json`. Raises ValueError if the text does not fit the type.
+
+    `deferred` lists the classes that annotations name, but that their modules import only for type checking.
+    """
+    try:
+        return cast(T, _restore(kind, json.loads(text), {each.__name__: each for each in deferred}))
+    except (AttributeError, RecursionError, TypeError) as error:
+        raise ValueError(f"invalid {kind.__name__}: {error}") from None
+
+
+def _restore(kind: Any, value: Any, names: dict[str, type]) -> Any:
+    origin, arguments = get_origin(kind), get_args(kind)
+    if origin in (Union, UnionType):
+        (present,) = (each for each in arguments if each is not NoneType)
+        return None if value is None else _restore(present, value, names)
+    if origin in (Mapping, dict):
+        return {arguments[0](key): _restore(arguments[1], item, names) for key, item in value.items()}
+    if origin in (Sequence, tuple, frozenset):
+        _require(list, value)
+        kinds = arguments if origin is tuple and ... not in arguments else arguments[:1] * len(value)
+        items = tuple(_restore(each, item, names) for each, item in zip(kinds, value, strict=True))
+        return frozenset(items) if origin is frozenset else items
+    if is_dataclass(kind) or hasattr(kind, "_fields"):
+        hints, build = get_type_hints(kind, localns=names), cast(Any, kind)
+        return build(**{name: _restore(hints[name], item, names) for name, item in value.items() if name in hints})
+    if issubclass(kind, Enum):
+        return kind(value)
+    _require((int, float) if kind is float else kind, value)
+    return value
+
+
+def _require(kind: type | tuple[type, ...], value: object) -> None:
+    if not isinstance(value, kind):
+        raise TypeError(f"unexpected {type(value).__name__}")

@@ -55,6 +55,7 @@ def test_unblock_starts_resources_on_a_lone_node_only_after_confirmation(
     assert "newer data" in run("cluster unblock", fails=True)
     assert "--confirm-down" in run("cluster unblock -y", fails=True)
     assert "wait_for_all" in run("corosync status quorum")
+    assert "cluster unblock" in " ".join(run("why web").split())
     run("cluster unblock -y --confirm-down")
     assert "node1" in run("resource locate web")
     assert run("configure show") == configuration

@@ -7,7 +7,7 @@ fencing and elections, and changing it aborts no transition. Pacemaker and older
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, cast
 
 from lxml import etree
 
@@ -18,11 +18,16 @@ from hashell.model.query import CibQuery
 from hashell.model.result_codes import ExecStatus
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.durations import milliseconds
+from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of, is_true
 
 TAG: Final = "active_twice"
 #: Seconds for which a start or a probe shows that a resource is active, although its monitor has not followed.
 _FRESH_SECONDS: Final = 60
+# Most histories have only a stop or a probe that found nothing, and this precedes every failover.
+_CANDIDATES = etree.XPath(
+    "lrm/lrm_resources/lrm_resource[not($id) or @id=$id][lrm_rsc_op[@interval='0'][@rc-code!='7'][@operation!='stop']]"
+)
 
 
 class Duplicate(NamedTuple):
@@ -74,13 +79,14 @@ def find_copies(cib: etree._Element, only: str = "") -> dict[str, dict[str, etre
     """
     found: dict[str, dict[str, etree._Element]] = {}
     migrating: set[str] = set()
-    path = "lrm/lrm_resources/lrm_resource" + (f"[@id='{only}']" if only else "")
     for state in cib.iterfind("status/node_state"):
         migrating.update(list_unreported(state))
-        for history in filter(was_active, state.iterfind(path)) if has_joined(state) else ():
+        for history in (
+            filter(was_active, cast("list[etree._Element]", _CANDIDATES(state, id=only))) if has_joined(state) else ()
+        ):
             found.setdefault(history.get("id", ""), {})[state.get("uname", "")] = history
     several = {id: copies for id, copies in found.items() if len(copies) > 1 and id not in migrating}
-    exclusive = set(_list_exclusive(cib)) if several else set()
+    exclusive = set(_list_exclusive(cib, {base_name(id) for id in several})) if several else set()
     return {
         id: copies
         for id, copies in several.items()
@@ -112,10 +118,10 @@ def _strip_number(id: str) -> str:
     return "".join(id.partition(":")[:2])
 
 
-def _list_exclusive(cib: etree._Element) -> Iterator[str]:
-    """Yield the primitives that may run on only one node. The instances of a unique clone are yielded as `db:`."""
+def _list_exclusive(cib: etree._Element, names: Collection[str]) -> Iterator[str]:
+    """Yield those of the named primitives that may run on only one node, and `db:` for a unique clone's instances."""
     query = CibQuery(cib)
-    for primitive in query.primitives():
+    for primitive in (each for each in query.primitives() if each.get("id") in names):
         agent, parent = query.agent(primitive), next(primitive.iterancestors("clone", "master", "bundle"), None)
         if agent.is_fencing or agent.is_remote:
             continue
@@ -152,6 +158,6 @@ def _lacks_monitor(cib: etree._Element, history: etree._Element) -> bool:
     """Return whether a resource's configured monitor does not run, as after maintenance, when users move services."""
     if any(integer_of(entry, "interval") and "_last_failure_" not in entry.get("id", "") for entry in history):
         return False
-    query, name = CibQuery(cib), history.get("id", "").partition(":")[0]
+    query, name = CibQuery(cib), base_name(history.get("id", ""))
     operations = (op for each in query.primitives() if each.get("id") == name for op in query.operations(each))
     return any(op.get("name") == "monitor" and milliseconds(op.get("interval", "0")) for op in operations)

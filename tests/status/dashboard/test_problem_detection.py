@@ -303,10 +303,8 @@ def test_blocked_multiple_active_resource_is_the_first_problem() -> None:
     twice = replace(next(r for r in board.resources if r.id == "db"), blocked=True, nodes=("node2", "node3"))
     board = replace(board, resources=tuple(twice if r.id == "db" else r for r in board.resources))
     first, *others = problems_of(board)
-    assert first.text == (
-        "db is active on node2 node3 at the same time, which may corrupt its data: "
-        "stop it manually on all but one node, then run `resource cleanup db`"
-    )
+    assert first.what == "db is active on node2 node3 at the same time, which may corrupt its data"
+    assert (first.remedy, first.severe) == ("resource cleanup db", True)
     assert not [each for each in others if "resource db" in each.what]
 
 

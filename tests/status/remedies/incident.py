@@ -12,14 +12,13 @@ from pathlib import Path
 from hashell.model.hints import commands_in
 from hashell.operations.actions import Action
 from hashell.server.console.actions import Menus
+from hashell.status.dashboard.assembly import assemble_status
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.board_builder import build_board
-from hashell.status.dashboard.config_warnings import with_warnings
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.notices import notices_of
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
-from hashell.status.diagnosis import with_diagnoses
 from hashell.status.membership.lease_view import LeaseView
 from tests.simulation.node import Node
 from tests.simulation.session import Session
@@ -49,9 +48,11 @@ class Incident:
     def read_board(self) -> Board:
         cib, cores = Session(self.n1).read(), self.cluster.controllers(self.cluster.up())
         dc = next((core for core in cores if core.ctx.is_dc and core.ctx.name == cores[0].ctx.dc), None)
+        if dc is not None:  # a real query is an event, which advances the clock of an idle core
+            dc.ctx.now = self.cluster.nodes[dc.ctx.node_id].processes["crmd"].now()
         voters = {voter.name: voter.up for voter in self.cluster.voters.values()}
         state = DaemonState(voters=voters, lease=self.lease, waits=tuple(dc.waits()) if dc else ())
-        return with_diagnoses(with_warnings(build_board(cib, state, self.n1.epoch), cib), cib, self.n1.epoch)
+        return assemble_status(build_board(cib, now=self.n1.epoch), cib, state, self.n1.epoch, "live")
 
     def read_status(self) -> list[Problem]:
         board = self.read_board()

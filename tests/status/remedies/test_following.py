@@ -197,7 +197,7 @@ def test_standby_after_a_failure(begin):
     incident.follow("in standby after a failure of a: it runs nothing", "resource cleanup")
 
 
-@pytest.mark.parametrize("is_node_away", [False, True])
+@pytest.mark.parametrize("is_node_away", [True, False])
 def test_start_that_failed_everywhere(begin, is_node_away):
     incident = begin(start_failure_is_fatal="true")
     repair = incident.break_agent(OcfCode.UNKNOWN_ERROR, is_job("bad", "start"))

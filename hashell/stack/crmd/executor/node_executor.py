@@ -514,8 +514,8 @@ class NodeExecutor:
         last = known.last if known else None
         if last is None or last.action != "monitor" or self.state.operations_of(resource):
             return False
-        is_changed = operation_digest(last.parameters, recurring=False) != operation_digest(parameters, recurring=False)
-        return is_changed and last.result.rc in (OcfCode.INVALID_PARAM, OcfCode.NOT_INSTALLED)
+        old, new = (operation_digest(dict(each), recurring=False) for each in (last.parameters, parameters))
+        return old != new and last.result.rc in (OcfCode.INVALID_PARAM, OcfCode.NOT_INSTALLED)
 
     def delete_history(self, node: str) -> None:
         """Remove a node's operation history from the CIB."""

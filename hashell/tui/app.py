@@ -371,14 +371,6 @@ class Monitor(NavigationActions):
         without = self.view.empty_problems_text
         return problems_text(self.view.findings(), now, most, styles, self.format_command, width, under_way, without)
 
-    def board_grid(self, index: int | None = None) -> Grid:
-        chosen = self.current if index is None else index
-        return self.screen_stack[0].query_one(f"#board-{chosen}", Grid)
-
-    @property
-    def tab(self) -> str:
-        return str(self.screen_stack[0].query_one(TabbedContent).active)
-
     # -- events of widgets --------------------------------------------------------------------------------------
 
     def on_tabbed_content_tab_activated(self) -> None:

@@ -41,6 +41,10 @@ class ClusterView:
         self._notices: list[Problem] = []
 
     @property
+    def name(self) -> str:
+        return self.live.board.cluster_name or self.watched.name
+
+    @property
     def shown(self) -> Snapshot:
         return self.other if self.other is not None else self.live
 

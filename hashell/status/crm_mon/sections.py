@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from functools import cmp_to_key
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from hashell.model.result_codes import describe_exit_code
 from hashell.model.values.scalars import integer
@@ -21,11 +21,12 @@ if TYPE_CHECKING:
     from hashell.status.listing.outline import Outline
 
 
-class HistoryLine:
+class HistoryLine(NamedTuple):
     """The displayed operation history of one resource on one node."""
 
-    def __init__(self, node: Node, name: str, rsc: Resource, entries: list[Entry]) -> None:
-        self.node, self.name, self.rsc, self.entries = node, name, rsc, entries
+    name: str
+    rsc: Resource
+    entries: list[Entry]
 
 
 def histories(facts: Facts) -> Iterator[tuple[Node, list[HistoryLine]]]:
@@ -38,7 +39,7 @@ def histories(facts: Facts) -> Iterator[tuple[Node, list[HistoryLine]]]:
         for name, rsc, lrm in node_histories(facts.ws, node):
             entries = _shown_entries(lrm)
             if entries:
-                lines.append(HistoryLine(node, name, rsc, entries))
+                lines.append(HistoryLine(name, rsc, entries))
         if lines:
             yield node, lines
 

@@ -9,6 +9,7 @@ write frames.
 from __future__ import annotations
 
 import datetime
+import json
 import time
 from collections.abc import Iterator
 
@@ -20,7 +21,7 @@ from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.faults import ActiveFault
 from hashell.model.survivor_record import SurvivorState
-from hashell.model.text.typed_json import decode_json, encode_json
+from hashell.model.text.typed_json import from_json, to_json
 from hashell.model.text.xml_format import parse
 from hashell.model.values.scalars import clamp_epoch, integer
 from hashell.model.wait_reasons import Wait
@@ -54,7 +55,7 @@ def state_frame(shot: Snapshot) -> bytes:
         moment = datetime.datetime.fromtimestamp(clamp_epoch(event.when), datetime.UTC)
         root.append(fence_event(event, f"{moment:%Y-%m-%d %H:%M:%S}.{event.microseconds:06d}Z"))
     add_ring(root, daemons.ring)
-    etree.SubElement(root, "daemons", clock=str(time.monotonic())).text = encode_json(daemons)
+    etree.SubElement(root, "daemons", clock=str(time.monotonic())).text = json.dumps(to_json(daemons))
     return etree.tostring(root) + b"\0"
 
 
@@ -64,9 +65,9 @@ def decode_state(root: etree._Element) -> DaemonState | None:
     if element is None:
         return None
     try:
-        state = decode_json(DaemonState, element.text or "", _DEFERRED_TYPES)
+        state = from_json(DaemonState, json.loads(element.text or ""), _DEFERRED_TYPES)
         offset = time.monotonic() - float(element.get("clock", ""))
-    except ValueError:
+    except (ValueError, RecursionError):
         return None
     if state.membership.survivor is None:
         return state

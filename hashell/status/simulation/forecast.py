@@ -8,14 +8,15 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from lxml import etree
 
 from hashell.model.diagnostics import HashellError
+from hashell.model.text.typed_json import to_json
 from hashell.model.text.xml_format import parse
 from hashell.stack.pengine import ResourceChange
 from hashell.status.membership.ring_status import RingView
@@ -25,7 +26,6 @@ from hashell.status.simulation.fault_tolerance import FaultSimulator, rank
 from hashell.status.simulation.plan import BLOCKED, Plan, Step, plan_from, reclassify_failovers, summary_of
 from hashell.status.simulation.recorder import as_if_up
 from hashell.status.simulation.resulting_cib import cib_after_transition
-from hashell.status.simulation.summary import NodeAction
 from hashell.status.simulation.tolerance_report import table_lines
 from hashell.status.time_formats import host_now
 
@@ -156,17 +156,6 @@ def forecast_of(cib: etree._Element, silent: Collection[int] = ()) -> Forecast:
     return Forecast(plan, imagined=imagined)
 
 
-def encode_forecast(forecast: Forecast) -> dict[str, object]:
-    """Convert a forecast of cluster actions into JSON-serializable data."""
-    return {**forecast.plan._asdict(), "imagined": forecast.imagined, "problem": forecast.problem}
-
-
-def decode_forecast(data: Mapping[str, Any]) -> Forecast:
-    """Rebuild a forecast of cluster actions from its JSON form."""
-    plan = Plan(tuple(map(NodeAction._make, data["nodes"])), tuple(map(ResourceChange._make, data["changes"])))
-    return Forecast(plan, imagined=tuple(data["imagined"]), problem=data["problem"])
-
-
 def node_loss_table(cib: etree._Element, ring: RingView | None = None) -> list[str]:
     """Simulate the loss of each node, and return the effects on resources as a text table.
 
@@ -179,25 +168,18 @@ def node_loss_table(cib: etree._Element, ring: RingView | None = None) -> list[s
     return table_lines(survival, rank(list(survival.outcomes())), _WIDTH)
 
 
-def answer(question: str, cib: etree._Element, silent: Collection[int], ring: RingView | None) -> object:
-    """Run the simulation that `question` selects on a CIB, and return a JSON-serializable result.
-
-    If `question` is "plan", predict the cluster's next actions. Otherwise simulate the loss of each node.
-    """
-    return encode_forecast(forecast_of(cib, silent)) if question == "plan" else node_loss_table(cib, ring)
-
-
 def serve() -> None:
     """Answer simulation requests from stdin until it is closed, writing each result to stdout as JSON.
 
-    A request is a JSON header line followed by a CIB.
+    A request is a JSON header line followed by a CIB. Its question is "plan" for a forecast, or "losses" for the
+    effects of losing each node.
     """
     source, target = sys.stdin.buffer, sys.stdout.buffer
     while line := source.readline():
         asked = json.loads(line)
         cib, ring = parse(source.read(asked["length"])), decode_ring(parse(asked["votes"]))
-        found = answer(asked["question"], cib, asked["silent"], ring)
-        target.write(json.dumps(found).encode() + b"\n")
+        found = forecast_of(cib, asked["silent"]) if asked["question"] == "plan" else node_loss_table(cib, ring)
+        target.write(json.dumps(to_json(found)).encode() + b"\n")
         target.flush()
 
 

@@ -7,7 +7,6 @@ import contextlib
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future
-from typing import Protocol
 
 from lxml.etree import _Element as Element
 
@@ -37,40 +36,6 @@ ProgressCallback = Callable[[str], None]  # receives the cluster's current activ
 #: How long an interrupted action may take to clean up before the monitor exits without it.
 _CLEANUP_SECONDS = 10.0
 _COMMIT_POLL_SECONDS = 0.01
-
-
-class ChangeExecutor(Protocol):
-    """The interface through which the monitor changes a cluster. Methods raise HashellError if a change is refused."""
-
-    async def carry_out(self, action: Action, tell: ProgressCallback) -> bool:
-        """Perform a user's request, such as a move or standby, and return whether it can be undone.
-
-        Progress is reported to `tell` until the request has finished.
-        """
-
-    async def wait_for_commits(self) -> None:
-        """Wait until the actions and rollbacks that are being committed are in the history that `last` reads.
-
-        The monitor can show a change before that.
-        """
-
-    def last(self, cib: Element) -> Change | None:
-        """Return this user's latest configuration change that is still in effect in `cib`, or None.
-
-        Changes made in the terminal UI and in the shell both count.
-        """
-
-    def undone(self, cib: Element) -> list[float]:
-        """Return the timestamps (epoch seconds) of the configuration changes that this user later rolled back."""
-
-    async def roll_back(self, change: Change, tell: ProgressCallback) -> None:
-        """Roll back a change, preserving later changes by others, and wait for its effect."""
-
-    async def run(self, command: str, tell: ProgressCallback | None) -> str:
-        """Run a hashell command and return its output.
-
-        If a progress callback is given, also wait for the command's goals, as the shell's option -w does.
-        """
 
 
 def _ignore_progress(_doing: str) -> None:
@@ -160,13 +125,17 @@ async def _run_in_thread(
 
 
 class ClusterChangeExecutor:
-    """Applies changes to a live cluster or a CIB file."""
+    """Applies changes to a live cluster or a CIB file. Methods raise HashellError if a change is refused."""
 
     def __init__(self, source: Source) -> None:
         self._source = source
         self._running: set[_MonitorContext] = set()
 
     async def carry_out(self, action: Action, tell: ProgressCallback = _ignore_progress) -> bool:
+        """Perform a user's request, such as a move or standby, and return whether it can be undone.
+
+        Progress is reported to `tell` until the request has finished.
+        """
         source = self._source
         fences_self = (
             action.verb == "fence" and isinstance(source, LiveSource) and action.subject == source.settings.name
@@ -180,13 +149,22 @@ class ClusterChangeExecutor:
         return is_reversible
 
     async def wait_for_commits(self) -> None:
+        """Wait until the actions and rollbacks that are being committed are in the history that `last` reads.
+
+        The monitor can show a change before that.
+        """
         while any(context.is_committing for context in self._running):
             await asyncio.sleep(_COMMIT_POLL_SECONDS)
 
     def last(self, cib: Element) -> Change | None:
+        """Return this user's latest configuration change that is still in effect in `cib`, or None.
+
+        Changes made in the terminal UI and in the shell both count.
+        """
         return next((change for change in effective_changes(self._changes(cib)) if change.matters(cib)), None)
 
     def undone(self, cib: Element) -> list[float]:
+        """Return the timestamps (epoch seconds) of the configuration changes that this user later rolled back."""
         changes = self._changes(cib)
         stands = {change.ident for change in effective_changes(changes)}
         return [change.when for change in changes if change.ident not in stands and not change.takes_back]
@@ -199,7 +177,12 @@ class ClusterChangeExecutor:
             raise HashellError(Refused(what=f"reading {record.path}", reason=str(error.strerror))) from None
 
     async def roll_back(self, change: Change, tell: ProgressCallback = _ignore_progress) -> None:
+        """Roll back a change, preserving later changes by others, and wait for its effect."""
         await _run_in_thread(self._source, lambda context: context.roll_back(change), tell, self._running)
 
     async def run(self, command: str, tell: ProgressCallback | None = None) -> str:
+        """Run a hashell command and return its output.
+
+        If a progress callback is given, also wait for the command's goals, as the shell's option -w does.
+        """
         return await run_command(self._source, command, tell if isinstance(self._source, LiveSource) else None)

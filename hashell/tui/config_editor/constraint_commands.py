@@ -10,14 +10,13 @@ from lxml import etree
 
 from hashell.authoring.forms.bindings import Members
 from hashell.authoring.forms.collectives import sort_by_start_order
-from hashell.authoring.forms.constraints.sentence import Sentence, load_sentence, new_sentence
+from hashell.authoring.forms.constraints.sentence import load_sentence, new_sentence
 from hashell.authoring.forms.factory import form_of
 from hashell.client.device_probe import probe_device_in_cluster
 from hashell.client.sources import LiveSource
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.constraint_text.dependencies import sentences_in
 from hashell.grammar.editable_cib import object_id
-from hashell.grammar.parse.parser import CrmParser
 from hashell.model.diagnostics import HashellError
 from hashell.tui.config_editor.add_dialog import AddDialog, agents_of
 from hashell.tui.config_editor.constraint_editor import ConstraintEditor
@@ -29,6 +28,7 @@ from hashell.tui.config_editor.object_editor import Editor
 from hashell.tui.config_editor.pages import FencingScreen, GraphScreen
 from hashell.tui.draft.draft import Draft
 from hashell.tui.draft.tree import RULES, SERVICES, Entry
+from hashell.tui.screens.dialogs import if_answered
 from hashell.tui.screens.pick_list import PickList
 from hashell.tui.type_ahead import OPENING
 
@@ -67,7 +67,7 @@ class ConstraintCommands(StudioBase):
 
     async def open_rule(self, name: str) -> bool:
         """Open a constraint for editing as a fill-in-the-blanks sentence. Return False if it is too complex."""
-        rule = await self.desk.do(lambda draft: load_sentence(_copy(draft), name))
+        rule = await build_form(self.desk, lambda config, _: load_sentence(config, name))
         if rule is None:
             return False
         await self.open_editor(ConstraintEditor(rule), name, name)
@@ -79,11 +79,8 @@ class ConstraintCommands(StudioBase):
             return
         entry = self.outline.entry
         about = entry.id if entry is not None and entry.section == SERVICES else ""
-
-        def begin(draft: Draft) -> Sentence:
-            return new_sentence(_copy(draft), about)
-
-        await self.open_editor(ConstraintEditor(await self.desk.do(begin)), "", "a new rule")
+        rule = await build_form(self.desk, lambda config, _: new_sentence(config, about))
+        await self.open_editor(ConstraintEditor(rule), "", "a new rule")
 
     async def action_group(self) -> None:
         """Add the selected resource to a new or existing group. If it is already in one, edit that group."""
@@ -187,20 +184,15 @@ class ConstraintCommands(StudioBase):
 
         `node` is the node that the device should fence, or '' if the configuration has no nodes yet.
         """
-
-        def chosen(what: str | None) -> None:
-            if what is not None:
-                self.run_worker(self.add(what, **({"pcmk_host_list": node} if node else {})), group=OPENING)
-
-        agents, here, only = await self.desk.do(agents_of)
         question = f"Which device fences {node or 'a node'}?"
         hint = "ipmi, redfish, a power switch, a shared disk …"
-        box = AddDialog(
-            self.desk.picture.config, agents, here, only=only, kind="stonith:", question=question, hint=hint
+        given = {"pcmk_host_list": node} if node else {}
+        await self.choose_new_object(given, kind="stonith:", question=question, hint=hint)
+
+    async def choose_new_object(self, given: dict[str, str], **options: str) -> None:
+        """Show the Add dialog with these options, then the chosen object's form with the `given` field values."""
+        agents, here, only = await self.desk.do(agents_of)
+        dialog = AddDialog(self.desk.picture.config, agents, here, only=only, **options)
+        self.app.push_screen(
+            dialog, if_answered(lambda what: self.run_worker(self.add(str(what), **given), group=OPENING))
         )
-        self.app.push_screen(box, chosen)
-
-
-def _copy(draft: Draft) -> Configuration:
-    """Return a snapshot of the draft configuration that an editor widget can use from another thread."""
-    return Configuration(draft.config.root, draft.agents, CrmParser())

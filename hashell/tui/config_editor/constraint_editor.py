@@ -7,7 +7,6 @@ from rich.text import Text
 from textual import events
 from textual.app import ComposeResult
 from textual.binding import Binding
-from textual.message import Message
 from textual.widgets import OptionList, Static
 from textual.widgets.option_list import Option
 
@@ -28,70 +27,7 @@ _ONE_NODE = "A rule names one node: accept this one, then press R for the next."
 
 
 class Slots(Static, can_focus=True):
-    """The widget that shows a constraint as a fill-in-the-blanks sentence and handles keys for its fields."""
-
-    BINDINGS = [
-        Binding("tab,right", "step(1)", show=False),
-        Binding("shift+tab,left", "step(-1)", show=False),
-        Binding("up", "choose(-1)", show=False),
-        Binding("down", "choose(1)", show=False),
-        Binding("enter", "take", show=False),
-        Binding("backspace,delete", "rub_out", show=False),
-        Binding("ctrl+u", "empty", show=False),
-    ]
-
-    class Stepped(Message):
-        """Posted to move to another field of the constraint: by an offset (`step`), or to a clicked field (`to`)."""
-
-        def __init__(self, step: int, to: int = -1) -> None:
-            super().__init__()
-            self.step, self.to = step, to
-
-    class Chose(Message):
-        """A UI message that the user pressed Up (`step` -1) or Down (1) in a constraint field's list of values."""
-
-        def __init__(self, step: int) -> None:
-            super().__init__()
-            self.step = step
-
-    class Typed(Message):
-        """Posted when the user types a character in the constraint editor; '' stands for Backspace."""
-
-        def __init__(self, letter: str) -> None:
-            super().__init__()
-            self.letter = letter
-
-    class Emptied(Message):
-        """Posted to clear the input of the constraint editor's current field."""
-
-    class Took(Message):
-        """Posted to accept the selected or typed value for the constraint editor's current field."""
-
-    def action_step(self, step: int) -> None:
-        self.post_message(self.Stepped(step))
-
-    def action_choose(self, step: int) -> None:
-        self.post_message(self.Chose(step))
-
-    def action_take(self) -> None:
-        self.post_message(self.Took())
-
-    def action_rub_out(self) -> None:
-        self.post_message(self.Typed(""))
-
-    def action_empty(self) -> None:
-        self.post_message(self.Emptied())
-
-    def on_key(self, event: events.Key) -> None:
-        if event.is_printable and event.character:
-            event.stop()
-            event.prevent_default()
-            self.post_message(self.Typed(event.character))
-
-    def on_click(self, event: events.Click) -> None:
-        number = event.style.meta.get("slot")
-        if number is not None:
-            self.post_message(self.Stepped(0, number))
+    """The widget that shows a constraint as a fill-in-the-blanks sentence. Its editor handles the keys."""
 
 
 class ConstraintEditor(Editor):
@@ -108,6 +44,13 @@ class ConstraintEditor(Editor):
     }
     """
     BINDINGS = [
+        Binding("tab,right", "step(1)", show=False),
+        Binding("shift+tab,left", "step(-1)", show=False),
+        Binding("up", "choose(-1)", show=False),
+        Binding("down", "choose(1)", show=False),
+        Binding("enter", "take", show=False),
+        Binding("backspace,delete", "type('')", show=False),
+        Binding("ctrl+u", "empty", show=False),
         Binding("ctrl+enter,f10", "done", "Accept", priority=True),
         Binding("escape", "leave", "Leave", priority=True),
     ]
@@ -222,7 +165,17 @@ class ConstraintEditor(Editor):
 
     # -- input ------------------------------------------------------------------------------------------------------
 
-    def on_slots_stepped(self, event: Slots.Stepped) -> None:
+    def on_key(self, event: events.Key) -> None:
+        if event.is_printable and event.character:
+            event.stop()
+            event.prevent_default()
+            self.action_type(event.character)
+
+    def on_click(self, event: events.Click) -> None:
+        if (number := event.style.meta.get("slot")) is not None:
+            self.action_step(number - self._place)
+
+    def action_step(self, step: int) -> None:
         """Store the user's input and move to another field of the constraint.
 
         If the input is invalid, the first attempt to move shows the error instead.
@@ -230,28 +183,29 @@ class ConstraintEditor(Editor):
         is_known = self._is_refused
         if self._is_changed and not self._take() and not is_known:
             return
-        self._move_to_slot(event.to if event.to >= 0 else (self._place + event.step) % len(self.slots))
+        self._move_to_slot((self._place + step) % len(self.slots))
 
-    def on_slots_chose(self, event: Slots.Chose) -> None:
+    def action_choose(self, step: int) -> None:
         choices = self.query_one(OptionList)
-        (choices.action_cursor_up if event.step < 0 else choices.action_cursor_down)()
+        (choices.action_cursor_up if step < 0 else choices.action_cursor_down)()
 
-    def on_slots_typed(self, event: Slots.Typed) -> None:
+    def action_type(self, letter: str) -> None:
+        """Add a character to the current field. '' stands for Backspace."""
         field = self.field
         if field is None:
             return
         if self._is_refused:  # typing replaces rejected input
-            self.typed, self._is_refused = "" if event.letter else self.typed, False
-        if event.letter == " " and self._takes_several and self._highlighted is not None:
+            self.typed, self._is_refused = "" if letter else self.typed, False
+        if letter == " " and self._takes_several and self._highlighted is not None:
             name = self._highlighted.value
             self.marked = [one for one in self.marked if one != name] + [name] * (name not in self.marked)
             self.typed = None
-        elif event.letter == " " and not self.typed:
+        elif letter == " " and not self.typed:
             if field.kind == "node":
                 self._show_error(_ONE_NODE)
             return
-        elif event.letter:
-            self.typed = (self.typed or "") + event.letter
+        elif letter:
+            self.typed = (self.typed or "") + letter
         elif self.marked and not self.typed:
             self.marked = self.marked[:-1]
             self.typed = None if self.marked else ""
@@ -264,7 +218,7 @@ class ConstraintEditor(Editor):
             self.query_one(OptionList).highlighted = self._offered.index(here)
         self._draw()
 
-    def on_slots_emptied(self) -> None:
+    def action_empty(self) -> None:
         if self.field is not None:
             self.typed, self.marked, self._is_refused = "", [], False
             self._update_choices()
@@ -275,7 +229,7 @@ class ConstraintEditor(Editor):
         at = self.query_one(OptionList).highlighted
         return self._offered[at] if at is not None and at < len(self._offered) else None
 
-    def on_slots_took(self) -> None:
+    def action_take(self) -> None:
         if self.slot == TAKE:
             self.action_done()
         elif self._take():
@@ -295,7 +249,7 @@ class ConstraintEditor(Editor):
     def on_option_list_option_selected(self, event: OptionList.OptionSelected) -> None:
         event.stop()
         self.query_one(OptionList).highlighted = event.option_index
-        self.on_slots_took()
+        self.action_take()
         self.focus_first()
 
     def _needs_input(self, slot: str) -> bool:

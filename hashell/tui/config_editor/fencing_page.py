@@ -25,6 +25,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_devices, is_fencing_enabled
 from hashell.model.values.dates import format_local_time
+from hashell.status.dashboard.problem import abbreviate_names
 from hashell.status.simulation.impact import format_name_list
 from hashell.tui.themes import palette
 from hashell.tui.widgets.grid import Grid, Row
@@ -233,7 +234,7 @@ def summarize_fencing(cib: etree._Element, found: Sequence[NodeFencing], lacking
     doubt = _failed_device_warning(find_nodes_with_failed_fencing(cib))
     if not bare:
         return doubt or "Every node has a fencing method."
-    names = ", ".join(bare[:6]) + (f" and {len(bare) - 6} more" if len(bare) > 6 else "")
+    names = abbreviate_names(bare, 6, ", ")
     told = [f"Nothing fences {names}: services of a lost node cannot start elsewhere until it is fenced."]
     reasons = dict.fromkeys(lacking.get(node, FencingGap()) for node in bare)
     if stopped := [gap.device for gap in reasons if gap.device and not gap.barred]:

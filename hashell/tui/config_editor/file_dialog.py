@@ -31,7 +31,7 @@ class FileDialog(ModalScreen[str]):
     }
     FileDialog Label { width: 100%; }
     """
-    BINDINGS = [Binding("escape", "cancel", "Cancel")]
+    BINDINGS = [Binding("escape", "dismiss('')", "Cancel")]
 
     def __init__(self, question: str, proposed: str, key: str) -> None:
         """Create the file name dialog. `key` is the label for the Enter key, such as Save or Load."""
@@ -46,6 +46,3 @@ class FileDialog(ModalScreen[str]):
 
     def on_input_submitted(self, event: Input.Submitted) -> None:
         self.dismiss(event.value.strip())
-
-    def action_cancel(self) -> None:
-        self.dismiss("")

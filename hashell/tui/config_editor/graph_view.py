@@ -46,9 +46,6 @@ class GraphCanvas(ScrollView, can_focus=True):
     class Moved(Message):
         """Posted when the selection in the constraint graph changes."""
 
-    class Opened(Message):
-        """A UI message that the user wants to open the resource or constraint selected in the constraint graph."""
-
     def __init__(self, wanted: str = "") -> None:
         super().__init__()
         self._wanted = wanted  # id of the initial selection
@@ -164,7 +161,7 @@ class GraphCanvas(ScrollView, can_focus=True):
 
     def action_open(self) -> None:
         if self.subject:
-            self.post_message(self.Opened())
+            self.post_message(GraphView.Chosen(self.subject))
 
     def on_click(self, event: events.Click) -> None:
         x, y = event.x + int(self.scroll_offset.x), event.y + int(self.scroll_offset.y)
@@ -278,6 +275,3 @@ class GraphView(Vertical):
         self.query_one("#graph-rules", Static).update(
             "\n".join(lines) or f"{canvas.subject} has no order or colocation constraints"
         )
-
-    def on_graph_canvas_opened(self) -> None:
-        self.post_message(self.Chosen(self.canvas.subject))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import ClassVar
 
 from lxml import etree
+from textual import on
 from textual.app import ComposeResult
 from textual.binding import Binding
 from textual.screen import Screen
@@ -20,7 +21,7 @@ from hashell.tui.panes.title_bar import Heading
 class GraphScreen(Screen[str]):
     """The constraint graph screen, starting at the object `wanted`. Its result is the id to edit, or ''."""
 
-    BINDINGS: ClassVar = [Binding("escape,q,G", "leave", "Back")]
+    BINDINGS: ClassVar = [Binding("escape,q,G", "dismiss('')", "Back")]
 
     def __init__(self, view: ClusterView, config: Configuration, wanted: str = "") -> None:
         super().__init__()
@@ -40,14 +41,11 @@ class GraphScreen(Screen[str]):
     def on_graph_view_chosen(self, event: GraphView.Chosen) -> None:
         self.dismiss(event.subject)
 
-    def action_leave(self) -> None:
-        self.dismiss("")
-
 
 class FencingScreen(Screen[FencingPage.Chosen | FencingPage.Wanted | FencingPage.SwitchedOn | None]):
     """The fencing screen. Its result is a request to edit or add a device or to enable fencing, or None."""
 
-    BINDINGS: ClassVar = [Binding("escape,q,F", "leave", "Back")]
+    BINDINGS: ClassVar = [Binding("escape,q,F", "dismiss", "Back")]
 
     def __init__(self, view: ClusterView, cib: etree._Element, ask: DeviceTester | None) -> None:
         super().__init__()
@@ -63,14 +61,8 @@ class FencingScreen(Screen[FencingPage.Chosen | FencingPage.Wanted | FencingPage
         for page in self.query(FencingPage):
             page.show(cib)
 
-    def on_fencing_page_chosen(self, event: FencingPage.Chosen) -> None:
+    @on(FencingPage.Chosen)
+    @on(FencingPage.Wanted)
+    @on(FencingPage.SwitchedOn)
+    def _return_request(self, event: FencingPage.Chosen | FencingPage.Wanted | FencingPage.SwitchedOn) -> None:
         self.dismiss(event)
-
-    def on_fencing_page_wanted(self, event: FencingPage.Wanted) -> None:
-        self.dismiss(event)
-
-    def on_fencing_page_switched_on(self, event: FencingPage.SwitchedOn) -> None:
-        self.dismiss(event)
-
-    def action_leave(self) -> None:
-        self.dismiss(None)

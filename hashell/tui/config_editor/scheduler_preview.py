@@ -9,10 +9,11 @@ from typing import Any
 
 from lxml import etree
 
+from hashell.model.text.typed_json import from_json
 from hashell.stack.launcher import python_command
 from hashell.status.membership.ring_status import RingView
 from hashell.status.membership.ring_xml import add_ring
-from hashell.status.simulation.forecast import Forecast, decode_forecast
+from hashell.status.simulation.forecast import Forecast
 from hashell.tui.child_process import kill_child, start_child
 
 # If ACLs hide part of the configuration, a preview of the rest would be wrong.
@@ -72,7 +73,7 @@ class SimulationProcess:
 
     async def _plan(self, cib: etree._Element, silent: Collection[int]) -> Forecast:
         found = await self.ask("plan", cib, silent)
-        return decode_forecast(found) if found else Forecast(problem=_NO_RESULT)
+        return from_json(Forecast, found) if found else Forecast(problem=_NO_RESULT)
 
     async def end(self) -> None:
         process, self._process = self._process, None

@@ -15,7 +15,6 @@ from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.status.simulation.impact import format_name_list
 from hashell.tui.cluster_view import ClusterView
-from hashell.tui.config_editor.add_dialog import AddDialog, agents_of
 from hashell.tui.config_editor.conflict_dialog import ConflictDialog
 from hashell.tui.config_editor.constraint_commands import ConstraintCommands
 from hashell.tui.config_editor.draft_worker import DraftWorker
@@ -31,7 +30,7 @@ from hashell.tui.draft.conflicts import DraftConflict
 from hashell.tui.draft.draft import Draft
 from hashell.tui.draft.tree import RULES, Entry, descendant_ids
 from hashell.tui.key_bindings import help_lines
-from hashell.tui.screens.dialogs import Choose, Confirm
+from hashell.tui.screens.dialogs import Choose, Confirm, if_answered
 from hashell.tui.screens.pages import Help
 from hashell.tui.type_ahead import OPENING
 from hashell.tui.widgets.grid import Grid
@@ -167,15 +166,8 @@ class Studio(ConstraintCommands):
             )
 
     async def action_add(self) -> None:
-        if not self.may_edit():
-            return
-
-        def chosen(what: str | None) -> None:
-            if what is not None:
-                self.run_worker(self.add(what), group=OPENING)
-
-        agents, here, only = await self.desk.do(agents_of)
-        self.app.push_screen(AddDialog(self.desk.picture.config, agents, here, only=only), chosen)
+        if self.may_edit():
+            await self.choose_new_object({})
 
     async def add(self, what: str, **given: str) -> None:
         """Open a form for a new object, or for an existing singleton such as the cluster options.
@@ -253,10 +245,6 @@ class Studio(ConstraintCommands):
         if left is not None:
             self.notify("edit cancelled; ^Z restores what you typed")
 
-    async def _reopen_editor(self, left: CancelledEdit) -> None:
-        """Reopen the editor that the user cancelled, with its input restored."""
-        await self.open_editor(left.editor, left.about, left.title, left.written)
-
     def on_editor_explained(self, event: Editor.Explained) -> None:
         self.explain(event.text)
 
@@ -271,16 +259,15 @@ class Studio(ConstraintCommands):
             await self._delete([entry.id])
             return
 
-        def chosen(which: str | None) -> None:
-            if which:
-                self.run_worker(self._delete([entry.id, *parts] if which == _ALL else [entry.id]))
+        def chosen(which: str) -> None:
+            self.run_worker(self._delete([entry.id, *parts] if which == _ALL else [entry.id]))
 
         stay = "is kept" if len(parts) == 1 else "are kept"
         choices = [
             (_ALL, f"with {format_name_list(parts)}"),
             (entry.id, f"the {entry.keyword} only: {format_name_list(parts)} {stay}"),
         ]
-        self.app.push_screen(Choose(f"Delete {entry.title}", choices), chosen)
+        self.app.push_screen(Choose(f"Delete {entry.title}", choices), if_answered(chosen))
 
     async def _delete(self, names: list[str]) -> None:
         entries, here = self.desk.picture.entries, self.outline.entry
@@ -301,11 +288,6 @@ class Studio(ConstraintCommands):
 
     def action_discard(self) -> None:
         """Ask for confirmation, then reset the draft to the cluster's configuration."""
-
-        def answered(yes: bool | None) -> None:
-            if yes:
-                self.run_worker(self.change(Draft.discard), group=OPENING)
-
         if not self.may_edit():
             return
         count = self.desk.picture.changed
@@ -314,11 +296,12 @@ class Studio(ConstraintCommands):
             return
         what = "1 changed object is" if count == 1 else f"{count} changed objects are"
         effect = f"{what} reverted to the cluster's version. ^Z restores the draft."
-        self.app.push_screen(Confirm("Discard the draft?", effect), answered)
+        discard = if_answered(lambda _: self.run_worker(self.change(Draft.discard), group=OPENING))
+        self.app.push_screen(Confirm("Discard the draft?", effect), discard)
 
     async def action_undo(self) -> None:
-        if self._abandoned is not None:
-            await self._reopen_editor(self._abandoned)
+        if (left := self._abandoned) is not None:  # reopen the cancelled editor, with its input restored
+            await self.open_editor(left.editor, left.about, left.title, left.written)
         elif self.may_edit():
             await self._step(Draft.undo, NOTHING_TO_UNDO)
 

@@ -93,9 +93,5 @@ class ConfigurationTree(Grid):
         (self._folded.add if folded else self._folded.discard)(key)
         self._draw()
 
-    def _follow(self) -> None:
-        super()._follow()
-        self.post_message(self.Moved())
-
     def on_click(self, event: events.Click) -> None:
         self.post_message(self.Moved())

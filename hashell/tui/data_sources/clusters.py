@@ -22,7 +22,7 @@ from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.history.replay import Replay, replay_in, replay_of
 from hashell.status.live.daemon_queries import DaemonWatch
 from hashell.status.live.snapshot_reader import Reader
-from hashell.tui.cluster_changes.executor import ChangeExecutor, ClusterChangeExecutor
+from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
 from hashell.tui.data_sources.feed import SnapshotSource
 from hashell.tui.data_sources.health_watch import HealthWatch
 from hashell.tui.data_sources.ssh import PREFIX, connect_by_ssh
@@ -132,7 +132,7 @@ class MonitorTarget:
 
     name: str
     connect: Callable[[], Awaitable[SnapshotSource]]
-    operator: ChangeExecutor | None
+    operator: ClusterChangeExecutor | None
     replay: Replay | None = None
     source: Source | None = None
     others: Callable[[Sequence[str]], Sequence[MonitorTarget]] = _no_others

@@ -5,16 +5,15 @@ from __future__ import annotations
 import asyncio
 import json
 from collections.abc import Callable, Sequence
-from dataclasses import asdict
 from typing import Any
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.client.sources import FileSource
+from hashell.model.text.typed_json import from_json, to_json
 from hashell.stack.launcher import python_command
 from hashell.tui.child_process import kill_child, start_child
 from hashell.tui.data_sources.clusters import MonitorTarget
 from hashell.tui.history.timeline.entries import TimelineEntry
-from hashell.tui.history.timeline.loader_process import decode_entry
 
 
 def history_location(watched: MonitorTarget, members: Sequence[str]) -> tuple[str, list[str]]:
@@ -82,7 +81,8 @@ class HistoryLoader:
         part = self._parts.setdefault(told["part"], {})
         if told.get("anew"):
             part.clear()
-        part.update((moment.key, moment) for moment in map(decode_entry, told.get("moments", ())))
+        moments = (from_json(TimelineEntry, each) for each in told.get("moments", ()))
+        part.update((moment.key, moment) for moment in moments)
         self.until = max(self.until, told.get("until", 0.0))
         self.gaps = told.get("gaps") or self.gaps
         self.whole = told.get("whole", False)
@@ -92,8 +92,7 @@ class HistoryLoader:
 
     async def explain(self, moment: TimelineEntry, fencing: FencingEvent | None) -> list[str]:
         """Return the lines that explain a history event."""
-        event = asdict(fencing) if fencing is not None else None
-        return await self._ask(question="explain", moment=asdict(moment), fencing=event)
+        return await self._ask(question="explain", moment=to_json(moment), fencing=to_json(fencing))
 
     async def compare(self, ends: Sequence[dict[str, object]]) -> list[str]:
         """Return the differences between two cluster states, each given as a time (`when`) or as CIB XML (`cib`)."""

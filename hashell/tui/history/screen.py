@@ -79,7 +79,7 @@ class HistoryScreen(Screen[None]):
     """
     BINDINGS: ClassVar = [
         *(Binding(command.key, command.action, command.title) for command in COMMANDS),
-        Binding("q,H", "leave", "Board"),
+        Binding("q,H", "dismiss", "Board"),
     ]
 
     def __init__(self, view: ClusterView, styles: dict[str, Style]) -> None:
@@ -168,13 +168,12 @@ class HistoryScreen(Screen[None]):
         return [Row(_OLDER, (("older", "head"), ("", ""), ("", ""), (text, "mark")), _OLDER)]
 
     def _header(self) -> Text:
-        name = self._view.live.board.cluster_name or self._view.watched.name
         time_shown = HeaderItem(f"since {format_local_time(self._start)}" if self._start else "full history", rank=3)
         if self._marked is not None:
             time_shown = HeaderItem(
                 f" ◆ {format_local_time(self._marked.when)}: d on another event compares ", "marked"
             )
-        pieces = [HeaderItem(name, "title", 2), HeaderItem("history", rank=1), time_shown]
+        pieces = [HeaderItem(self._view.name, "title", 2), HeaderItem("history", rank=1), time_shown]
         return heading_text(self._view, pieces, self.app.size.width - 2, self._styles)
 
     def _state(self) -> Text:
@@ -291,6 +290,3 @@ class HistoryScreen(Screen[None]):
         else:
             self._choice = HistoryFilter()
         self.draw()
-
-    def action_leave(self) -> None:
-        self.dismiss()

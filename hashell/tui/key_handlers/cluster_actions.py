@@ -10,6 +10,7 @@ import subprocess
 import time
 from collections.abc import Awaitable, Callable
 from functools import partial
+from typing import TypeVar
 
 from textual.app import SuspendNotSupported
 from textual.screen import Screen
@@ -27,7 +28,7 @@ from hashell.operations.actions import Action, edit_copy
 from hashell.status.dashboard.board import NodeView, ResourceView
 from hashell.tui.cluster_changes import web_commands
 from hashell.tui.cluster_changes.command_runner import classify_command, invocation, split_command
-from hashell.tui.cluster_changes.executor import ChangeExecutor, ProgressCallback
+from hashell.tui.cluster_changes.executor import ClusterChangeExecutor, ProgressCallback
 from hashell.tui.cluster_changes.preview import (
     PlannedChange,
     planned_action,
@@ -40,10 +41,12 @@ from hashell.tui.cluster_view import ClusterView
 from hashell.tui.draft.command_log import ROLLBACK, redact_command
 from hashell.tui.key_handlers.monitor_base import MonitorBase
 from hashell.tui.screens.commit_confirm import TOO_LATE, FromElsewhere, PendingRollback, StillThere
-from hashell.tui.screens.dialogs import Choose, Confirm, PreviewStream, TypeName
+from hashell.tui.screens.dialogs import Choose, Confirm, PreviewStream, TypeName, if_answered
 from hashell.tui.screens.pages import Page
 from hashell.tui.type_ahead import OPENING
 
+T = TypeVar("T")
+Work = Callable[[ProgressCallback], Awaitable[T]]
 # The hashell command that opens an external editor.
 _EDITOR = "configure edit"
 _NO_REPLY = "the confirmation got no reply: check whether the change is still in place"
@@ -86,12 +89,7 @@ class ClusterActions(MonitorBase):
 
     def _run_if_confirmed(self, dialog: Screen[bool], change: Callable[[], Awaitable[None]]) -> None:
         """Show a confirmation dialog, and start the change in the background if the user agrees."""
-
-        def answered(yes: bool | None) -> None:
-            if yes:
-                self.run_worker(change(), group="change")
-
-        self.push_screen(dialog, answered)
+        self.push_screen(dialog, if_answered(lambda _: self.run_worker(change(), group="change")))
 
     def preview_stream(self, planned: PlannedChange) -> PreviewStream | None:
         """Return an async iterator of a proposed change's predicted effects, updated as the CIB changes.
@@ -101,32 +99,23 @@ class ClusterActions(MonitorBase):
         return None if self.view.shown.cib is None else _stream_previews(planned, self.view)
 
     async def _carry_out(self, action: Action, question: str) -> None:
-        view = self.view
-        operator = view.watched.operator
+        operator = self.view.watched.operator
         assert operator is not None
-        feed = self.feeds[self.views.index(view)]
-
-        async def work(tell: ProgressCallback) -> bool:
-            reversible = await operator.carry_out(action, tell)
-            await feed.catch_up()
-            return reversible
-
-        began = time.time()
-        reversible = await self._run_with_progress(str(action), work, planned_action(action))
-        view.note(action.command, began, failed=reversible is None)
+        work = partial(operator.carry_out, action)
+        reversible = await self._run_with_progress(self.view, str(action), action.command, work, planned_action(action))
         if reversible is not None:
             self.notify(f"done: {question.rstrip('?')}" + ("  (z undoes it)" if reversible else ""))
 
     async def _run_with_progress(
-        self, what: str, work: Callable[[ProgressCallback], Awaitable[bool]], planned: PlannedChange | None = None
-    ) -> bool | None:
+        self, view: ClusterView, what: str, command: str, work: Work[T], planned: PlannedChange | None
+    ) -> T | None:
         """Run a cluster change while showing its progress in the header, and return its result.
 
         On failure, show the error and return None. If the change may disconnect the user, automatic rollback is set up
-        first.
+        first. `command` goes into the session's log, unless nothing is `planned` because it only reads.
         """
         back: PendingRollback | None = None
-        state = what
+        state, began = what, time.time()
 
         def tell(doing: str) -> None:
             nonlocal state
@@ -139,10 +128,11 @@ class ClusterActions(MonitorBase):
                 back = await PendingRollback.of(planned, self.view.live.cib, self.view.watched.source)
             if back is not None:
                 self.push_screen(StillThere(back))
-            return await work(tell)
+            result: T | None = await work(tell)
+            await self.feeds[self.views.index(view)].catch_up()
         except HashellError as error:
             self.notify_failure(str(error))
-            return None
+            result = None
         except asyncio.CancelledError:
             self._left.append(state)
             raise
@@ -152,6 +142,9 @@ class ClusterActions(MonitorBase):
             if self.busy.startswith(what):  # leave the progress text of a later action alone
                 self.busy = ""
             self.draw_header()
+        if planned is not None:
+            view.note(command, began, failed=result is None)
+        return result
 
     async def offer_pending_confirmations(self, source: LiveSource) -> None:
         """Prompt the user to confirm each earlier change that will otherwise be rolled back automatically.
@@ -202,21 +195,15 @@ class ClusterActions(MonitorBase):
             named = TypeName(question, meant.grave, meant.subject, foresee) if meant.grave else None
             self._run_if_confirmed(named or Confirm(question, command_warning(meant), foresee), run)
 
-    async def _run(self, command: str, meant: CommandTraits, view: ClusterView, operator: ChangeExecutor) -> None:
-        shown, said, began = redact_command(command), "", time.time()
-
-        async def run(tell: ProgressCallback) -> bool:
-            nonlocal said
-            said = await operator.run(command, None if meant.tells else tell)
-            await self.feeds[self.views.index(view)].catch_up()
-            return True
-
-        done = await self._run_with_progress(
-            shown, run, None if meant.tells else planned_command(command, meant, view.live.ring)
+    async def _run(
+        self, command: str, meant: CommandTraits, view: ClusterView, operator: ClusterChangeExecutor
+    ) -> None:
+        shown = redact_command(command)
+        planned = None if meant.tells else planned_command(command, meant, view.live.ring)
+        said = await self._run_with_progress(
+            view, shown, command, lambda tell: operator.run(command, None if meant.tells else tell), planned
         )
-        if not meant.tells:
-            view.note(command, began, failed=not done)
-        if done:
+        if said is not None:
             said = redact_configuration(said)
             if said.count("\n") > _TOAST_LINES:
                 self.push_screen(Page(shown, said.splitlines()))
@@ -254,13 +241,8 @@ class ClusterActions(MonitorBase):
     def _choose_node(self, question: str, nodes: list[NodeView], then: Callable[[str], None]) -> None:
         here = self.selected_node()
         ordered = sorted(nodes, key=lambda node: node is not here)
-
-        def chosen(name: str | None) -> None:
-            if name:
-                then(name)
-
         options = [(n.name, f"{n.name}  {n.state}, runs {n.running}") for n in ordered]
-        self.push_screen(Choose(question, options), chosen)
+        self.push_screen(Choose(question, options), if_answered(then))
 
     def action_move(self) -> None:
         if (resource := self._resource()) is None:
@@ -426,20 +408,15 @@ class ClusterActions(MonitorBase):
         self._run_if_confirmed(Confirm(f"Undo: {change_label(last)}?", effect, foresee), partial(self._roll_back, last))
 
     async def _roll_back(self, change: Change) -> None:
-        view = self.view
-        operator = view.watched.operator
+        operator, label = self.view.watched.operator, change_label(change)
         assert operator is not None
 
         async def work(tell: ProgressCallback) -> bool:
             await operator.roll_back(change, tell)
-            await self.feeds[self.views.index(view)].catch_up()
             return True
 
-        began = time.time()
-        done = await self._run_with_progress(f"undoing {change_label(change)}", work, planned_undo(change))
-        view.note(ROLLBACK, began, failed=not done)
-        if done:
-            self.notify(f"undone: {change_label(change)}")
+        if await self._run_with_progress(self.view, f"undoing {label}", ROLLBACK, work, planned_undo(change)):
+            self.notify(f"undone: {label}")
 
 
 async def _stream_previews(planned: PlannedChange, view: ClusterView) -> PreviewStream:

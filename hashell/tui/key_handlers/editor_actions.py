@@ -19,7 +19,7 @@ from hashell.tui.config_editor.draft_worker import DraftWorker, StaticConnection
 from hashell.tui.config_editor.screen import Studio
 from hashell.tui.draft.store import DraftStore
 from hashell.tui.key_handlers.view_actions import ViewActions
-from hashell.tui.screens.dialogs import Confirm
+from hashell.tui.screens.dialogs import Confirm, if_answered
 
 _NO_FENCING = "NO FENCING"
 
@@ -140,14 +140,10 @@ class EditorActions(ViewActions):
         if not count:
             await leave()
             return
-
-        def answered(yes: bool | None) -> None:
-            if yes:
-                self.run_worker(self._save_drafts_and_exit(leave))
-
         what = "1 object is" if count == 1 else f"{count} objects are"
         effect = f"{what} changed and not committed. The draft is saved for next time (0 opens it)."
-        self.push_screen(Confirm("Quit without committing?", effect), answered)
+        save = if_answered(lambda _: self.run_worker(self._save_drafts_and_exit(leave)))
+        self.push_screen(Confirm("Quit without committing?", effect), save)
 
     async def _save_drafts_and_exit(self, leave: Callable[[], Awaitable[None]]) -> None:
         """Save all drafts and exit. Stay open if one cannot be saved."""

@@ -68,11 +68,11 @@ class MonitorBase(TypeAhead):
         raise NotImplementedError
 
     def board_grid(self, index: int | None = None) -> Grid:
-        return self.query_one(f"#board-{self.current if index is None else index}", Grid)
+        return self.screen_stack[0].query_one(f"#board-{self.current if index is None else index}", Grid)
 
     @property
     def tab(self) -> str:
-        return str(self.query_one(TabbedContent).active)
+        return str(self.screen_stack[0].query_one(TabbedContent).active)
 
     def grid(self) -> Grid:
         """Return the table of the active tab."""

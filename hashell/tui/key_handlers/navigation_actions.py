@@ -62,7 +62,7 @@ class NavigationActions(EditorActions):
         else:
             things = board_items(view.shown.board, view.shown.cib)
         clusters = [
-            (f"cluster {number}", one.live.board.cluster_name or one.watched.name, "another cluster")
+            (f"cluster {number}", one.name, "another cluster")
             for number, one in enumerate(self.views)
             if one is not view
         ]

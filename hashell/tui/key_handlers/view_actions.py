@@ -18,7 +18,7 @@ from hashell.status.why.detail_report import DetailReport
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.key_bindings import GLOSSARY, help_lines, with_key
 from hashell.tui.key_handlers.cluster_actions import ClusterActions
-from hashell.tui.screens.dialogs import Choose
+from hashell.tui.screens.dialogs import Choose, if_answered
 from hashell.tui.screens.object_details import ObjectDetails
 from hashell.tui.screens.pages import Help, Page
 from hashell.tui.table_rows.details import explain_row, failed_since_change, is_all_nodes_row
@@ -75,12 +75,8 @@ class ViewActions(ClusterActions):
         story = await self._compute_in_thread(work(), "loading details")
         if story is None or self._cursor_context() != asked_at:
             return
-
-        def chosen(command: str | None) -> None:
-            if command:
-                self.do_proposed(command)
-
-        self.push_screen(ObjectDetails(story, self.can_change, work if view.is_present else None), chosen)
+        page = ObjectDetails(story, self.can_change, work if view.is_present else None)
+        self.push_screen(page, if_answered(self.do_proposed))
 
     def do_proposed(self, command: str) -> None:
         """Run a command suggested on the details page."""
@@ -157,9 +153,7 @@ class ViewActions(ClusterActions):
         names = [n.name for n in nodes if n is node or (n.kind != "guest" and n.state != "offline")]
         choices += [(f"lose {name}", f"{name} is lost") for name in names]
 
-        def chosen(word: str | None) -> None:
-            if not word:
-                return
+        def chosen(word: str) -> None:
             verb, *rest = word.split(" ")
             question = self._fail(cib, *rest) if verb == "fail" else self._lose(cib, *rest)
             self.run_worker(question, group="what-if", exclusive=True)
@@ -167,7 +161,7 @@ class ViewActions(ClusterActions):
         if len(choices) == 1:
             chosen(choices[0][0])
         else:
-            self.push_screen(Choose("What would happen if", choices), chosen)
+            self.push_screen(Choose("What would happen if", choices), if_answered(chosen))
 
     async def _fail(self, cib: etree._Element, resource: str, node: str) -> None:
         await self._show_simulation(partial(fail_resource, cib, resource, node))

@@ -16,17 +16,13 @@ from hashell.tui.panes.header import cluster_warnings
 from hashell.tui.panes.tabs import COLUMNS, rows_of
 
 
-def name_of(view: ClusterView) -> str:
-    return view.live.board.cluster_name or view.watched.name
-
-
 def summary(view: ClusterView, age: float) -> Iterator[str]:
     """Yield a cluster's status summary, most serious facts first."""
     board = view.live.board
     if view.live.cib is None:
-        yield f"Cluster {name_of(view)}: no data yet, {view.trouble}."
+        yield f"Cluster {view.name}: no data yet, {view.trouble}."
         return
-    yield f"Cluster {name_of(view)}, monitored through {view.watched.name}."
+    yield f"Cluster {view.name}, monitored through {view.watched.name}."
     if view.trouble:
         yield f"STALE: {view.trouble}. What follows is {age:.0f} seconds old."
     yield from (f"Attention: {piece.text}." for piece in cluster_warnings(board))

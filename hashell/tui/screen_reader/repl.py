@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from hashell.client.user_identity import describe_user
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import redact_configuration
-from hashell.operations.actions import Action, edit_copy
+from hashell.operations.actions import edit_copy
 from hashell.status.dashboard.notices import format_problem_count
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.snapshot import Snapshot
@@ -37,7 +37,6 @@ from hashell.tui.screen_reader.commands import ACTIONS, PROMPT_COMMANDS, QUERIES
 from hashell.tui.screen_reader.formatting import (
     changed_lines,
     event_line,
-    name_of,
     node_lines,
     problem_lines,
     resource_lines,
@@ -48,9 +47,10 @@ from hashell.tui.screens.commit_confirm import PendingRollback
 from hashell.tui.search.completion import CommandCompletions
 
 if TYPE_CHECKING:
-    from hashell.tui.cluster_changes.executor import ChangeExecutor, ProgressCallback
+    from hashell.tui.cluster_changes.executor import ClusterChangeExecutor, ProgressCallback
 
 Say = Callable[[str], None]
+Work = Callable[["ProgressCallback"], Awaitable[object]]  # a shell command returns its output
 _YES = ("yes", "y")
 # Seconds between checks whether a change has been rolled back.
 _POLL_SECONDS = 1.0
@@ -80,7 +80,7 @@ class PlainMonitor:
         return self.views[self.current]
 
     @property
-    def operator(self) -> ChangeExecutor | None:
+    def operator(self) -> ClusterChangeExecutor | None:
         """The executor for cluster changes requested in screen reader mode, or None if the session is read-only."""
         return None if self._read_only else self.view.watched.operator
 
@@ -123,16 +123,16 @@ class PlainMonitor:
             self.say(summary(view, 0.0))
             self._say("Changes are reported as they happen. Type help and Enter for the commands.")
             return
-        who = f"{name_of(view)}: " if len(self.views) > 1 else ""
+        who = f"{view.name}: " if len(self.views) > 1 else ""
         if view.watched.name != known[2]:
-            self._say(f"{name_of(view)} is now monitored through {view.watched.name}.")
+            self._say(f"{view.name} is now monitored through {view.watched.name}.")
         self.say(who + event_line(event) for event in view.events() if event not in known[0])
         self.say(who + line for line in changed_lines(known[1], findings))
 
     def _handle_connection_state(self, view: ClusterView, trouble: str) -> None:
         if trouble != view.trouble and (trouble or view.trouble != "connecting"):
             told = f"STALE: {trouble}. Earlier output may be outdated" if trouble else "Connection restored"
-            self._say(f"{name_of(view)}: {told}.")
+            self._say(f"{view.name}: {told}.")
         view.trouble = trouble
         self._begun.set()
 
@@ -200,10 +200,10 @@ class PlainMonitor:
         for view in self.views:
             found = format_problem_count(len(view.problems()), len(view.notices()))
             state = f"STALE, {view.trouble}" if view.trouble else found
-            yield f"{name_of(view)}: {state}, DC {view.live.board.leader}."
+            yield f"{view.name}: {state}, DC {view.live.board.leader}."
 
     def _go_to(self, name: str) -> Iterable[str]:
-        found = next((number for number, view in enumerate(self.views) if name_of(view) == name), None)
+        found = next((number for number, view in enumerate(self.views) if view.name == name), None)
         if found is None:
             return [f"There is no cluster {name}. Type clusters to hear their names."]
         self.current = found
@@ -243,13 +243,9 @@ class PlainMonitor:
             edit_copy(self.view.live.cib, action.edit)
         planned = planned_action(action, self.view.live.ring)
         if await self._confirm(question, effect, planned, name):
-            self._follow(action.command, partial(self._carry_out, self.operator, action), planned)
+            self._follow(action.command, partial(self.operator.carry_out, action), planned)
 
-    async def _carry_out(self, operator: ChangeExecutor, action: Action, tell: ProgressCallback) -> str:
-        await operator.carry_out(action, tell)
-        return ""
-
-    async def _undo(self, operator: ChangeExecutor) -> None:
+    async def _undo(self, operator: ClusterChangeExecutor) -> None:
         await operator.wait_for_commits()
         cib = self.view.live.cib
         last = None if cib is None else operator.last(cib)
@@ -257,14 +253,9 @@ class PlainMonitor:
             self._say("There is nothing to undo.")
             return
         question = f"Undo: {change_label(last)}?"
-
-        async def roll_back(tell: ProgressCallback) -> str:
-            await operator.roll_back(last, tell)
-            return ""
-
         planned = planned_undo(last)
         if await self._confirm(question, "\n".join(describe_rollback(last, describe_user())), planned, ""):
-            self._follow(ROLLBACK, roll_back, planned)
+            self._follow(ROLLBACK, partial(operator.roll_back, last), planned)
 
     async def _shell(self, command: str) -> None:
         """Run a hashell command. One that makes changes needs confirmation, and is refused in read-only mode."""
@@ -310,13 +301,11 @@ class PlainMonitor:
             self._say("Nothing was done: the answer came before the question." if agreed else "Nothing was done.")
         return agreed and not is_early
 
-    def _follow(self, command: str, work: Callable[[ProgressCallback], Awaitable[str]], planned: PlannedChange) -> None:
+    def _follow(self, command: str, work: Work, planned: PlannedChange) -> None:
         """Start a cluster change that the user requested as a background task, which prints progress and result."""
         self._changes.create_task(self._run_change(command, work, planned))
 
-    async def _run_change(
-        self, command: str, work: Callable[[ProgressCallback], Awaitable[str]], planned: PlannedChange
-    ) -> None:
+    async def _run_change(self, command: str, work: Work, planned: PlannedChange) -> None:
         last, name, view, began = "", redact_command(command), self.view, time.time()
 
         def tell(doing: str) -> None:
@@ -338,7 +327,7 @@ class PlainMonitor:
                     await self._await_confirmation(back)
             view.note(command, began)
             await self.feeds[self.views.index(view)].catch_up()
-            self.say(redact_configuration(said).splitlines())
+            self.say(redact_configuration(said).splitlines() if isinstance(said, str) else ())
             self._say("Done." if self._under_way == [name] else f"Done: {name}.")
         except HashellError as error:
             self.say(str(error).splitlines())

@@ -23,7 +23,7 @@ from hashell.tui.widgets.grid import Cell, Grid, Row
 COMMANDS = (
     Command("enter", "open", "Open", "open the selected cluster in the monitor", "View", "Enter", footer=1),
     Command("p", "next_problem", "Next problem", "go to the next cluster that needs attention", "View", footer=1),
-    Command("escape", "leave", "Back", "return to the monitor's main view", "View", "Esc", footer=1),
+    Command("escape", "dismiss", "Back", "return to the monitor's main view", "View", "Esc", footer=1),
 )
 _COLUMNS = ("Cluster", "State", "DC", "Quorum", "Nodes", "Resources", "Problem")
 # Seconds between redraws.
@@ -60,7 +60,7 @@ def names_of(views: Sequence[ClusterView]) -> list[str]:
 
     If several clusters have the same name, the host or file that each is read from is added in parentheses.
     """
-    names = [view.live.board.cluster_name or view.watched.name for view in views]
+    names = [view.name for view in views]
     return [
         f"{name} ({view.watched.name})" if names.count(name) > 1 else name
         for name, view in zip(names, views, strict=True)
@@ -105,7 +105,7 @@ class ClusterList(Screen[int | None]):
     """
     BINDINGS: ClassVar = [
         *(Binding(command.key, command.action, command.title) for command in COMMANDS),
-        Binding("q,C", "leave", "Back"),
+        Binding("q,C", "dismiss", "Back"),
     ]
 
     def __init__(
@@ -161,6 +161,3 @@ class ClusterList(Screen[int | None]):
             self.notify("all clusters are healthy")
         else:
             grid.go_to(str(found))
-
-    def action_leave(self) -> None:
-        self.dismiss(None)

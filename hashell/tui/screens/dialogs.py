@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
+from typing import TypeVar
 
 from textual import events
 from textual.app import ComposeResult
@@ -15,6 +16,7 @@ from textual.widgets.option_list import Option
 from hashell.tui.type_ahead import ConfirmationMixin
 from hashell.tui.widgets.key_hints import KeyHints
 
+T = TypeVar("T")
 # CSS template for dialogs; {name} is the class name.
 DIALOG_CSS = """
 {name} {{ align: center middle; }}
@@ -38,10 +40,20 @@ PreviewStream = AsyncIterator[list[str]]
 _CHANGED = "The cluster has changed meanwhile. Now:\n"
 
 
+def if_answered(then: Callable[[T], object]) -> Callable[[T | None], None]:
+    """Return a dialog's result callback that calls `then`, unless the user has cancelled or declined."""
+
+    def answered(result: T | None) -> None:
+        if result:
+            then(result)
+
+    return answered
+
+
 class Question(ConfirmationMixin, ModalScreen[bool]):
     """Base class of confirmation dialogs. The user can answer before the predicted effects have been filled in."""
 
-    def __init__(self, question: str, effect: str, foresee: PreviewStream | None) -> None:
+    def __init__(self, question: str, effect: str = "", foresee: PreviewStream | None = None) -> None:
         super().__init__()
         self._question, self._effect, self._foresee = question, effect, foresee
 
@@ -71,10 +83,7 @@ class Confirm(Question):
 
     DEFAULT_CSS = DIALOG_CSS.format(name="Confirm")
     AUTO_FOCUS = "#no"
-    BINDINGS = [Binding("y", "answer(True)", "Yes"), Binding("n,escape", "answer(False)", "No")]
-
-    def __init__(self, question: str, effect: str = "", foresee: PreviewStream | None = None) -> None:
-        super().__init__(question, effect, foresee)
+    BINDINGS = [Binding("y", "dismiss(True)", "Yes"), Binding("n,escape", "dismiss(False)", "No")]
 
     def compose(self) -> ComposeResult:
         with Vertical():
@@ -86,15 +95,12 @@ class Confirm(Question):
     def on_button_pressed(self, event: Button.Pressed) -> None:
         self.dismiss(event.button.id == "yes")
 
-    def action_answer(self, answer: bool) -> None:
-        self.dismiss(answer)
-
 
 class TypeName(Question):
     """A confirmation dialog for irreversible actions, in which the user must type the target's name."""
 
     DEFAULT_CSS = DIALOG_CSS.format(name="TypeName")
-    BINDINGS = [Binding("escape", "cancel", "Cancel")]
+    BINDINGS = [Binding("escape", "dismiss(False)", "Cancel")]
 
     def __init__(self, question: str, effect: str, name: str, foresee: PreviewStream | None = None) -> None:
         super().__init__(question, effect, foresee)
@@ -112,15 +118,12 @@ class TypeName(Question):
         else:
             self.query_one("#wrong", Label).update(f"'{event.value}' is not {self._wanted}")
 
-    def action_cancel(self) -> None:
-        self.dismiss(False)
-
 
 class Choose(ModalScreen[str]):
     """A selection dialog in which typing jumps to the first match. Its result is '' if cancelled."""
 
     DEFAULT_CSS = DIALOG_CSS.format(name="Choose")
-    BINDINGS = [Binding("escape", "cancel", "Cancel")]
+    BINDINGS = [Binding("escape", "dismiss('')", "Cancel")]
 
     def __init__(self, question: str, options: list[tuple[str, str]]) -> None:
         super().__init__()
@@ -150,6 +153,3 @@ class Choose(ModalScreen[str]):
 
     def on_option_list_option_selected(self, event: OptionList.OptionSelected) -> None:
         self.dismiss(self._options[event.option_index][0])
-
-    def action_cancel(self) -> None:
-        self.dismiss("")

@@ -38,7 +38,7 @@ class ObjectDetails(ModalScreen[str]):
     DEFAULT_CSS = PAGE_CSS.format(name="ObjectDetails")
     AUTO_FOCUS = "#text"
     BINDINGS = [
-        Binding("escape,q", "close", "Close"),
+        Binding("escape,q", "dismiss('')", "Close"),
         Binding("pageup", "scroll_text(-1)", "Scroll the text up", priority=True),
         Binding("pagedown", "scroll_text(1)", "Scroll the text down", priority=True),
     ]
@@ -105,6 +105,3 @@ class ObjectDetails(ModalScreen[str]):
     def action_scroll_text(self, pages: int) -> None:
         text = self.query_one("#text")
         text.scroll_relative(y=pages * text.size.height, animate=False)
-
-    def action_close(self) -> None:
-        self.dismiss("")

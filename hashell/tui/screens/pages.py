@@ -34,7 +34,7 @@ class Page(ModalScreen[bool]):
     """A modal page of scrollable text. Its result is True if it was closed with Enter."""
 
     DEFAULT_CSS = PAGE_CSS.format(name="Page")
-    BINDINGS = [Binding("escape,q", "close(False)", "Close"), Binding("enter", "close(True)", "Continue")]
+    BINDINGS = [Binding("escape,q", "dismiss(False)", "Close"), Binding("enter", "dismiss(True)", "Continue")]
 
     def __init__(self, title: str, lines: list[str], hint: str = "") -> None:
         super().__init__()
@@ -47,9 +47,6 @@ class Page(ModalScreen[bool]):
                 yield WrappedText(self._lines)
             with Vertical(classes="foot"):
                 yield KeyHints(self._hint or "↑↓ Scroll  Esc Close")
-
-    def action_close(self, go_on: bool) -> None:
-        self.dismiss(go_on)
 
 
 class Help(ModalScreen[None]):
@@ -64,7 +61,7 @@ class Help(ModalScreen[None]):
     Help WrappedText { width: 1fr; margin-right: 1; }
     """
     )
-    BINDINGS = [Binding("escape,q,question_mark,enter", "close", "Close")]
+    BINDINGS = [Binding("escape,q,question_mark,enter", "dismiss", "Close")]
 
     def __init__(self, title: str, lines: Sequence[str], note: str = "") -> None:
         """Create the help page from lines of text, in which blank lines separate the groups of keys."""
@@ -81,9 +78,6 @@ class Help(ModalScreen[None]):
                 if self._note:
                     yield Label(self._note, markup=False)
                 yield KeyHints("↑↓ Scroll  Esc Close")
-
-    def action_close(self) -> None:
-        self.dismiss(None)
 
 
 def _columns(lines: Sequence[str], most: int) -> list[list[str]]:

@@ -39,7 +39,7 @@ class PickList(ModalScreen[str | None]):
     }
     """
     BINDINGS: ClassVar = [
-        Binding("escape", "cancel", "Leave", priority=True),
+        Binding("escape", "dismiss", "Leave", priority=True),
         Binding("up", "walk(-1)", show=False, priority=True),
         Binding("down", "walk(1)", show=False, priority=True),
         Binding("pageup", "walk(-8)", show=False, priority=True),
@@ -122,9 +122,6 @@ class PickList(ModalScreen[str | None]):
         options = self.query_one(OptionList)
         if self.items:
             options.highlighted = min(max((options.highlighted or 0) + step, 0), len(self.items) - 1)
-
-    def action_cancel(self) -> None:
-        self.dismiss(None)
 
 
 def _row(name: str, about: str, wide: int) -> Text:

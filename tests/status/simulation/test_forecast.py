@@ -9,8 +9,9 @@ import pytest
 from lxml import etree
 
 from hashell.grammar.configuration import Configuration
+from hashell.model.text.typed_json import from_json
 from hashell.stack.launcher import python_command
-from hashell.status.simulation.forecast import Forecast, decode_forecast, forecast_of, node_loss_table
+from hashell.status.simulation.forecast import Forecast, forecast_of, node_loss_table
 from hashell.status.simulation.injections import FailSpec
 from hashell.status.simulation.recorder import as_if_up
 from hashell.status.simulation.simulator import Request, Simulation
@@ -106,8 +107,8 @@ def test_simulation_process_answers_requests_in_sequence() -> None:
         check=True,
     )
     plan, losses = map(json.loads, done.stdout.splitlines())
-    assert decode_forecast(plan).steps == ("start    web  (paris)",) and isinstance(losses, list)
-    assert decode_forecast(plan) == forecast_of(drawing("paris"))
+    assert from_json(Forecast, plan).steps == ("start    web  (paris)",) and isinstance(losses, list)
+    assert from_json(Forecast, plan) == forecast_of(drawing("paris"))
 
 
 def test_steps_follow_the_start_order() -> None:

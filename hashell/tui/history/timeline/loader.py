@@ -22,6 +22,7 @@ from hashell.lightclass import dataclass, field
 from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
+from hashell.status.dashboard.problem import abbreviate_names
 from hashell.status.history.fetcher import Progress
 from hashell.status.history.history_files import PeInput, Records, read_input, stored_records
 from hashell.status.history.live_records import LiveRecords, hosts_with_records
@@ -217,6 +218,5 @@ def summarize_plan(plan: Plan, devices: Collection[str] = ()) -> str:
         steps.setdefault(f"cannot {verb}" if change.blocked else verb, []).append(name)
     parts = [f"{action}"[0].lower() + f"{action}"[1:] for action in plan.nodes]
     for verb, names in steps.items():
-        more = f" and {len(names) - _NAMES} more" if len(names) > _NAMES else ""
-        parts.append(f"{verb} {', '.join(names[:_NAMES])}{more}")
+        parts.append(f"{verb} {abbreviate_names(names, _NAMES, ', ')}")
     return "; ".join(parts) or "nothing to be done"

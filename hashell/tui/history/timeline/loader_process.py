@@ -14,12 +14,12 @@ import os
 import sys
 import threading
 from collections.abc import Iterator
-from dataclasses import asdict, fields
 from typing import Any, TextIO
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.model.diagnostics import HashellError
 from hashell.model.events import EventId
+from hashell.model.text.typed_json import from_json, to_json
 from hashell.model.text.xml_format import parse
 from hashell.model.values.dates import format_local_time
 from hashell.status.history.failover_analysis import find_losses
@@ -54,7 +54,7 @@ class Service:
         self._lock = threading.Lock()
 
     def tell(self, **said: object) -> None:
-        text = json.dumps(said, default=_plain)
+        text = json.dumps(to_json(said))
         with self._lock:
             self._out.write(text + "\n")
             self._out.flush()
@@ -63,7 +63,7 @@ class Service:
         """Load the cluster's history, and send the timeline entries to the front end in batches."""
         try:
             for portion in self._past.read():
-                self.tell(**{field.name: getattr(portion, field.name) for field in fields(portion)})
+                self.tell(**to_json(portion))
         except HashellError as error:
             self.tell(part="decisions", gaps=[str(error)], whole=True)
 
@@ -76,10 +76,8 @@ class Service:
 
     def _answer(self, asked: dict[str, Any]) -> Iterator[str]:
         if asked["question"] == "explain":
-            event = asked.get("fencing")
-            yield from explain_entry(
-                self._past, decode_entry(asked["moment"]), FencingEvent(**event) if event else None
-            )
+            moment, event = from_json(TimelineEntry, asked["moment"]), asked.get("fencing")
+            yield from explain_entry(self._past, moment, FencingEvent(**event) if event else None)
             return
         inputs = self._past.records.inputs()
         states = [_state(inputs, end) for end in asked["ends"]]
@@ -92,15 +90,6 @@ class Service:
 def _state(inputs: Any, end: dict[str, Any]) -> State | None:
     """Return one of the two cluster states to compare, which the request gives as a time or as CIB XML."""
     return State(parse(end["cib"].encode()), "current state") if "cib" in end else state_at(inputs, end["when"])
-
-
-def _plain(value: object) -> object:
-    return asdict(value) if isinstance(value, TimelineEntry) else str(value)
-
-
-def decode_entry(told: dict[str, Any]) -> TimelineEntry:
-    """Decode a timeline entry from its JSON form."""
-    return TimelineEntry(**{**told, "kind": Kind(told["kind"])})
 
 
 def explain_entry(past: TimelineLoader, moment: TimelineEntry, fencing: FencingEvent | None = None) -> list[str]:

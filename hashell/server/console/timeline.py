@@ -32,10 +32,21 @@ def build_timeline(
     episodes: list[list[Event]] = [[]]
     for when, group in groupby(events, key=lambda event: event.when):
         simultaneous = _combine_alike(list(group))
+        if _awaits_fencing(episodes[-1]):  # the incident continues after a change, and includes the recovery
+            edits = [event for event in simultaneous if event.id is EventId.CONFIGURATION_CHANGED]
+            episodes[-1:-1] = [edits]
+            simultaneous = [event for event in simultaneous if event not in edits]
         if episodes[-1] and any(_begins_episode(event, episodes[-1]) for event in simultaneous):
             episodes[-1:] = _split_before_symptoms(episodes[-1], when)
         episodes[-1] += simultaneous
-    return {"episodes": [_describe_episode(episode, reversible) for episode in reversed(episodes) if episode]}
+    ordered = sorted(filter(None, episodes), key=lambda episode: episode[0].when)
+    return {"episodes": [_describe_episode(episode, reversible) for episode in reversed(ordered)]}
+
+
+def _awaits_fencing(episode: Sequence[Event]) -> bool:
+    """Return whether an episode has left a node unclean."""
+    states = {event.subject: event["state"] for event in episode if event.id is EventId.NODE_CHANGED}
+    return "UNCLEAN" in states.values()
 
 
 def _combine_alike(events: list[Event]) -> list[Event]:
@@ -57,16 +68,23 @@ def _combine_alike(events: list[Event]) -> list[Event]:
 def _begins_episode(event: Event, episode: Sequence[Event]) -> bool:
     """Return whether an event starts a new group of related events (an episode) in the timeline.
 
-    A new episode starts after a quiet period, at the first failure after routine events, and at an unrelated node loss.
-    The timeline shows times relative to the start of the episode, so starting it at the failure shows how long recovery
-    took.
+    A new episode starts after a quiet period and at the first failure after routine events. An incident also ends at a
+    change of the configuration, at the failure of another resource and at an unrelated node loss, unless it may have
+    caused them. The timeline shows times relative to the start of the episode, so starting it at the failure shows how
+    long recovery took.
     """
     if event.when - episode[-1].when > QUIET_SECONDS:
         return True
+    is_incident = any(earlier.bad for earlier in episode)
+    is_later = event.when - episode[-1].when > _CONSEQUENCE_SECONDS
+    if event.id is EventId.CONFIGURATION_CHANGED:  # a recovery changes it too, as when a promotion is recorded
+        return is_incident and is_later
     if not event.bad:
         return False
-    if not any(earlier.bad for earlier in episode):
+    if not is_incident:
         return True
+    if event.id is EventId.OPERATION_FAILED:
+        return is_later and not _awaits_fencing(episode) and all(each.subject != event.subject for each in episode)
     if event.kind not in _ABOUT_NODES:
         return False
     if any(earlier.kind in _CAUSES and _is_recent_trouble(earlier, event.when) for earlier in episode):

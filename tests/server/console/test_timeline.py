@@ -65,3 +65,39 @@ def test_many_new_resources_share_a_row_under_the_change_that_added_them():
     failed = [EventId.RESOURCE_CHANGED.create(f"vm{n} failed", when=2, bad=True, resource=f"vm{n}") for n in range(9)]
     loaded = EventId.CONFIGURATION_CHANGED.create("loaded", when=1)
     assert summarize(loaded, *new, *failed) == [("vm0 failed", 9), ("loaded", 2)]
+
+
+def fail(name, when):
+    return EventId.OPERATION_FAILED.create(f"{name} failed", when=when, bad=True, resource=name)
+
+
+def change(name, when):
+    return EventId.RESOURCE_CHANGED.create(f"{name} changed", when=when, resource=name)
+
+
+def edit(when):
+    return EventId.CONFIGURATION_CHANGED.create("edited", when=when)
+
+
+def test_a_later_change_and_its_effects_are_not_filed_under_a_failure():
+    events = fail("web", 1), change("web", 2), edit(20), change("db", 21), edit(40)
+    assert summarize(*events) == [("edited", 3), ("web failed", 2)]
+
+
+def test_a_change_that_is_part_of_a_recovery_stays_in_its_episode():
+    assert summarize(fail("db", 1), change("db", 9), edit(9.5), change("web", 11)) == [("db failed", 4)]
+
+
+def test_a_later_failure_begins_an_episode_unless_its_resource_is_involved():
+    assert summarize(fail("web", 1), fail("db", 20)) == [("db failed", 1), ("web failed", 1)]
+    assert summarize(fail("web", 1), change("db", 2), fail("db", 20), fail("web", 30)) == [("web failed", 4)]
+
+
+def test_a_change_before_the_fencing_does_not_split_a_failover():
+    assert summarize(
+        EventId.NODE_CHANGED.create("unclean", when=1, bad=True, node="a", state="UNCLEAN"),
+        edit(10),
+        EventId.FENCING_SUCCEEDED.create("fenced", when=20, node="a"),
+        EventId.NODE_CHANGED.create("offline", when=21, bad=True, node="a", state="offline"),
+        change("web", 22),
+    ) == [("edited", 1), ("unclean", 4)]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import shlex
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -226,3 +227,18 @@ def test_a_released_cluster_can_be_managed_and_restarted(release: Path, tmp_path
         assert old.succeed("resource locate p")[0].split()[-1] == "node1"
     finally:
         new.run("cluster destroy -y")
+
+
+@pytest.mark.parametrize("is_sender_older", [True, False])
+def test_monitor_reads_the_stream_of_the_other_release(release: Path, tmp_path: Path, is_sender_older: bool) -> None:
+    sender, reader = (release, REPO) if is_sender_older else (REPO, release)
+    (tmp_path / "cib.xml").write_text(pretty(cluster(db_failed=True)))
+    command = [sys.executable, "-P", "-c", "import sys; from hashell.cli import main; sys.exit(main(sys.argv[1:]))"]
+    # The stand-in for ssh runs the sender on this host.
+    stream = shlex.join(["env", f"PYTHONPATH={sender}", f"CIB_file={tmp_path / 'cib.xml'}", *command])
+    (tmp_path / "ssh").write_text(f"#!/bin/sh\nexec {stream} monitor --stream\n")
+    (tmp_path / "ssh").chmod(0o755)
+    environ = {"PATH": f"{tmp_path}:{os.environ['PATH']}", "HOME": str(tmp_path), "PYTHONPATH": str(reader)}
+    monitor = [*command, "monitor", "--plain", "-C", "ssh:db1"]
+    done = subprocess.run(monitor, cwd=tmp_path, env=environ, input="problems\n", capture_output=True, text=True)
+    assert "the database is gone" in done.stdout, done.stderr

@@ -32,7 +32,7 @@ class AgentRecord:
         """Record a newly started agent process, so that a restarted daemon can kill its process group."""
         try:
             self._folder.mkdir(parents=True, exist_ok=True)
-            (self._folder / str(pid)).write_text(_start_time(pid))
+            (self._folder / str(pid)).write_text(read_start_time(pid))
         except OSError as error:
             log.warning(
                 "cannot record an agent's process id in %s, so the agent would be left running after a "
@@ -71,10 +71,10 @@ class AgentRecord:
             noted = (self._folder / str(pid)).read_text(errors="replace")
         except OSError:
             return False
-        return bool(noted) and noted == _start_time(pid)
+        return bool(noted) and noted == read_start_time(pid)
 
 
-def _start_time(pid: int) -> str:
+def read_start_time(pid: int) -> str:
     """Return a process's start time in ticks since boot, or '' if it has exited or is a zombie."""
     try:
         fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()

@@ -33,9 +33,6 @@ class StatementArea(TextArea):
             super().__init__()
             self.step = step  # 0 accepts the completion
 
-    class Finished(Message):
-        """Posted when the user accepts the text."""
-
     def __init__(self, text: str, styles: dict[str, Style]) -> None:
         super().__init__(text, tab_behavior="focus", soft_wrap=True, compact=True)
         self.proposing = False
@@ -72,7 +69,7 @@ class StatementArea(TextArea):
         row = self.cursor_location[0]
         answer: Message | None = None
         if event.key == "enter" and not needs_continuation(self.before_cursor):
-            answer = self.Finished()
+            answer = Editor.Done(self.text)
         elif event.key == "tab":  # keep the focus here; outside, the next key would run a command
             answer = self.Moved(0)
         elif event.key == "down" and self.proposing and row == self.document.line_count - 1:
@@ -192,9 +189,6 @@ class TextView(Editor):
         ending = "" if proposal.text.endswith(("=", ":", "/")) else " "
         area.replace(proposal.text + ending, (row, column - len(current)), (row, column))
         area.focus()
-
-    def on_statement_area_finished(self) -> None:
-        self.action_done()
 
     def whole(self) -> str:
         return self.area.text

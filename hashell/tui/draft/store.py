@@ -31,6 +31,7 @@ from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import dataclass, replace
 from hashell.model.cib.merge import merge
 from hashell.model.text.xml_format import compact, parse
+from hashell.ra.orphans import read_start_time
 from hashell.tui.draft.changes import differences
 
 
@@ -116,7 +117,7 @@ class DraftStore:
     @property
     def _autosave_path(self) -> Path:
         """The path of this process's autosave file."""
-        return self._path.with_name(f"{self._path.name}.{os.getpid()}.{_process_start_time(os.getpid())}")
+        return self._path.with_name(f"{self._path.name}.{os.getpid()}.{read_start_time(os.getpid())}")
 
     def _adopt_orphaned_autosave(self) -> None:
         """Recover the edits of a crashed editor process by making its autosave file the saved draft.
@@ -126,7 +127,7 @@ class DraftStore:
         with suppress(OSError):
             for path in sorted(self._path.parent.iterdir()):
                 pid, _, birth = path.name.removeprefix(f"{self._path.name}.").partition(".")
-                if pid.isdecimal() and _process_start_time(int(pid)) != birth and not self._path.exists():
+                if pid.isdecimal() and read_start_time(int(pid)) != birth and not self._path.exists():
                     path.rename(self._path)
 
     def _read(self, current: Element) -> ResumedDraft | None:
@@ -139,11 +140,3 @@ class DraftStore:
         lost = dict.fromkeys(clash.owner for clash in merge(change.before, change.after, current).clashes)
         merged = merge(change.before, change.after, current, dict.fromkeys(lost, False))
         return ResumedDraft(merged.root, change.command, tuple(lost), tuple(change.who.splitlines()))
-
-
-def _process_start_time(pid: int) -> str:
-    """Return a process's start time in clock ticks, which detects pid reuse, or '' if it does not exist."""
-    try:
-        return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[19]
-    except (OSError, IndexError):
-        return ""

@@ -175,6 +175,9 @@ TROUBLES = {
     "active twice": trouble(
         cib(primitive("web", multiple_active="block"), states=state(1, ran("web")) + state(2, ran("web")))
     ),
+    "was active twice": trouble(
+        HEALTHY.replace("</status>", '<active_twice id="web" nodes="n1 n2" time="1"/></status>')
+    ),
     "moving": trouble(cib(WEB, PREFERENCE, states=state(1) + state(2, under_way("web", "start")))),
     "blocked shutdown": trouble(incidents.blocked_shutdown()),
     "no capacity": trouble(incidents.no_capacity()),

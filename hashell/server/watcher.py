@@ -16,7 +16,8 @@ from hashell.server.responses import HttpError
 from hashell.server.role_polling import DAEMON_ERRORS
 from hashell.server.views import ClusterState, View, ViewBuilder, find_restriction
 from hashell.stack.wire.corosync.ipc_clients import VotequorumClient
-from hashell.status.dashboard.daemon_state import DaemonState, query_daemon_state
+from hashell.status.daemon_queries import query_daemon_state
+from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.membership.queries import connected
 
 #: The status is stale if the CIB manager or the membership daemon has not answered for this many seconds.

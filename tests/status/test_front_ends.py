@@ -28,13 +28,13 @@ from hashell.exporter.collector import ClusterCollector
 from hashell.server.console.overview import build_overview
 from hashell.server.watcher import Watcher
 from hashell.settings import NodeSettings
+from hashell.status import daemon_queries
 from hashell.status.crm_mon.facts import gather
 from hashell.status.crm_mon.report import full_report
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.listing.display import Display
-from hashell.status.live import daemon_queries
 from hashell.tui import status_stream
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.data_sources import clusters

@@ -10,9 +10,9 @@ from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.stack.pengine import unpack_constraint_section
-from hashell.status.dashboard.assembly import assemble_status
+from hashell.status.assembly import assemble_status
 from hashell.status.dashboard.board_builder import board_of, read_full_status, read_status
-from hashell.status.dashboard.daemon_state import DaemonState, query_daemon_state
+from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.failure_rate import FailureRateTracker
 
 if TYPE_CHECKING:
@@ -59,7 +59,12 @@ async def gather(cluster: Cluster, display: Display, request: str) -> Facts:
 
     Raises HashellError if the CIB cannot be read or is invalid.
     """
-    beside, cib = await query_daemon_state(cluster)
+    if cluster.live:
+        from hashell.status.daemon_queries import query_daemon_state  # it would double the time to show a CIB file
+
+        beside, cib = await query_daemon_state(cluster)
+    else:
+        beside, cib = DaemonState(), await cluster.cib()
     silent = beside.lease.silent if beside.lease is not None else ()
     facts = facts_of(cib, display, int(find_present(cluster.source)), request, silent)
     facts.beside = beside

@@ -10,9 +10,6 @@ from hashell.lightclass import dataclass, field, replace
 from hashell.status.membership.absent_nodes import Membership
 
 if TYPE_CHECKING:
-    from lxml.etree import _Element
-
-    from hashell.client.cluster import Cluster
     from hashell.model.faults import ActiveFault
     from hashell.model.wait_reasons import Wait
     from hashell.stack.wire.cib.storage_report import StorageReport
@@ -51,15 +48,3 @@ class DaemonState:
             return replace(self, ring=None, voters={}, node_lists=None, unable_to_join=(), membership=Membership())
         state = replace(self, ring=ring, voters=ring.voters, node_lists=ring.lists)
         return replace(state, unable_to_join=ring.shut_out, membership=ring.membership)
-
-
-async def query_daemon_state(cluster: Cluster) -> tuple[DaemonState, _Element]:
-    """Query the cluster daemons for status that is not in the CIB, then read the CIB, and return both.
-
-    Daemons that do not answer in time are skipped. Raises HashellError.
-    """
-    if not cluster.live:
-        return DaemonState(), await cluster.cib()
-    from hashell.status.live.daemon_queries import query_once  # it would double the time to show a CIB file
-
-    return await query_once(cluster)

@@ -20,10 +20,11 @@ from hashell.lightclass import replace
 from hashell.model.cib.version import CibVersion
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_devices
-from hashell.status.dashboard.assembly import Origin, assemble_status
+from hashell.status.assembly import Origin, assemble_status
+from hashell.status.daemon_queries import query_daemon_state
 from hashell.status.dashboard.board import Board, ResourceView
 from hashell.status.dashboard.board_builder import build_board
-from hashell.status.dashboard.daemon_state import DaemonState, query_daemon_state
+from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.snapshot import Snapshot, snapshot_of
 from hashell.status.failure_rate import FailureRateTracker
 

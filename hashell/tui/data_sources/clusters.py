@@ -18,9 +18,9 @@ from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import HashellError
 from hashell.operations.fencing import FencingReasons
 from hashell.settings import NodeSettings, embedded_dir
+from hashell.status.daemon_queries import DaemonWatch
 from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.history.replay import Replay, replay_in, replay_of
-from hashell.status.live.daemon_queries import DaemonWatch
 from hashell.status.live.snapshot_reader import Reader
 from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
 from hashell.tui.data_sources.feed import SnapshotSource

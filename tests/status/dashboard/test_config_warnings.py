@@ -9,7 +9,8 @@ from lxml import etree
 
 from hashell.client.sources import FileSource
 from hashell.model.text.xml_format import parse
-from hashell.status.dashboard import assembly, config_warnings
+from hashell.status import assembly
+from hashell.status.dashboard import config_warnings
 from hashell.status.dashboard.notices import notices_of
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.live.snapshot_reader import Reader

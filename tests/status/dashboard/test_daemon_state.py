@@ -9,7 +9,7 @@ import pytest
 from lxml import etree
 
 from hashell.client.cluster import Cluster
-from hashell.status.dashboard.daemon_state import query_daemon_state
+from hashell.status.daemon_queries import query_daemon_state
 
 
 @pytest.mark.parametrize(("status", "silent"), [('<node_state join="member"/>', None), ("", "")])

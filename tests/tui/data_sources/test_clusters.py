@@ -14,10 +14,10 @@ from hashell.client.sources import LiveSource
 from hashell.lightclass import replace
 from hashell.model.wait_reasons import Expiry, Wait, WaitReason
 from hashell.settings import NodeSettings
+from hashell.status import daemon_queries
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.problem_detection import problems_of
-from hashell.status.live import daemon_queries
 from hashell.status.membership.ring_status import RingView
 from hashell.tui.data_sources.clusters import LiveSnapshotSource
 from hashell.tui.table_rows.tabs import fencing_rows

@@ -56,8 +56,13 @@ def _store(state: DaemonState, name: str, value: Any) -> DaemonState:
     return state.with_ring(value) if name == "ring" else replace(state, **{name: value})
 
 
-async def query_once(cluster: Cluster) -> tuple[DaemonState, _Element]:
-    """Return the daemons' state and a CIB that was read after it. Raises HashellError."""
+async def query_daemon_state(cluster: Cluster) -> tuple[DaemonState, _Element]:
+    """Query the cluster daemons for status that is not in the CIB, then read the CIB, and return both.
+
+    Daemons that do not answer in time are skipped. Raises HashellError.
+    """
+    if not cluster.live:
+        return DaemonState(), await cluster.cib()
     state, queries = DaemonState(), _list_queries(cluster)
 
     async def ask(name: str) -> None:

@@ -12,7 +12,7 @@ from pathlib import Path
 from hashell.model.hints import commands_in
 from hashell.operations.actions import Action
 from hashell.server.console.actions import Menus
-from hashell.status.dashboard.assembly import assemble_status
+from hashell.status.assembly import assemble_status
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.daemon_state import DaemonState

@@ -20,7 +20,6 @@ from tests.simulation.batches import Batch, Record, version
 from tests.simulation.cluster_scenario import FAILED
 from tests.simulation.combined_scenario import FIRST_COMBINED_SEED, list_labels
 from tests.simulation.forks import MEETINGS, ClusterPool, failures
-from tests.simulation.judge import KnownFault
 from tests.simulation.reduction import classify, find_failure, reduce_script
 from tests.simulation.scenario_files import read_script
 from tests.simulation.script import Script, ScriptError
@@ -118,8 +117,7 @@ def _run_batch(given: argparse.Namespace) -> int:
     print(f"Ran seeds {lowest} to {record.next_seed - 1}.")
     print(record.sum(what), flush=True)
     if name == "combinations":
-        expected = ", ".join(f"{coverage[fault]} {fault}" for fault in KnownFault)
-        print(f"Expected failures in this batch: {expected}\n{coverage.describe()}", flush=True)
+        print(coverage.describe(), flush=True)
     for path in (FAILED / f"seed-{seed}.scenario" for seed in kinds.values()):
         if not (given.noise or given.no_reduce) and path.exists():
             reduce_file(path)

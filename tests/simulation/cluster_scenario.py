@@ -24,7 +24,6 @@ from tests.simulation.choices import Choices, list_signatures
 from tests.simulation.cluster import Cluster, Layout, Violation, choose_timing
 from tests.simulation.consistency import find_inconsistency, mark
 from tests.simulation.fault_scenarios import FaultScenarios
-from tests.simulation.judge import ExpectedFailure
 from tests.simulation.random_faults import RandomFaults
 from tests.simulation.script import Script, Settings, Step
 from tests.simulation.sites import COLD, JOB, REMOTE, Site, add_remote_node, pairs
@@ -295,8 +294,6 @@ def save_on_failure(script: Script) -> Iterator[None]:
     """Print and save the script if the run that records it fails or is interrupted."""
     try:
         yield
-    except ExpectedFailure:
-        raise
     except BaseException as error:
         seed = script.settings.jitter
         failure = " ".join(f"{type(error).__name__}: {error}".split())

@@ -32,7 +32,6 @@ from tests.simulation.expectations import (
 )
 from tests.simulation.fence_setups import Devices, format_devices, format_topology
 from tests.simulation.intent import list_allowed_nodes
-from tests.simulation.judge import ExpectedFailure
 from tests.simulation.node import Node
 from tests.simulation.operations import ACTION_SIGNATURE
 from tests.simulation.script import (
@@ -205,11 +204,6 @@ class CombinedScenario(ClusterScenario):
         for _ in range(self.rounds):
             generator.run_round()
         self._conclude()
-
-    def _conclude(self) -> None:
-        super()._conclude()
-        if known := self.cluster.judge.known_faults:
-            raise ExpectedFailure("; ".join(f"{fault}: {text}" for fault, text in known.items()))
 
     def perform(self, step: Step, generator: Random | None = None, pauses: tuple[float, ...] = PAUSES) -> None:
         self.script.steps.append(step)
@@ -472,7 +466,7 @@ class CombinedScenario(ClusterScenario):
         has_faults = self._faults or ("fence" in operator.begun and len(judge.hit) > 1)
         for disruption in judge.disruptions if not has_faults else ():
             if found := find_unannounced([disruption], operator.announced, is_single=is_single):
-                judge.reject_disruption(disruption.resource, found)
+                self.cluster.violated(found)
         is_alone = len(judge.hit) == 1 and not {"fence", "confirm"} & {*operator.begun}
         if is_alone and self._devices.repeats:
             self.cluster.violated(f"{self._devices.repeats[0]} is fenced again, although it has not run since")

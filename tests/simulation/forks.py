@@ -14,7 +14,6 @@ from types import FrameType
 
 from tests.simulation.cluster_scenario import KINDS, ClusterScenario, origin, save_on_failure
 from tests.simulation.combined_scenario import FIRST_COMBINED_SEED, CombinedScenario
-from tests.simulation.judge import ExpectedFailure
 from tests.simulation.waivers import Coverage
 from tests.support.combinations import RECORDS, Meetings
 
@@ -123,11 +122,8 @@ class ClusterPool:
 def _run_combination(seed: int) -> Coverage:
     """Run a seed that shares its cluster with no other, and record which choices have met in it."""
     scenario = CombinedScenario(seed)
-    try:
-        with save_on_failure(scenario.script):
-            scenario.run()
-    except ExpectedFailure as failure:
-        print(f"seed {seed}: expected failure: {failure}", flush=True)
+    with save_on_failure(scenario.script):
+        scenario.run()
     Meetings(MEETINGS).add(seed, scenario.labels)
     return scenario.cluster.judge.coverage
 

@@ -91,8 +91,6 @@ class ControllerInvariants:
         for peer in ctx.peers.all():
             state = cib.find(f"status/node_state[@id='{peer.node_id}']")
             member = state is not None and is_member(state)
-            if not peer.active:
-                self._process.world.judge.record_absence(cib, peer.name)
             if member and not peer.member:
                 yield f"R2: the scheduler input shows the lost node {peer.name} as a member"
             node = self._process.world.nodes.get(peer.node_id)

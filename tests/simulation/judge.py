@@ -14,15 +14,12 @@ exempts a node only once it has cost that node its quorum or its membership.
 from __future__ import annotations
 
 from collections import Counter
-from enum import StrEnum
 from typing import TYPE_CHECKING, NamedTuple
 
-from tests.simulation.sites import GUEST, JOB, REMOTE, REPLICATED, list_related
+from tests.simulation.sites import JOB, REMOTE, REPLICATED, list_related
 from tests.simulation.waivers import Check, Coverage, Waivers
 
 if TYPE_CHECKING:
-    from lxml.etree import _Element
-
     from tests.simulation.cluster import Cluster
     from tests.simulation.node import Node
 
@@ -34,18 +31,6 @@ _STOPS_AFTER = {"vip": ("web",), "data": ("data-ip",)}
 
 class Violation(AssertionError):
     """A guarantee was broken."""
-
-
-class ExpectedFailure(Violation):
-    """A run has ended, and only a `KnownFault` has broken a guarantee."""
-
-
-class KnownFault(StrEnum):
-    """The faults that docs/reference/limitations.md admits. Each has a scenario in `known_faults/`."""
-
-    PAUSED_COPY = "paused-copy"
-    LOST_MIGRATION_SOURCE = "lost-migration-source"
-    CLEANUP_AFTER_MIGRATION = "cleanup-after-migration"
 
 
 class Disruption(NamedTuple):
@@ -64,13 +49,11 @@ class Judge:
         self.copied: frozenset[str] = frozenset()  #: what is in a clone
         self.unprotected: frozenset[str] = frozenset()  #: what the configuration allows to start without fencing
         self.waivers, self.coverage = Waivers(world), Coverage()
-        self.known_faults: dict[KnownFault, str] = {}  #: the first occurrence of each
         self.hit: set[int] = set()  #: the hosts that have failed, stopped or had network trouble since all was calm
         self.at_risk: set[int] = set()  #: those, or all hosts if the rest are no majority
         self.shut_down: set[str] = set()  #: the nodes that were told to stop since all was calm
         self.instances: set[tuple[str, str]] = set()  #: each node and resource that was active since all was calm
         self.disruptions: list[Disruption] = []  #: since all was calm
-        self._guest_fault: KnownFault | None = None  #: whose condition has arisen since all was calm
         self.favourite = ""  #: the node that must win the fence race that is under way
         self.spared: Node | None = None  #: a node in standby, on which nothing may start
         self.leaving: Node | None = None  #: a node that shuts down cleanly, and must not be fenced
@@ -150,25 +133,6 @@ class Judge:
         nodes = ["" if is_everywhere else node.name]
         self.waivers.grant(Check.KEEPS_RUNNING, reason, nodes=nodes, resources=list_related(resource))
 
-    def record_cleanup(self, cib: _Element, nodes: set[str]) -> None:
-        """Note that a user erases the guest's history on these nodes, which must not disrupt it."""
-        for entry in cib.iterfind(f".//lrm_resource[@id='{GUEST}']/*[@operation='migrate_to']"):
-            if entry.get("migrate_target") in nodes and entry.get("migrate_source") not in nodes:
-                self._guest_fault = KnownFault.CLEANUP_AFTER_MIGRATION
-
-    def record_absence(self, cib: _Element, target: str) -> None:
-        """Note whether a node that the DC has lost had handed the guest over, but not yet reported its stop."""
-        history = f"status/node_state[@uname='{target}']//lrm_resource[@id='{GUEST}']"
-        is_stopped = "@call-id < ../*[@operation!='monitor'][@rc-code='0']/@call-id"
-        if cib.xpath(f"{history}/*[@operation='migrate_to'][@rc-code='0'][not({is_stopped})]"):
-            self._guest_fault = KnownFault.LOST_MIGRATION_SOURCE
-
-    def record_known_fault(self, fault: KnownFault, text: str) -> None:
-        """Note a violation that is expected. The run continues, so that it hides no other."""
-        self._world.note(f"KNOWN FAULT {fault}: {text}")
-        self.known_faults.setdefault(fault, text)
-        self.coverage[fault] = 1
-
     def calm(self) -> None:
         """End all waivers. A hanging fencing for an earlier loss may still complete."""
         self._world.note("the cluster has recovered")
@@ -176,7 +140,6 @@ class Judge:
         self.instances = {(node.name, name) for node in self._world.nodes.values() for name in node.machine.active}
         self.at_risk.clear()
         self.shut_down.clear()
-        self._guest_fault = None
         self.hit.clear()
         self.disruptions.clear()
         self.fencings.clear()
@@ -267,31 +230,12 @@ class Judge:
             return  # it moves back to the remote node
         if self.waivers.covers(Check.KEEPS_RUNNING, node.name, resource):
             return
-        if resource == GUEST and node.machine.hypervisor.awaits_migrate_from and self.waivers.granted:
-            reason = "like Pacemaker's, the scheduler restarts a guest whose migration it cannot continue"
-            self.waivers.grant(Check.KEEPS_RUNNING, reason, nodes=[node.name], resources=[GUEST], seconds=0.0)
-            return
-        self.reject_disruption(resource, f"{resource} is {verb} on {node.name}, which has had no trouble")
-
-    def reject_disruption(self, resource: str, text: str) -> None:
-        """Raise Violation for a needless disruption, unless it is a known fault."""
-        if resource != GUEST or self._guest_fault is None:
-            self._world.violated(text)
-        self.record_known_fault(self._guest_fault, text)
+        self._world.violated(f"{resource} is {verb} on {node.name}, which has had no trouble")
 
     def _check_stop_order(self, resource: str, node: Node) -> None:
         for dependent in _STOPS_AFTER.get(resource, ()):
             if dependent in node.machine.active and not self.waivers.covers(Check.CLEAN_STOP, node.name, dependent):
                 self._world.violated(f"{resource} is stopped on {node.name} before {dependent}, which needs it")
-
-    def monitoring_paused_copy(self, node: Node) -> None:
-        """Note that the cluster takes the paused copy of an unfinished migration for the running guest."""
-        text = f"the paused copy on {node.name} counts as started"
-        source = node.machine.hypervisor.paused.params["CRM_meta_migrate_source"]
-        if not self.waivers.covers(Check.NOT_FENCED, source):
-            self._world.violated(text)
-        self.record_known_fault(KnownFault.PAUSED_COPY, text)
-        self.record_failure(node, GUEST, "monitor")
 
     def fencing(self, node: Node) -> None:
         if not self.waivers.covers(Check.NOT_FENCED, node.name):

@@ -82,8 +82,6 @@ class Machine:
         self._jobs[job.resource] = job
         if job.action == "migrate_to":
             self.hypervisor.migrate(job, seconds / 2)
-        elif job.resource == GUEST and job.action in ("start", "migrate_from"):
-            self.hypervisor.awaits_migrate_from = False
         if not job.interval:
             self.changing[job.resource] = job.action
 
@@ -167,8 +165,8 @@ class Machine:
         if self._is_paused(job.resource):
             if job.action == "stop":
                 self.hypervisor.discard_copy()
-            elif job.interval:
-                self._world.judge.monitoring_paused_copy(self._node)
+            elif job.interval or job.action == "migrate_from":
+                self._world.violated(f"the paused copy on {self._node.name} counts as started")
             return OcfCode.OK
         if not job.interval:  # also a probe: without a history, the agent's result is all that is known
             self.failed.discard(job.resource)

@@ -22,7 +22,6 @@ from hashell.stack.wire.stonithd import messages as fencer_messages
 from tests.simulation.cluster import User
 from tests.simulation.daemons.process import Process
 from tests.simulation.node import Node
-from tests.simulation.sites import GUEST
 
 #: A procedure in virtual time. It yields each condition that it waits for, and for how many seconds at most.
 Waits = Iterator[tuple[Callable[[], object], float]]
@@ -114,7 +113,6 @@ class Session:
         self._ask_attrd(attrd_messages.request("update", "user", attr_host=node, **values))
 
     def _forget(self, places: list[HistoryPlace]) -> None:
-        self._world.judge.record_cleanup(self.read(), {place.node for place in places if place.agent.id == GUEST})
         for place in places:
             agent, is_remote = place.agent, "1" if place.router else "0"
             values = {"attr_host": place.node, "attr_resource": agent.id, "attr_is_remote": is_remote}

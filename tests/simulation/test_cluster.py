@@ -32,7 +32,6 @@ from tests.simulation.cluster_scenario import (
 from tests.simulation.combined_scenario import FIRST_COMBINED_SEED
 from tests.simulation.consistency import MARK, find_attribute_difference
 from tests.simulation.forks import ClusterPool, failures
-from tests.simulation.judge import ExpectedFailure
 from tests.simulation.node import Node
 from tests.simulation.scenario_files import build_scenario
 
@@ -68,8 +67,6 @@ def test_one_seed() -> None:
     scenario = build_scenario(int(ONE), verbose=True)
     try:
         scenario.run()
-    except ExpectedFailure as failure:
-        pytest.xfail(str(failure))
     finally:
         print("\n".join(scenario.cluster.log))
         if scenario.script.settings.is_combined:

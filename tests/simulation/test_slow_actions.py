@@ -185,8 +185,19 @@ def test_a_migration_is_cancelled_once_its_target_is_fenced(layout, dc):
     assert source.machine.changing.get(GUEST) == "migrate_to"
     stalls.cluster.power.release_results()
     stalls.measure(lambda: stalls.cluster.holders("a") and stalls.cluster.is_idle(), 10.0)
-    assert [action for action in stalls.actions if GUEST in action] == ["migrate_to vm", "stop vm", "start vm"]
+    assert [action for action in stalls.actions if GUEST in action] == ["migrate_to vm"]
+    assert stalls.cluster.holders(GUEST) == [source.name]
     assert stalls.list_reset_nodes() == [target.id]
+
+
+def test_a_guest_that_its_cancelled_migration_may_have_paused_is_restarted():
+    stalls = start_with_long_timeouts(add_guest(COLD))
+    source, target = list_others(stalls, stalls.find_dc())
+    outcome = source.machine._outcome
+    source.machine._outcome = lambda job: 1 if "monitor_scripts" in job.params else outcome(job)
+    lose_migration_target(stalls, source, target)
+    stalls.measure(lambda: f"start {GUEST}" in stalls.actions, 2 * PROMPT)
+    assert [action for action in stalls.actions if GUEST in action] == ["migrate_to vm", "stop vm", "start vm"]
 
 
 def test_other_resources_recover_if_the_executor_cannot_cancel(monkeypatch):
@@ -205,7 +216,8 @@ def test_other_resources_recover_if_the_executor_cannot_cancel(monkeypatch):
     stalls.measure(lambda: stalls.cluster.holders("a"), PROMPT)
     stalls.net.run(10.0)
     assert source.machine.changing.get(GUEST) == "migrate_to"
-    stalls.measure(lambda: f"start {GUEST}" in stalls.actions, 200.0)
+    stalls.measure(lambda: GUEST not in source.machine.changing and stalls.cluster.is_idle(), 200.0)
+    assert stalls.cluster.holders(GUEST) == [source.name]
     assert stalls.list_reset_nodes() == [target.id]
 
 

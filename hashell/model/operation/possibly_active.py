@@ -159,13 +159,13 @@ def keep_omitted(known: etree._Element, reported: etree._Element) -> None:
         resources.extend(mark for mark in marks if mark.get("id") not in ids)
 
 
-def build_unreported(node_id: str, resource: str, call_id: int | None = None) -> etree._Element:
+def build_unreported(node_id: str, resource: str, call_id: int | None = None, **attributes: str) -> etree._Element:
     """Build the update of a `<node_state>` which records that an unreported operation may activate a resource there.
 
     A stop with a call id above `call_id` ends the record. With None, only the DC does.
     """
     update = etree.Element("node_state", id=node_id)
-    record = etree.SubElement(update, UNREPORTED, id=resource)
+    record = etree.SubElement(update, UNREPORTED, {"id": resource, **attributes})
     record.set("call-id", "" if call_id is None else str(call_id))  # it replaces that of an earlier record
     return update
 
@@ -186,21 +186,24 @@ def find_unreported(cib: etree._Element, unheard: Iterable[etree._Element]) -> s
     return {(node_id, id) for node_id, id in records if id not in busy}
 
 
-def build_resolved_path(node_id: str, resource: str, result: etree._Element) -> str:
-    """Build the XPath of the record that an `<lrm_rsc_op>` ends, and of the entries that it makes misleading."""
+def build_record_path(node_id: str, resource: str) -> str:
+    """Build the XPath of a resource's `<possibly_active>` on a node."""
+    return f"/cib/status/node_state[@id={xpath_literal(node_id)}]/{UNREPORTED}[@id={xpath_literal(resource)}]"
+
+
+def build_obsolete_path(node_id: str, resource: str, probe: etree._Element) -> str:
+    """Build the XPath of the entries that a probe's `<lrm_rsc_op>` makes misleading.
+
+    The probe overwrites the stop which showed that the monitors and the departure of an earlier stay are obsolete.
+    """
     state, id = f"/cib/status/node_state[@id={xpath_literal(node_id)}]", xpath_literal(resource)
-    record = f"{state}/{UNREPORTED}[@id={id}]"
-    if result.get("operation") != "monitor":
-        return record
-    # A probe overwrites the stop which showed that the monitors and the departure of an earlier stay are obsolete.
-    earlier = f"[@id=@operation_key][@operation!='migrate_from'][@call-id<{integer_of(result, 'call-id')}]"
-    return f"{record} | {state}/{_HISTORIES}[@id={id}]/lrm_rsc_op{earlier}"
+    earlier = f"[@id=@operation_key][@operation!='migrate_from'][@call-id<{integer_of(probe, 'call-id')}]"
+    return f"{state}/{_HISTORIES}[@id={id}]/lrm_rsc_op{earlier}"
 
 
 def build_stopped_path(node_id: str, resource: str) -> str:
     """Build the XPath that matches the record of a migration only if a successful stop has followed it."""
-    state, id = f"/cib/status/node_state[@id={xpath_literal(node_id)}]", xpath_literal(resource)
-    return f"{state}/{UNREPORTED}[@id={id}][{_IS_STOPPED.format(resource=id)}]"
+    return f"{build_record_path(node_id, resource)}[{_IS_STOPPED.format(resource=xpath_literal(resource))}]"
 
 
 def find_deleted_unreported(diff: etree._Element) -> Iterator[tuple[str, str]]:

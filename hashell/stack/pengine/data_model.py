@@ -18,6 +18,8 @@ from hashell.stack.pengine.enums import Act, MultiplyActive, Needs, NodeVariant,
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
+    from hashell.stack.pengine.unpack.history.entry import Entry
+
 
 class Node:
     """A node and its state. There is one object per node, compared with `is`; per-resource scores are in ScoredNode."""
@@ -385,6 +387,28 @@ class TicketConstraint:
         self.ticket = ticket
         self.role = role
         self.loss_policy = loss_policy
+
+
+class Handover:
+    """A live migration that has ended on its source, but whose remaining steps have not run."""
+
+    def __init__(
+        self,
+        rsc: Resource,
+        source: str,
+        target: Node,
+        departure: Entry | None = None,
+        *,
+        leftover: Node | None = None,
+        needs_migrate_from: bool = False,
+    ) -> None:
+        self.rsc = rsc
+        self.source = source  #: the node's name
+        self.target = target
+        self.departure = departure  #: the successful `migrate_to`, if the source's history has it
+        self.leftover = leftover  #: the node that needs a stop, although the resource does not run there
+        self.needs_migrate_from = needs_migrate_from
+        self.is_placed = False  #: the target's history has been considered
 
 
 class Relation:

@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.actions import create_actions
+from hashell.stack.pengine.actions.handovers import finish_handovers
 from hashell.stack.pengine.assign import assign
 from hashell.stack.pengine.graph.build import collect_steps
 from hashell.stack.pengine.graph.paf_recovery import skip_paf_demotions
@@ -36,6 +37,7 @@ def decide(ws: WorkingSet) -> None:
         assign(ws)
         create_actions(ws)
         apply_orderings(ws)
+        finish_handovers(ws)
         resource_changes(ws)
         plan_replica_lists(ws)
         skip_paf_demotions(ws)

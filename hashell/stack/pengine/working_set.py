@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from hashell.model.release import HASHELL_MARKER
 from hashell.model.replica_list import ListPlan, read_lists
-from hashell.stack.pengine.data_model import Action, Colocation, Location, Node, Ordering, Resource, Ticket
+from hashell.stack.pengine.data_model import Action, Colocation, Handover, Location, Node, Ordering, Resource, Ticket
 from hashell.stack.pengine.enums import QuorumPolicy
 
 if TYPE_CHECKING:
@@ -64,6 +64,7 @@ class WorkingSet:
         self.failed: list[_Element] = []
         self.deferred_checks: list[Callable[[], None]] = []  # history checks that wait until containers are assigned
         self.stop_needed: list[Resource] = []  #: in creation order
+        self.handovers: list[Handover] = []
         self.dc_node: Node | None = None
         self.rsc_defaults: _Element | None = None
         self.op_defaults: _Element | None = None

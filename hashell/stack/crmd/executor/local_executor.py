@@ -18,6 +18,7 @@ from hashell.model.operation.history import NO_UUID, is_from_failover_plan
 from hashell.model.query.agent import is_fence_agent
 from hashell.model.result_codes import ExecStatus
 from hashell.ra.agent_types import AgentId
+from hashell.ra.bundled_agents import NEVER_PAUSED
 from hashell.ra.virtual_ip.address_guard import SILENCED
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdClearFailures, ExecuteOperation, ExecutorEffect
@@ -28,6 +29,8 @@ from hashell.stack.crmd.executor.start_guard import StartGuard
 
 # Transition key of operations that belong to no transition.
 _OWN_KEY = str(TransitionKey(0, -1, 0, NO_UUID))
+# The only agent that can show that a guest has never been handed over. Others report a paused guest as running.
+_LIBVIRT_AGENT = "VirtualDomain"
 
 
 class LocalExecutor(NodeExecutor):
@@ -47,6 +50,7 @@ class LocalExecutor(NodeExecutor):
         self._told_pending: set[str] = set()  # transition keys of the starts in progress at the last join
         self._taken_over: dict[int, str] = {}  # the DC's keys for running starts that it ordered afterwards
         self._behind_stop: dict[str, list[tuple[Operation, Requester]]] = {}  #: monitors, by resource
+        self._source_checks: dict[int, tuple[int, Operation]] = {}  # the token and result of each one's `migrate_to`
 
     def confirm(self) -> None:
         """Note that this node is confirming its join, which sends its operation history to the DC.
@@ -225,8 +229,46 @@ class LocalExecutor(NodeExecutor):
             self._since_join[op.key] = resource, op, origin
         super()._write(resource, op, origin)
 
-    def _finish(self, token: int, done: Operation) -> None:
+    def _check_source(self, token: int, migration: Operation, resource: Resource) -> None:
+        """Ask the agent whether the guest of a migration to a fenced node has never left. The result waits for that."""
+        parameters = {
+            **(resource.parameters or {}),
+            "CRM_meta_name": "monitor",
+            "CRM_meta_timeout": str(DEFAULT_TIMEOUT_MS),
+        }
+        parameters["monitor_scripts"] = f"{parameters.get('monitor_scripts', '')} {NEVER_PAUSED}".lstrip()
+        op = Operation(resource.id, "monitor", 0, _OWN_KEY, parameters=parameters, timeout_ms=DEFAULT_TIMEOUT_MS)
+        check = self.ctx.next_token()
+        self.state.running[check] = op
+        self._source_checks[check] = token, migration
+        self.order(ExecuteOperation(check, op), resource.agent)
+
+    def _finish_source_check(self, check: int, done: Operation) -> None:
+        """Report a failed migration. If its guest has never left, a later start in the history prevents the restart."""
+        del self.state.running[check]
+        token, migration = self._source_checks.pop(check)
+        migration.removed = done.removed
         resource = self.state.resources.get(done.resource)
+        if done.failed or done.removed or resource is None or resource.last is None:
+            self.ctx.log("notice", f"{done.resource} may have left {self.node} before its migration was cancelled")
+            super()._finish(token, migration)
+            return
+        self.ctx.log("notice", f"{resource.id} keeps running on {self.node}: its migration has not paused it")
+        result = replace(done.result, run_time=resource.last.result.run_time)
+        parameters = resource.parameters or {}
+        start = Operation(resource.id, "start", 0, _OWN_KEY, result, parameters, call_id=done.call_id)
+        self._write(resource, start, "controld_update_resource_history")  # first, because the failure wakes the DC
+        super()._finish(token, migration)
+        resource.remember(start)
+
+    def _finish(self, token: int, done: Operation) -> None:
+        if token in self._source_checks:
+            self._finish_source_check(token, done)
+            return
+        resource = self.state.resources.get(done.resource)
+        if token in self._abandoned and done.failed and resource is not None and resource.agent.type == _LIBVIRT_AGENT:
+            self._check_source(token, done, resource)
+            return
         if resource is not None and is_from_failover_plan(done) and not done.removed:
             resource.remember(done)  # immediately, because a join may need the history
         done.transition_key = self._taken_over.pop(token, done.transition_key)

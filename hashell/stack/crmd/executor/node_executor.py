@@ -295,7 +295,7 @@ class NodeExecutor:
         done.parameters, done.removed = asked.parameters or done.parameters, asked.removed
         done.lock_time = asked.lock_time
         if token in self._abandoned and done.result.status == ExecStatus.CANCELLED:
-            # The guest may be paused or gone. A monitor would call a paused one running, so it must be restarted.
+            # The guest may be paused or gone. It is restarted unless there is evidence that it has never left.
             done.result = replace(done.result, rc=OcfCode.UNKNOWN_ERROR, status=ExecStatus.ERROR, reason=_TARGET_FENCED)
         resource = self.state.resources.get(done.resource)
         excerpt = extract_evidence(done, resource.traits.private if resource else (), remote=self.node != self.ctx.name)

@@ -421,7 +421,7 @@ class TransitionEngine:
         is_departure = action.task == "migrate_to" and not action.counted_as
         if is_departure and (target := self.ctx.identity(action.attributes.get("CRM_meta_migrate_target", ""))):
             self.unreported.record_migration(
-                target.id, action.resource_id, self.graph, lambda rc, _: self._migrate(action, message, rc)
+                target.id, action, self.graph, lambda rc, _: self._migrate(action, message, rc)
             )
         elif not self._replicas.delay(action, self.graph, partial(self._send_delayed, action, message)):
             self._send(action, message, "lrmd")

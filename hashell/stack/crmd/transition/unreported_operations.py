@@ -10,7 +10,10 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption
 from hashell.model.fencing_lease_policy.unclean_nodes import has_lost_controller, is_joining, is_member
-from hashell.model.operation import possibly_active
+from hashell.model.operation import effective_rc, possibly_active
+from hashell.model.operation.migration_records import OUTCOME, SOURCE, Outcome, judge_outcome
+from hashell.model.result_codes import OcfCode
+from hashell.model.values.scalars import integer_of
 from hashell.stack.crmd.context import CibCallback, Context
 from hashell.stack.crmd.transition.graph import Action, Transition
 
@@ -21,16 +24,27 @@ class UnreportedOperations:
     def __init__(self, context: Context) -> None:
         self._ctx = context
         self._open: set[tuple[str, str]] = set()  # (node id, resource) of the records that this transition can end
+        self._migrations: set[tuple[str, str]] = set()  # the same, of the records that name a migration's source
         self._call_ids: dict[str, int] = {}  # the highest of each node in this transition's input, by node id
 
     def read(self, cib: etree._Element) -> None:
         """Find the records in a scheduler input that a result of the next transition can end."""
         self._open = possibly_active.find_unreported(cib, filter(self._is_unheard, cib.iterfind("status/node_state")))
         self._call_ids = possibly_active.read_highest_call_ids(cib)
+        self._migrations = set()
         for state in cib.iterfind("status/node_state"):
             for record in state.iterfind(possibly_active.UNREPORTED):
+                if record.get(SOURCE):
+                    key = (state.get("id", ""), record.get("id", ""))
+                    self._migrations.add(key)
+                    if (outcome := judge_outcome(record)) != record.get(OUTCOME, ""):
+                        self._write_outcome(*key, outcome)
                 if record.get("call-id"):
                     self._review(state.get("id", ""), record)
+
+    def _write_outcome(self, node_id: str, resource: str, outcome: Outcome) -> None:
+        update = etree.Element(possibly_active.UNREPORTED, {"id": resource, OUTCOME: outcome.value})
+        self._ctx.cib("cib_modify", possibly_active.build_record_path(node_id, resource), update, CallOption.XPATH)
 
     def _review(self, node_id: str, record: etree._Element) -> None:
         """Delete a migration's record if a stop has ended it, or remove its call id if a stop would come too early."""
@@ -44,16 +58,19 @@ class UnreportedOperations:
         """Return whether a node may be running a migration that no probe would wait for."""
         return is_joining(state) or has_lost_controller(state) or not (is_member(state) or self._ctx.have_quorum)
 
-    def record_migration(self, node_id: str, resource: str, graph: Transition, done: CibCallback) -> None:
+    def record_migration(self, node_id: str, departure: Action, graph: Transition, done: CibCallback) -> None:
         """Write to the CIB that a migration may activate a resource on a node, until it is next stopped there."""
+        resource = departure.resource_id
         stops = (action for action in graph.actions.values() if action.task == "stop")
         has_earlier_stop = any((stop.node_id, stop.resource_id) == (node_id, resource) for stop in stops)
-        self.record(node_id, resource, done, None if has_earlier_stop else self._call_ids.get(node_id))
+        self.record(node_id, resource, done, None if has_earlier_stop else self._call_ids.get(node_id), departure.node)
 
-    def record(self, node_id: str, resource: str, done: CibCallback | None = None, call_id: int | None = None) -> None:
-        """Write to the CIB that a resource may be active on a node."""
+    def record(
+        self, node_id: str, resource: str, done: CibCallback | None = None, call_id: int | None = None, source: str = ""
+    ) -> None:
+        """Write to the CIB that a resource may be active on a node, after a migration if there is a `source`."""
         self._open.add((node_id, resource))
-        update = possibly_active.build_unreported(node_id, resource, call_id)
+        update = possibly_active.build_unreported(node_id, resource, call_id, **{SOURCE: source, OUTCOME: ""})
         self._ctx.cib("cib_modify", "status", update, CallOption.CAN_CREATE, done)
 
     def restore(self, diff: etree._Element) -> None:
@@ -70,6 +87,10 @@ class UnreportedOperations:
             return
         if any(a.is_probe and not a.confirmed and (a.node_id, a.resource_id) == key for a in graph.actions.values()):
             return  # unlike a stop, the probe is ordered after the fencing of the migration's source
-        self._open.remove(key)
-        path = possibly_active.build_resolved_path(action.node_id, action.resource_id, result)
-        self._ctx.cib("cib_delete", path, None, CallOption.XPATH | CallOption.MULTIPLE)
+        paths = [possibly_active.build_obsolete_path(*key, result)] if action.is_probe else []
+        if action.is_probe and key in self._migrations and effective_rc(integer_of(result, "rc-code")) == OcfCode.OK:
+            self._write_outcome(*key, Outcome.ARRIVED)  # the record stays, because `migrate_from` is still due
+        else:
+            self._open.remove(key)
+            paths.append(possibly_active.build_record_path(*key))
+        self._ctx.cib("cib_delete", " | ".join(paths), None, CallOption.XPATH | CallOption.MULTIPLE)

@@ -42,7 +42,7 @@ def probe_possibly_active(ws: WorkingSet) -> None:
             if (probe := _force_probe(ws, instances, node)) is None:
                 continue
             # A migration can still deliver the resource until its source has been fenced or has answered a probe.
-            for first in (*_list_fencings(ws), *(each for each in erased if each.rsc in instances)):
+            for first in (*list_fencings(ws), *(each for each in erased if each.rsc in instances)):
                 new_ordering(ws, first, probe, Rel.ORDERED | Rel.UNRUNNABLE_FIRST_BLOCKS)
 
 
@@ -56,7 +56,7 @@ def _order_after_launcher(ws: WorkingSet, node: Node) -> None:
             new_ordering(ws, (launcher, first), (instances[0].top(), then), Rel.ORDERED)
 
 
-def _list_fencings(ws: WorkingSet) -> list[Action]:
+def list_fencings(ws: WorkingSet) -> list[Action]:
     """Return the fencing actions of unclean nodes, without the DC's own, which comes last in a transition."""
     nodes = (node for node in ws.nodes if node.unclean and node is not ws.dc_node and not node.is_guest())
     return [fencing_op(ws, node) for node in nodes] if ws.fencing_enabled else []

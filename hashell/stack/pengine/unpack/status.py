@@ -15,6 +15,7 @@ from hashell.stack.pengine.data_model import Node, Ticket
 from hashell.stack.pengine.diagnostics import config_warning
 from hashell.stack.pengine.enums import INF, NodeVariant, QuorumPolicy, Role
 from hashell.stack.pengine.resource_queries import current_node
+from hashell.stack.pengine.unpack.history.handovers import place_departed
 from hashell.stack.pengine.unpack.history.node_history import unpack_node_history
 from hashell.stack.pengine.unpack.history.possibly_active import unpack_possibly_active
 from hashell.stack.pengine.unpack.nodes import add_attributes
@@ -269,6 +270,7 @@ def _history_pass(ws: WorkingSet, status: _Element, fence: bool) -> bool:
             _remote_attributes(ws, node, state)
         node.unpacked = True
         unpack_node_history(ws, node, state)
+        place_departed(ws)
         unpacked = True
     return unpacked
 

@@ -30,7 +30,7 @@ from hashell.stack.pengine.unpack.history.failcounts import failcount
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.data_model import Node, Resource
+    from hashell.stack.pengine.data_model import Handover, Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 _AS_START = ("migrate_from", "promote")
@@ -59,6 +59,17 @@ def check_definitions(ws: WorkingSet) -> None:
                 for rsc in reversed(by_id.get(history.get("id") or "", ())):
                     if rsc.variant == Variant.PRIMITIVE:
                         _check_history(ws, rsc, node, history, agent)
+    for handover in ws.handovers:
+        _check_departure(ws, handover)
+
+
+def _check_departure(ws: WorkingSet, handover: Handover) -> None:
+    """Apply a change of parameters since a guest left its source. Its `migrate_from` would record the new ones."""
+    rsc, entry, source = handover.rsc, handover.departure, ws.find_node(handover.source)
+    if not handover.needs_migrate_from or entry is None or source is None or rsc.removed:
+        return
+    if _compare_digests(ws, rsc, entry, source).result != DigestResult.MATCH:
+        _definition_changed(ws, rsc, handover.target, entry)
 
 
 def _check_history(ws: WorkingSet, rsc: Resource, node: Node, history: _Element, agent: tuple[str | None, ...]) -> None:
@@ -69,7 +80,8 @@ def _check_history(ws: WorkingSet, rsc: Resource, node: Node, history: _Element,
     active = node in rsc.active_nodes
     if _agent_changed(ws, rsc, node, agent, active):
         _schedule_cleanup(ws, rsc, node)
-    if not active:
+    is_arriving = any(each.rsc is rsc and each.target is node and each.needs_migrate_from for each in ws.handovers)
+    if not active or is_arriving:
         return
     entries = sorted_entries(history)
     start, stop = active_range(entries)
@@ -181,7 +193,7 @@ def _definition_changed(ws: WorkingSet, rsc: Resource, node: Node, entry: Entry)
 
 
 def _force_restart(ws: WorkingSet, rsc: Resource, entry: Entry, node: Node) -> None:
-    task = "start" if entry.is_probe() or entry.task in _AS_START else entry.task
+    task = "start" if entry.is_probe() or entry.task in (*_AS_START, "migrate_to") else entry.task
     required = new_action(ws, rsc, op_key(rsc, task, entry.interval), task, None, False)
     set_reason(required, _RESTART_REASON, overwrite=True)
     if ws.ledger is not None:

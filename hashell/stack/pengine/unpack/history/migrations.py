@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.stack.pengine.enums import Role
 from hashell.stack.pengine.unpack.history.entry import Entry, compare_entries
+from hashell.stack.pengine.unpack.history.handovers import unpack_departure
 from hashell.stack.pengine.unpack.history.resource_state import add_running
 
 if TYPE_CHECKING:
@@ -95,6 +96,8 @@ def migrate_to_success(ws: WorkingSet, rsc: Resource, node: Node, entry: Entry) 
     """Handle a successful `migrate_to`, using the target's history to determine where the resource is active."""
     ends = _migration_nodes(node, entry, "source")
     if ends is None:
+        return
+    if unpack_departure(ws, rsc, node, entry):
         return
     source, target = ends
     source_newer = _non_monitor_after(ws, rsc, source, entry)

@@ -21,6 +21,7 @@ from hashell.stack.pengine.operations.digests import uses_container_host_address
 from hashell.stack.pengine.operations.op_config import find_op, op_meta, parse_on_fail, role_after_failure
 from hashell.stack.pengine.unpack.history.config_changes import clear_failcount_if_changed, parameters_changed
 from hashell.stack.pengine.unpack.history.failcounts import failcount
+from hashell.stack.pengine.unpack.history.handovers import is_recorded_on
 from hashell.stack.pengine.unpack.history.migrations import migrate_from_failure, migrate_to_failure, migrate_to_success
 from hashell.stack.pengine.unpack.location_scores import ban_everywhere, resource_location
 
@@ -313,7 +314,7 @@ def _unpack_pending(history: History, entry: Entry) -> None:
         rsc.orig_role = Role.PROMOTED
     elif entry.task == "migrate_to" and node.unclean:
         target = ws.find_node(entry.xml.get("migrate_target"))
-        if target is not None:
+        if target is not None and not is_recorded_on(ws, rsc, target):
             rsc_op(ws, rsc, "stop", target, False)
     if rsc.pending_action is None and not entry.is_probe():
         rsc.pending_action = entry.task

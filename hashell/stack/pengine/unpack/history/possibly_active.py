@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from hashell.model.operation.possibly_active import list_erased, list_possibly_active, list_unreported
 from hashell.model.values.ids import base_name
 from hashell.stack.pengine.enums import Variant
+from hashell.stack.pengine.unpack.history.handovers import unpack_record
 from hashell.stack.pengine.unpack.history.operation_results import set_active
 from hashell.stack.pengine.unpack.history.resource_state import add_running, fence_for_resource
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
@@ -30,6 +31,8 @@ def unpack_possibly_active(ws: WorkingSet, node: Node, state: _Element) -> None:
     ids = list_possibly_active(state) if is_overlooked else [*list_erased(state), *unreported]
     for id in dict.fromkeys(ids):
         instances = _list_instances(ws, id)
+        if instances and id in unreported and unpack_record(ws, instances[0], node):
+            continue
         if not instances or any(node in rsc.active_nodes for rsc in instances):
             continue
         (node.unreported_rsc if id in unreported else node.erased_rsc).append(instances)

@@ -12,7 +12,7 @@ from hashell.status.dashboard.problem_detection import problems_of
 from tests.simulation import intent
 from tests.simulation.cluster import Cluster
 from tests.simulation.judge import Disruption
-from tests.simulation.sites import JOB, REPLICATED, Site, list_related
+from tests.simulation.sites import GUEST, JOB, REPLICATED, Site, list_related
 
 
 def list_services(cluster: Cluster, site: Site) -> list[str]:
@@ -79,9 +79,15 @@ def find_unannounced(done: Collection[Disruption], announced: Collection[Disrupt
     """Return a disruption that no plan announced, or ''.
 
     Operations that overlap can catch a resource anywhere, so for them it is enough that a plan names the resource.
+    A guest's migration never announces its stop.
     """
     named = {each.resource for each in announced if each.resource and not is_single}
-    unannounced = next((each for each in done if each not in announced and each.resource not in named), None)
+    may_stop_guest = any(each[:2] == ("stop", GUEST) for each in announced)
+
+    def is_announced(each: Disruption) -> bool:
+        return each in announced or (each.resource in named and (may_stop_guest or each[:2] != ("stop", GUEST)))
+
+    unannounced = next((each for each in done if not is_announced(each)), None)
     return "no plan announced the {} of {} on {}".format(*unannounced).replace(" of  on", " of") if unannounced else ""
 
 

@@ -8,6 +8,9 @@ from pathlib import Path
 from hashell.lightclass import dataclass, field
 from hashell.model.result_codes import ExecStatus
 
+#: A value for the `monitor_scripts` of VirtualDomain, which fails if a migration has paused the guest.
+NEVER_PAUSED = Path(__file__).parent / "agents" / "never-paused.sh"
+
 
 @dataclass(frozen=True)
 class AgentId:

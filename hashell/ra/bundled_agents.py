@@ -14,8 +14,6 @@ FALLBACK_AGENTS = {"heartbeat": ("Dummy", "IPaddr2", "Stateful"), "pacemaker": (
 FIRST_WHEN_EMBEDDED = frozenset({"ocf:heartbeat:IPaddr2"})
 # Helpers for third-party agents: ocf-shellfuncs, and replacements for Pacemaker's tools.
 SHELL_FUNCTIONS = AGENTS / "lib"  #: ocf-shellfuncs
-#: A value for the `monitor_scripts` of VirtualDomain, which fails if a migration has paused the guest.
-NEVER_PAUSED = AGENTS / "never-paused.sh"
 TOOLS = Path(__file__).parents[1] / "agenttools" / "bin"
 
 

@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from hashell.ra.bundled_agents import NEVER_PAUSED
+from hashell.ra.agent_types import NEVER_PAUSED
 
 
 @pytest.mark.parametrize(

@@ -23,6 +23,7 @@ class Hypervisor:
         self.target: Node | None = None  #: of the last `migrate_to`
         self.paused: AgentJob | None = None  #: the migration whose paused copy is on this node
         self.is_stalled = False  #: its migrations make no progress, as when the guest's memory changes too fast
+        self.unconfirmed_source = ""  #: the node that has handed the guest over, until a DC or the agent knows that
         self.transfer: AgentJob | None = None  #: the `migrate_to` that has neither handed the guest over nor failed
 
     def migrate(self, job: AgentJob, seconds: float) -> None:
@@ -54,6 +55,7 @@ class Hypervisor:
         self._world.note(f"{guest} migrates from {self._node.name} to {target.name}")
         del self._node.machine.active[guest]
         target.machine.active[guest] = None
+        target.machine.hypervisor.unconfirmed_source = self._node.name
         self._world.judge.instances.add((target.name, guest))
         self._world.report_event("handover", target.name, self._node.name)
 

@@ -88,6 +88,7 @@ class ControllerInvariants:
         """R2: the scheduler input agrees with the owner of each fact."""
         ctx = self._process.core.ctx
         wait_expired = ctx.unwritten._since is not None
+        self._process.world.judge.record_arrivals(cib)
         for peer in ctx.peers.all():
             state = cib.find(f"status/node_state[@id='{peer.node_id}']")
             member = state is not None and is_member(state)

@@ -16,10 +16,12 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
-from tests.simulation.sites import JOB, REMOTE, REPLICATED, list_related
+from tests.simulation.sites import GUEST, JOB, REMOTE, REPLICATED, list_related
 from tests.simulation.waivers import Check, Coverage, Waivers
 
 if TYPE_CHECKING:
+    from lxml.etree import _Element
+
     from tests.simulation.cluster import Cluster
     from tests.simulation.node import Node
 
@@ -133,6 +135,14 @@ class Judge:
         nodes = ["" if is_everywhere else node.name]
         self.waivers.grant(Check.KEEPS_RUNNING, reason, nodes=nodes, resources=list_related(resource))
 
+    def record_arrivals(self, cib: _Element) -> None:
+        """Note the handovers of the guest that a scheduler input proves with a successful `migrate_to`."""
+        for node in self._world.nodes.values():
+            if source := node.machine.hypervisor.unconfirmed_source:
+                history = f"status/node_state[@uname='{source}']//lrm_resource[@id='{GUEST}']"
+                if cib.xpath(f"{history}/*[@operation='migrate_to'][@rc-code='0'][@migrate_target='{node.name}']"):
+                    node.machine.hypervisor.unconfirmed_source = ""
+
     def calm(self) -> None:
         """End all waivers. A hanging fencing for an earlier loss may still complete."""
         self._world.note("the cluster has recovered")
@@ -229,6 +239,11 @@ class Judge:
         if resource == JOB and self._world.remote and self._world.remote.is_disturbed:
             return  # it moves back to the remote node
         if self.waivers.covers(Check.KEEPS_RUNNING, node.name, resource):
+            return
+        source = node.machine.hypervisor.unconfirmed_source
+        if resource == GUEST and source and self.waivers.covers(Check.NOT_FENCED, source):
+            reason = f"{source} has failed before it could report the handover"
+            self.waivers.grant(Check.KEEPS_RUNNING, reason, nodes=[node.name], resources=[GUEST], seconds=0.0)
             return
         self._world.violated(f"{resource} is {verb} on {node.name}, which has had no trouble")
 

@@ -82,6 +82,8 @@ class Machine:
         self._jobs[job.resource] = job
         if job.action == "migrate_to":
             self.hypervisor.migrate(job, seconds / 2)
+        elif job.resource == GUEST and job.action in ("start", "migrate_from"):
+            self.hypervisor.unconfirmed_source = ""
         if not job.interval:
             self.changing[job.resource] = job.action
 

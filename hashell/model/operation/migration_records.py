@@ -20,6 +20,7 @@ from hashell.model.values.scalars import integer_of
 
 #: The attributes that only the record of a migration has.
 SOURCE: Final = "source"
+SOURCE_BOOT: Final = "source-boot"
 OUTCOME: Final = "outcome"
 
 

@@ -17,8 +17,7 @@ from hashell.model.operation.digest import operation_digest
 from hashell.model.operation.history import NO_UUID, is_from_failover_plan
 from hashell.model.query.agent import is_fence_agent
 from hashell.model.result_codes import ExecStatus
-from hashell.ra.agent_types import AgentId
-from hashell.ra.bundled_agents import NEVER_PAUSED
+from hashell.ra.agent_types import NEVER_PAUSED, AgentId
 from hashell.ra.virtual_ip.address_guard import SILENCED
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdClearFailures, ExecuteOperation, ExecutorEffect

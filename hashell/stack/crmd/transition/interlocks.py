@@ -43,6 +43,7 @@ from hashell.stack.crmd.transition.quorum_hold import find_postponable_actions
 from hashell.stack.crmd.transition.remote_guard import (
     fence_host_before_reconnecting,
     find_connection_hosts,
+    migrate_guests_before_connections,
     probe_before_remote_fencing,
 )
 
@@ -158,9 +159,9 @@ class Interlocks:
         if self._cib is None or not busy:
             return []
         own = [a for a in graph.actions.values() if (a.node, a.resource_id) in busy and a.may_outlive_transition]
-        # A probe on a migration's target could miss the resource just before it arrives.
+        # A probe on a migration's target could miss the resource just before it arrives, and a stop could end it.
         migrating = {row.resource for row in self.list_inherited() if row.task == "migrate_to"}
-        own += [a for a in graph.actions.values() if a.is_probe and a.resource_id in migrating]
+        own += [a for a in graph.actions.values() if (a.is_probe or a.task == "stop") and a.resource_id in migrating]
         return own + find_missing_actions(second, find_possible_dependents(self._cib, graph, busy))
 
     def add_orderings(self, graph: Transition) -> None:
@@ -168,6 +169,7 @@ class Interlocks:
         fence_first(graph, self._pending_nodes)
         probe_first(graph)
         probe_before_remote_fencing(graph)
+        migrate_guests_before_connections(graph)
         fence_host_before_reconnecting(graph, self._connection_hosts)
         if self._configuration is not None:
             probe_before_stops(graph, self._erased, self._configuration)

@@ -1,4 +1,4 @@
-"""Orderings that keep a healthy remote node from being fenced because its connection only seems to have failed."""
+"""Orderings that keep a change of its connection from getting a healthy remote node fenced, or its guest restarted."""
 
 from __future__ import annotations
 
@@ -54,3 +54,18 @@ def probe_before_remote_fencing(graph: Transition) -> None:
         node = synapse.actions[0].node
         if f"{node}_stop_0" not in keys:
             add_inputs(synapse, [probe.id for probe in probes if probe.resource_id == node], followers)
+
+
+def migrate_guests_before_connections(graph: Transition) -> None:
+    """Order the migration of a remote connection after the live migrations to and from its node.
+
+    The scheduler routes their steps through the connection's present host, which the new host displaces.
+    """
+    moves = [s for s in graph.synapses if (s.actions[0].task, s.actions[0].counted_as) == ("migrate_to", "connection")]
+    if not moves:
+        return
+    guests, followers = {a.resource_id for a in graph.actions.values() if a.is_migration}, graph.followers()
+    steps = [a for a in graph.actions.values() if a.is_change and a.resource_id in guests]
+    for synapse in moves:
+        route = (synapse.actions[0].resource_id, synapse.actions[0].node)
+        add_inputs(synapse, [step.id for step in steps if (step.node, step.router) == route], followers)

@@ -11,7 +11,7 @@ from lxml import etree
 from hashell.model.cib.document import CallOption
 from hashell.model.fencing_lease_policy.unclean_nodes import has_lost_controller, is_joining, is_member
 from hashell.model.operation import effective_rc, possibly_active
-from hashell.model.operation.migration_records import OUTCOME, SOURCE, Outcome, judge_outcome
+from hashell.model.operation.migration_records import OUTCOME, SOURCE, SOURCE_BOOT, Outcome, judge_outcome
 from hashell.model.result_codes import OcfCode
 from hashell.model.values.scalars import integer_of
 from hashell.stack.crmd.context import CibCallback, Context
@@ -35,12 +35,26 @@ class UnreportedOperations:
         for state in cib.iterfind("status/node_state"):
             for record in state.iterfind(possibly_active.UNREPORTED):
                 if record.get(SOURCE):
-                    key = (state.get("id", ""), record.get("id", ""))
-                    self._migrations.add(key)
-                    if (outcome := judge_outcome(record)) != record.get(OUTCOME, ""):
-                        self._write_outcome(*key, outcome)
+                    self._migrations.add((state.get("id", ""), record.get("id", "")))
+                    self._update_outcome(state.get("id", ""), record)
                 if record.get("call-id"):
                     self._review(state.get("id", ""), record)
+
+    def _update_outcome(self, node_id: str, record: etree._Element) -> None:
+        """Note a migration's outcome in the scheduler input and the CIB. A reboot of its source interrupts it too."""
+        outcome, boots = judge_outcome(record), (record.get(SOURCE_BOOT), self._get_boot(record.get(SOURCE, "")))
+        if outcome is Outcome.OPEN and all(boots) and boots[0] != boots[1]:
+            outcome = Outcome.INTERRUPTED
+        if outcome != record.get(OUTCOME, ""):
+            record.set(OUTCOME, outcome.value)
+            self._write_outcome(node_id, record.get("id", ""), outcome)
+
+    def _get_boot(self, node: str) -> str:
+        """Return the id of a cluster node's last known boot, or ''."""
+        if node == self._ctx.name:
+            return self._ctx.boot
+        peer = self._ctx.peers.get(node)
+        return peer.boot.id if peer is not None else ""
 
     def _write_outcome(self, node_id: str, resource: str, outcome: Outcome) -> None:
         update = etree.Element(possibly_active.UNREPORTED, {"id": resource, OUTCOME: outcome.value})
@@ -70,7 +84,8 @@ class UnreportedOperations:
     ) -> None:
         """Write to the CIB that a resource may be active on a node, after a migration if there is a `source`."""
         self._open.add((node_id, resource))
-        update = possibly_active.build_unreported(node_id, resource, call_id, **{SOURCE: source, OUTCOME: ""})
+        migration = {SOURCE: source, SOURCE_BOOT: self._get_boot(source), OUTCOME: ""}
+        update = possibly_active.build_unreported(node_id, resource, call_id, **migration)
         self._ctx.cib("cib_modify", "status", update, CallOption.CAN_CREATE, done)
 
     def restore(self, diff: etree._Element) -> None:
@@ -81,8 +96,14 @@ class UnreportedOperations:
                 self.record(node_id, resource)
 
     def resolve(self, action: Action, result: etree._Element, graph: Transition) -> None:
-        """Delete a record if the successful action has put the resource's true state into the node's history."""
+        """Delete a record if the successful action has put the resource's true state into the node's history.
+
+        A successful `migrate_to` only notes the guest's arrival.
+        """
         key = (action.node_id, action.resource_id)
+        is_departure = action.task == "migrate_to" and not action.counted_as
+        if is_departure and (target := self._ctx.identity(action.attributes.get("CRM_meta_migrate_target", ""))):
+            self._write_outcome(target.id, action.resource_id, Outcome.ARRIVED)
         if key not in self._open or not (action.is_probe or action.task in ("stop", "migrate_from")):
             return
         if any(a.is_probe and not a.confirmed and (a.node_id, a.resource_id) == key for a in graph.actions.values()):

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from hashell.stack.pengine.actions.probes import list_fencings
 from hashell.stack.pengine.constructors.cluster_actions import add_action
 from hashell.stack.pengine.constructors.orderings import relate
-from hashell.stack.pengine.constructors.resource_actions import newest_action, op_key
+from hashell.stack.pengine.constructors.resource_actions import find_actions, newest_action, op_key
 from hashell.stack.pengine.enums import Act, Rel
 from hashell.stack.pengine.operations.op_config import configure_action, op_attributes
 
@@ -41,12 +41,17 @@ def _finish(ws: WorkingSet, handover: Handover) -> None:
         steps.append(_create_step(ws, rsc, "stop", leftover))
         relate(steps[0] if len(steps) > 1 else None, steps[-1], Rel.ORDERED)
         if leftover is target:
-            # The source can deliver the guest until it is fenced, and a probe would take the paused copy for it.
-            for fencing in list_fencings(ws):
-                relate(fencing, steps[-1], Rel.ORDERED)
-            relate(steps[-1], probe, Rel.ORDERED)
+            for first in _list_ends_of_transfer(ws, handover):
+                relate(first if first not in followers else None, steps[-1], Rel.ORDERED)
+            relate(steps[-1], probe, Rel.ORDERED)  # it would take the paused copy for the guest
     for action in followers if steps else ():
         relate(steps[-1], action, Rel.ORDERED)
+
+
+def _list_ends_of_transfer(ws: WorkingSet, handover: Handover) -> list[Action]:
+    """Return the actions until which a source can still deliver the guest: its fencing, or the guest's probe there."""
+    probes = find_actions(handover.rsc, op_key(handover.rsc, "monitor"))
+    return [*list_fencings(ws), *(each for each in probes if each.node and each.node.name == handover.source)]
 
 
 def _is_usable(node: Node) -> bool:
@@ -73,6 +78,7 @@ def _create_migrate_from(ws: WorkingSet, handover: Handover) -> Action:
 def _create_step(ws: WorkingSet, rsc: Resource, task: str, node: Node) -> Action:
     action = add_action(ws, rsc, op_key(rsc, task), task, node)
     configure_action(ws, rsc, action)
+    rsc.actions.append(action)
     if action.op_xml is not None:
         action.extra = op_attributes(ws, action.op_xml, node)
     action.flags |= Act.RUNNABLE

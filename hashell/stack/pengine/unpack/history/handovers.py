@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.model.operation.migration_records import SOURCE, Outcome, judge_outcome
-from hashell.model.operation.possibly_active import UNREPORTED, may_still_arrive
+from hashell.model.operation.possibly_active import UNREPORTED
 from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.model.text.xml_format import xpath_literal
 from hashell.stack.pengine.data_model import Handover
@@ -119,8 +119,11 @@ def unpack_record(ws: WorkingSet, rsc: Resource, target: Node) -> bool:
         return False
     source = ws.find_node(name)
     is_lost = source is None or source.unclean or not source.online
-    if target.maintenance or not (is_lost or (outcome is Outcome.INTERRUPTED and not may_still_arrive(record))):
+    if target.maintenance or not (is_lost or outcome is Outcome.INTERRUPTED):
         return False
-    if ws.quorate or ws.no_quorum_policy != QuorumPolicy.FREEZE:  # a frozen partition waits for the source
+    # In these cases the guest can start nowhere, and the source may yet report a success.
+    is_rejoining = source is not None and source.pending and source in rsc.active_nodes and not source.unclean
+    is_frozen = not ws.quorate and ws.no_quorum_policy == QuorumPolicy.FREEZE
+    if not (is_rejoining or is_frozen):
         ws.handovers.append(Handover(rsc, name, target, leftover=target))
     return True

@@ -70,6 +70,10 @@ def test_a_controller_restart_lets_the_migration_finish(run, node):
     assert "migrate_from n1" in actions and set(actions) <= set(TO_N1)
 
 
+def test_a_migration_is_finished_once_its_guest_is_managed_again(run):
+    assert run(f"{DURING}operation unmanage subject=vm wait=12\noperation manage subject=vm\n") == TO_N1
+
+
 def test_the_paused_copy_is_stopped_after_the_loss_of_the_source(run):
     assert run(f"{DURING}fault dead_host node=n2\n") == ["migrate_to n2", "stop n1", "start n1"]
 

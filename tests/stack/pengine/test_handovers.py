@@ -6,8 +6,9 @@ import pytest
 
 from hashell.model.fencing_lease_policy.chains import find_reachable
 from hashell.model.replica_list import DC_VERSION
-from hashell.stack.crmd.transition.graph import unpack
-from hashell.stack.crmd.transition.remote_guard import migrate_guests_before_connections
+from hashell.model.values.scores import INFINITY
+from hashell.stack.crmd.transition.graph import Completion, unpack
+from hashell.stack.crmd.transition.remote_guard import migrate_guests_before_connections, protect_reconnection
 from tests.stack.pengine.cibs import cib, clone, decide, entry, group, options, primitive, ran, resource, state
 
 GUEST = primitive("vm", allow_migrate="true", resource_stickiness="100")
@@ -93,3 +94,23 @@ def test_a_connection_migrates_after_a_guest_has_arrived_through_it():
     migrate_guests_before_connections(graph)
     ids = {action.key: action.id for action in graph.actions.values()}
     assert ids["far_migrate_to_0"] in find_reachable([ids["vm_migrate_from_0"]], graph.followers())
+
+
+@pytest.mark.parametrize("has_failed", [False, True])
+def test_an_abort_does_not_leave_a_migrated_guest_node_unconnected(has_failed):
+    machine = primitive("vm", allow_migrate="true", remote_node="inner")
+    connection = ran("inner").replace('type="Dummy"', 'type="remote" container="vm"')
+    unconnected = ran("inner", "stop").replace('type="Dummy"', 'type="remote" container="vm"')
+    states = state(1, ran("vm"), connection, attrs=STANDBY) + state(2, ABSENT, unconnected)
+    graph, fired = unpack(plan(states, machine).graph), []
+    while synapse := next(graph.ready(lambda _: True), None):
+        (action,) = synapse.actions
+        fired += [action.key] * action.is_change
+        graph.confirm(action)
+        if action.task == "migrate_to":
+            protect_reconnection(graph, action)
+            graph.abort(INFINITY, Completion.RESTART, "Configuration change")
+            if has_failed:
+                graph.fail(action)
+    rest = [] if has_failed else ["vm_migrate_from_0", "vm_stop_0", "inner_start_0"]
+    assert fired == ["inner_stop_0", "vm_migrate_to_0", *rest]

@@ -254,7 +254,7 @@ class LocalExecutor(NodeExecutor):
             return
         self.ctx.log("notice", f"{resource.id} keeps running on {self.node}: its migration has not paused it")
         result = replace(done.result, run_time=resource.last.result.run_time)
-        parameters = resource.parameters or {}
+        parameters = dict(resource.parameters or {})
         start = Operation(resource.id, "start", 0, _OWN_KEY, result, parameters, call_id=done.call_id)
         self._write(resource, start, "controld_update_resource_history")  # first, because the failure wakes the DC
         super()._finish(token, migration)

@@ -30,6 +30,7 @@ from hashell.stack.crmd.transition.in_flight import InFlightTable, SentAction
 from hashell.stack.crmd.transition.interlocks import Interlocks
 from hashell.stack.crmd.transition.overlap import Overlap
 from hashell.stack.crmd.transition.remote_batch import RemoteBatch
+from hashell.stack.crmd.transition.remote_guard import protect_reconnection
 from hashell.stack.crmd.transition.replica_keeper import ReplicaKeeper
 from hashell.stack.crmd.transition.slow_remotes import SlowRemotes
 from hashell.stack.crmd.transition.throttle import Throttle
@@ -342,6 +343,8 @@ class TransitionEngine:
             return False
         if action.task == "start" and action.resource_id in self._unstarted:
             return False
+        if not self.ctx.have_quorum and self.graph.is_past_abort(action):
+            return False
         if self._aging.must_yield(action, self.graph) and action.resource_id not in self._get_urgent_resources():
             return False
         return self.throttle.allows(action, self.graph.charges, self.graph.migration_limit)
@@ -447,6 +450,7 @@ class TransitionEngine:
         if rc or self.ctx.membership_check or self.overlap.find_graph(action):
             self._withdraw(action, "Migration target not recorded in time")
         else:
+            protect_reconnection(self.graph, action)
             self._send(action, message, "lrmd")
 
     def _send(self, action: Action, message: etree._Element, daemon: str) -> None:

@@ -182,6 +182,7 @@ class Synapse:
     executed: bool = False
     missing: int = 0  #: how many inputs are not confirmed yet
     in_vain: bool = False  #: an input has failed
+    outlasts_abort: bool = False
     scheduled_inputs: tuple[int, ...] = field(init=False)  #: the scheduler's orderings, to which the DC may only add
 
     def __post_init__(self) -> None:
@@ -390,7 +391,13 @@ class Transition:
             return True
         if self.held and any(action.id in self.held for action in synapse.actions):
             return True
-        return synapse.in_vain or synapse.priority < self.abort_priority and synapse.is_real
+        is_cut_off = synapse.priority < self.abort_priority and synapse.is_real and not synapse.outlasts_abort
+        return synapse.in_vain or is_cut_off
+
+    def is_past_abort(self, action: Action) -> bool:
+        """Return whether an action can fire only because it outlasts the transition's abort."""
+        synapse = self._synapses[action.id]
+        return synapse.outlasts_abort and synapse.priority < self.abort_priority
 
     def execute(self, action: Action) -> None:
         """Mark the action as fired, and count it against its nodes' job limits until it is confirmed."""

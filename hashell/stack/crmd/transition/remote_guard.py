@@ -7,8 +7,8 @@ from collections.abc import Collection
 from lxml import etree
 
 from hashell.model.operation.history import was_active
-from hashell.stack.crmd.executor.history import CONNECTION, agent_of
-from hashell.stack.crmd.transition.graph import Transition
+from hashell.stack.crmd.executor.history import CONNECTION, CONTAINER, agent_of
+from hashell.stack.crmd.transition.graph import Action, Transition
 from hashell.stack.crmd.transition.promotion_guard import add_inputs
 
 
@@ -69,3 +69,16 @@ def migrate_guests_before_connections(graph: Transition) -> None:
     for synapse in moves:
         route = (synapse.actions[0].resource_id, synapse.actions[0].node)
         add_inputs(synapse, [step.id for step in steps if (step.node, step.router) == route], followers)
+
+
+def protect_reconnection(graph: Transition, departure: Action) -> None:
+    """Let the rest of a guest node's migration outlast an abort, up to the start of its connection.
+
+    The connection is stopped before `migrate_to`. The next transition would take the node for lost, and reboot it.
+    """
+    guest = departure.resource_id
+    starts = [a for a in graph.actions.values() if a.connects and a.attributes.get(CONTAINER) == guest]
+    for synapse in graph.synapses if starts else ():
+        action = synapse.actions[0]
+        if action in starts or (action.resource_id == guest and action.task in ("migrate_from", "stop")):
+            synapse.outlasts_abort = True

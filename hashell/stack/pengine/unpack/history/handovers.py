@@ -92,8 +92,11 @@ def _is_arriving(results: list[Entry]) -> bool:
 
 
 def _awaits_migrate_from(results: list[Entry]) -> bool:
-    """Return whether only a probe has shown that a guest is active on its target."""
-    return bool(results) and (results[-1].is_probe() or _is_arriving(results))
+    """Return whether only a monitor has shown that a guest is active on its target."""
+    if not results or results[-1].is_probe() or _is_arriving(results):
+        return True
+    last = results[-1]
+    return last.task in ("stop", "migrate_to") and (last.xml_status, last.xml_rc) == (ExecStatus.DONE, OcfCode.OK)
 
 
 def is_recorded_on(ws: WorkingSet, rsc: Resource, target: Node) -> bool:

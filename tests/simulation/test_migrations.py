@@ -78,6 +78,11 @@ def test_the_paused_copy_is_stopped_after_the_loss_of_the_source(run):
     assert run(f"{DURING}fault dead_host node=n2\n") == ["migrate_to n2", "stop n1", "start n1"]
 
 
+def test_the_paused_copy_of_an_unmanaged_guest_is_stopped_once_it_is_managed(run):
+    steps = "operation unmanage subject=vm through=n1 wait=0.3\nfault dead_host node=n2 wait=10\n"
+    assert run(f"{DURING}{steps}operation manage subject=vm\n") == ["migrate_to n2", "stop n1", "start n1"]
+
+
 def test_a_guest_that_has_arrived_outlives_its_source(run):
     assert run(f"{MIGRATED}fault dead_host node=n2\n") == ["migrate_to n2", "migrate_from n1"]
 

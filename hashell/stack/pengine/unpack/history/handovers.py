@@ -111,7 +111,7 @@ def unpack_record(ws: WorkingSet, rsc: Resource, target: Node) -> bool:
     Return whether the guest is to be stopped on the target instead of being probed there.
     """
     record = _find_in_state(ws, target, UNREPORTED, rsc)
-    if record is None or not record.get(SOURCE) or not (_is_guest(ws, rsc) and rsc.managed and target.online):
+    if record is None or not record.get(SOURCE) or not (_is_guest(ws, rsc) and target.online):
         return False
     if any(each.rsc is rsc and each.target is target for each in ws.handovers):
         return False

@@ -18,8 +18,6 @@ from hashell.stack.pengine.enums import Act, MultiplyActive, Needs, NodeVariant,
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.unpack.history.entry import Entry
-
 
 class Node:
     """A node and its state. There is one object per node, compared with `is`; per-resource scores are in ScoredNode."""
@@ -397,7 +395,7 @@ class Handover:
         rsc: Resource,
         source: str,
         target: Node,
-        departure: Entry | None = None,
+        departure: _Element | None = None,
         *,
         leftover: Node | None = None,
         needs_migrate_from: bool = False,

@@ -10,8 +10,8 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption
 from hashell.model.fencing_lease_policy.unclean_nodes import has_lost_controller, is_joining, is_member
+from hashell.model.migration_records import OUTCOME, SOURCE, SOURCE_BOOT, Outcome, judge_outcome
 from hashell.model.operation import effective_rc, possibly_active
-from hashell.model.operation.migration_records import OUTCOME, SOURCE, SOURCE_BOOT, Outcome, judge_outcome
 from hashell.model.result_codes import OcfCode
 from hashell.model.values.scalars import integer_of
 from hashell.stack.crmd.context import CibCallback, Context

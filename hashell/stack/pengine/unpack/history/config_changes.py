@@ -65,9 +65,10 @@ def check_definitions(ws: WorkingSet) -> None:
 
 def _check_departure(ws: WorkingSet, handover: Handover) -> None:
     """Apply a change of parameters since a guest left its source. Its `migrate_from` would record the new ones."""
-    rsc, entry, source = handover.rsc, handover.departure, ws.find_node(handover.source)
-    if not handover.needs_migrate_from or entry is None or source is None or rsc.removed:
+    rsc, source = handover.rsc, ws.find_node(handover.source)
+    if not handover.needs_migrate_from or handover.departure is None or source is None or rsc.removed:
         return
+    entry = Entry(handover.departure)
     if _compare_digests(ws, rsc, entry, source).result != DigestResult.MATCH:
         _definition_changed(ws, rsc, handover.target, entry)
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.operation.migration_records import SOURCE, Outcome, judge_outcome
+from hashell.model.migration_records import SOURCE, Outcome, judge_outcome
 from hashell.model.operation.possibly_active import UNREPORTED
 from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.model.text.xml_format import xpath_literal
@@ -53,7 +53,7 @@ def unpack_departure(ws: WorkingSet, rsc: Resource, source: Node, entry: Entry) 
     later = [other for other in _list_operations(ws, rsc, source) if compare_entries(other, entry) > 0]
     if all(other.task == "stop" and _is_pending(other) for other in later):
         rsc.orig_role = Role.STOPPED
-        ws.handovers.append(Handover(rsc, source.name, target, entry, leftover=source))
+        ws.handovers.append(Handover(rsc, source.name, target, entry.xml, leftover=source))
         return True
     # The migration is over. It matters only if another DC began it, and nothing else shows that the guest has arrived.
     results = _list_operations(ws, rsc, target)
@@ -81,7 +81,7 @@ def place_departed(ws: WorkingSet) -> None:
         results = _list_operations(ws, rsc, target)
         if target in rsc.active_nodes:
             handover.needs_migrate_from = _awaits_migrate_from(results)
-        elif target.online and (_is_arriving(results) or not _has_result_since(results, departure)):
+        elif target.online and (_is_arriving(results) or not _has_result_since(results, Entry(departure))):
             handover.needs_migrate_from = True
             rsc.orig_role = max(rsc.orig_role, Role.STARTED)
             add_running(ws, rsc, target, failed=False)

@@ -144,12 +144,7 @@ class OcfClass:
             return OperationResult(OcfCode.INVALID_PARAM, ExecStatus.ERROR, f"A parameter cannot be passed: {error}")
         # virsh aborts its migration on SIGINT. After SIGKILL, libvirt would carry on and refuse to shut the guest down.
         ended = await process.wait(job.timeout, interrupt=job.action == "migrate_to")
-        outcome = process_outcome(ended, job.timeout)
-        if job.agent.type.startswith("podman") and job.action in ("start", "monitor") and not job.interval:
-            from hashell.ra.systemd_shutdown_order import order_containers
-
-            await order_containers()
-        return outcome
+        return process_outcome(ended, job.timeout)
 
     async def _start(self, path: Path, job: AgentJob, limit: int = 65536) -> RunningProcess:
         from hashell.ra.subprocess_runner import RunningProcess

@@ -26,7 +26,7 @@ from hashell.ra.agent_types import AgentJob
 from hashell.ra.dbus_client import BusError, BusLost, Call, LibraryBroken, SystemBus
 from hashell.ra.systemctl_fallback import run_without_bus
 from hashell.ra.systemd_journal import UnitJournal, read_journal
-from hashell.ra.systemd_shutdown_order import CLUSTER_UNITS, extend_ordering, reload_drop_ins
+from hashell.ra.systemd_shutdown_order import CLUSTER_UNITS, extend_ordering, reload_drop_ins, waits_only_for_cluster
 from hashell.timeouts import running_timeout
 
 _OVERRIDE = "50-pacemaker.conf"
@@ -447,6 +447,8 @@ class UnitJobs:
                 await asyncio.wait([waiting], timeout=look)
                 if not waiting.done() and not await self._exists(job):
                     return ""
+                if member == "StopUnit" and not waiting.done() and await waits_only_for_cluster(self._bus, job):
+                    await self._manager(member, "ss", unit, "ignore-dependencies")  # merged into the waiting job
             return waiting.result()
         finally:
             self._jobs.pop(job, None)

@@ -14,12 +14,9 @@ import pytest
 
 from hashell.model.diagnostics import HashellError
 from hashell.model.result_codes import ExecStatus
-from hashell.ra import systemd_shutdown_order
 from hashell.ra.agent_types import AgentId, AgentJob
 from hashell.ra.dbus_client import SystemBus
-from hashell.ra.ocf import OcfClass
 from hashell.ra.systemd import SystemdClass, unit_name
-from hashell.settings import NodeSettings
 
 DAEMON = shutil.which("dbus-daemon")
 needs_bus = pytest.mark.skipif(DAEMON is None, reason="dbus-daemon is not installed")
@@ -241,20 +238,6 @@ async def test_started_and_inherited_units_outlast_the_cluster_at_shutdown(machi
     await agents.run(job("good", "start"))
     assert is_stopped_after_hashell(inherited)
     assert is_stopped_after_hashell(machine.overrides / "good.service.d/50-pacemaker.conf")
-
-
-@needs_bus
-async def test_containers_outlast_the_cluster_at_shutdown(machine: Machine, monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setenv("DBUS_SYSTEM_BUS_ADDRESS", machine.address)
-    monkeypatch.setattr(systemd_shutdown_order, "_TRANSIENT_UNITS", machine.folder)
-    drop_in = write_drop_in(machine.folder / "libpod-conmon-1f.scope.d/dep.conf")
-    agent = machine.folder / "resource.d/heartbeat/podman"
-    agent.parent.mkdir(parents=True)
-    agent.write_text("#!/bin/sh\n")
-    agent.chmod(0o755)
-    ocf = OcfClass(NodeSettings(ocf_root=machine.folder), {}, sys.executable, machine.folder)
-    assert (await ocf.run(AgentJob(AgentId.parse("podman"), "box", "start", 60))).rc == 0
-    assert is_stopped_after_hashell(drop_in)
 
 
 @needs_bus

@@ -14,6 +14,7 @@ from hashell.ra.agent_types import AgentId
 from hashell.ra.orphans import AgentRecord
 from hashell.ra.registry import AgentRegistry, standard_classes
 from hashell.ra.secrets import secrets_folder
+from hashell.ra.systemd_shutdown_order import is_cluster_service, order_shutdown
 from hashell.settings import NodeSettings
 from hashell.stack.core_inbox import Started
 from hashell.stack.daemon_base import Daemon
@@ -70,6 +71,8 @@ class ExecutorBase(Daemon[Executor]):
     async def start_serving(self) -> None:
         await self.listen()
         self.tasks.start(serve_tools(self.settings))
+        if not self.settings.embedded and is_cluster_service():
+            self.tasks.start(order_shutdown())
 
     def opened(self, client: Client) -> None:
         self.deliver(lambda core: core.connected(client.id, privileged=client.privileged))

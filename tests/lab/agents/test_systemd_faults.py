@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import time
 from pathlib import Path
 
 import pytest
 
-from tests.lab.harness import peerlab
+from tests.lab.harness import admin, peerlab
 from tests.lab.harness.peerlab import HOME, Host, wait_for
 
 PYTHON = ("env", f"PYTHONPATH={peerlab.HOST_LIB}", "python3", "-P")
@@ -15,23 +16,22 @@ from hashell.ra.agent_types import AgentId, AgentJob
 from hashell.ra.systemd import SystemdClass
 print(int(asyncio.run(SystemdClass().run(AgentJob(AgentId.parse(sys.argv[1]), "r", sys.argv[2], 10))).rc))
 """
-#: A container as the podman agent leaves it: a scope with a drop-in that names only Pacemaker.
+#: A container as podman runs it: in a scope.
 PODMAN = """#!/bin/sh
 scope=libpod-1f.scope
 case $1 in
 meta-data) echo '<resource-agent name="podman"><parameters/><actions/></resource-agent>';;
 monitor) systemctl is-active -q $scope || exit 7;;
 start) setsid systemd-run --scope --unit $scope sleep 1000 >/dev/null 2>&1 </dev/null &
-    until systemctl is-active -q $scope; do sleep 0.1; done
-    mkdir /run/systemd/transient/$scope.d
-    printf '[Unit]\\nBefore=pacemaker.service' >/run/systemd/transient/$scope.d/dep.conf;;
-stop) sleep 2; systemctl is-active $scope idle@app idle@storage >/root/at-stop;;
+    until systemctl is-active -q $scope; do sleep 0.1; done;;
+stop) sleep 2; systemctl is-active $scope idle@app idle@storage libvirt-guests docker >/root/at-stop;;
 esac
 """
 CONFIG = """property stonith-enabled=false
+primitive engine systemd:docker op start timeout=100s op stop timeout=100s
 primitive app systemd:idle@app op start timeout=100s op stop timeout=100s
 primitive box ocf:heartbeat:podman
-group both app box
+group all engine app box
 """
 
 
@@ -80,17 +80,18 @@ def test_at_shutdown_the_cluster_stops_its_resources_itself(host: Host) -> None:
     drop_ins = "/etc/systemd/system/resource-agents-deps.target.d"
     host.run("mkdir", "-p", drop_ins, check=True)
     host.write(f"{drop_ins}/storage.conf", "[Unit]\nWants=idle@storage.service\nAfter=idle@storage.service\n")
-    host.run("sh", "-c", "systemctl daemon-reload && systemctl start hashelld", timeout=180, check=True)
+    # Three supporting units: an ordinary one, one that the cluster manages, and one that starts after the cluster.
+    for unit, settings in {"libvirt-guests": "", "docker": "", "lxc": "After=hashelld.service"}.items():
+        host.write(f"/etc/systemd/system/{unit}.service", f"[Unit]\n{settings}\n[Service]\nExecStart=sleep 1000\n")
+    start = "systemctl daemon-reload && systemctl start hashelld libvirt-guests lxc"
+    host.run("sh", "-c", start, timeout=180, check=True)
     wait_for("the node online", lambda: "Online: [ node1 ]" in host.run("crm_mon", "-1").stdout)
     host.write("/root/config.crm", CONFIG)
     host.run("hashell", "-F", "configure", "load", "update", "/root/config.crm", check=True)
-    wait_for("both started", lambda: host.run("crm_mon", "-1").stdout.count("Started node1") == 2)
-    for unit in ("idle@app", "libpod-1f.scope"):
-        assert "hashell-remoted.service" in host.run("systemctl", "show", "-p", "Before", unit).stdout
+    wait_for("all started", lambda: host.run("crm_mon", "-1").stdout.count("Started node1") == 3)
 
-    # The same stop jobs as for a power-off, but the host stays.
-    host.write("/etc/systemd/system/end.target", "[Unit]\nDefaultDependencies=no\nRequires=shutdown.target\n")
-    host.run("systemctl", "start", "--no-block", "end.target", check=True)
-    noted = HOME / "nodes/1/upper/root/at-stop"
-    wait_for("the container's stop", lambda: noted.exists() and len(noted.read_text().split()) == 3)
-    assert noted.read_text().split() == ["active"] * 3
+    began = time.monotonic()
+    admin.shut_down(host)
+    assert time.monotonic() - began < 60, "a stop has waited for its timeout"
+    assert (HOME / "nodes/1/upper/root/at-stop").read_text().split() == ["active"] * 5
+    assert "ordering cycle" not in (HOME / "nodes/1/console.log").read_text()

@@ -89,6 +89,11 @@ class Cluster:
         self._boot(host)
         admin.start_enabled(host)
 
+    def reboot(self, host: Host) -> None:
+        """Reboot a host through its systemd, and start its enabled units."""
+        admin.shut_down(host)
+        self.power_on(host)
+
     def cut_all_power(self) -> None:
         """Power all hosts off and on. Their cluster services start together, so that none is fenced for being late."""
         for host in self.hosts:

@@ -59,6 +59,14 @@ def switch_on(host: Host, image: str = "") -> None:
         host.run("ip", "addr", "add", f"{address}/24", "dev", "eth0", check=True)
 
 
+def shut_down(host: Host, seconds: float = 600) -> None:
+    """Run `systemctl reboot` on a host, and wait until it is down. The caller switches it on again."""
+    root = host.root
+    host.run("systemctl", "reboot")
+    wait_for(f"the shutdown of {host.name}", lambda: not root.is_dir(), seconds)
+    host.kill()  # Its network namespace outlives it.
+
+
 def copy_layer(layer: Path, host: Host) -> None:
     """Copy a layer onto a host, keeping file owners and applying the layer's deletions."""
     gone = [

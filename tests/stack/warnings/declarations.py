@@ -69,6 +69,7 @@ DECLARATIONS: dict[str, dict[str, Status | Health | FaultId | LogOnly]] = {
     },
     "ra/systemd_shutdown_order.py": {
         "cannot update the systemd drop-in": Gap("is tried once per start, so the daemon never learns of a repair"),
+        "cannot order the system shutdown": Gap("is tried once per start of the executor"),
         "cannot reload systemd": Gap("any later reload repairs it, which the daemon does not notice"),
     },
     "ra/virtual_ip/actions.py": {"cannot remove %s from": FAILED},

@@ -16,6 +16,8 @@ from tests.lab.harness.peerlab import HOME, Host, LabError, wait_for
 
 #: The name that bundles give for their containers.
 IMAGE = "localhost/cluster:1"
+#: A directory that all hosts share. It is also their additional image store.
+SHARED = "/var/lib/images"
 _TURN = """
 set -e
 mkdir -p "$1/.machine" "$1/var/lib/images" "$2"
@@ -96,6 +98,14 @@ def prepare(host: Host) -> None:
         left_out = " ".join(f"--exclude='{path}'" for path in _NOT_NEEDED)
         make = f"tar -C / --one-file-system {left_out} -c . | podman --root /var/lib/images import -q - {IMAGE}"
         host.run("sh", "-ec", make, timeout=600, check=True)
+
+
+def prepare_booted(host: Host) -> None:
+    """Set up podman on a host with systemd, which gets each container as a scope."""
+    _give_root(host)
+    host.run("sh", "-ec", _PODMAN, check=True)
+    # The machine's unified hierarchy may have no controllers.
+    host.write("/etc/containers/containers.conf", "[containers]\npids_limit = 0\n")
 
 
 def prepare_docker(host: Host) -> None:

@@ -15,6 +15,7 @@ from hashell.model.wait_reasons import HoldEnd
 from tests.docs.walkthroughs import DatabaseSection
 from tests.lab.databases.cluster import Cluster
 from tests.lab.databases.recipes import VIRTUAL_IP, Recipe
+from tests.lab.harness import admin
 from tests.lab.harness.packaged import build_image
 from tests.lab.harness.peerlab import Host, wait_for
 from tests.lab.harness.stalls import BUDGET_MARGIN, TOLERANCE, EventLog, Fault, forget_stalls
@@ -87,6 +88,23 @@ class Scenario:
         self.run_section(DatabaseSection.SWITCHOVER, self._primary, target)
         self._check_health()
         assert self._primary == target
+
+    def reboot_primary(self, *repair: str) -> None:
+        """Reboot the primary's host, and check that it hands over without a failure, a fencing or a lost write.
+
+        `repair` is a command that the recipe requires before the node returns.
+        """
+        former = self._primary
+        self._wait_for_replicas()
+        run(former, "cluster", "disable")
+        admin.shut_down(former)
+        self._primary = self._wait_for_writer()
+        assert self._primary != former
+        self._cluster.power_on(former)
+        if repair:
+            former.run(*repair, check=True)
+        run(former, "cluster", "start")
+        self._check_health()
 
     def cut_power(self) -> None:
         """Power off the primary and check the failover."""

@@ -17,7 +17,15 @@ from tests.writecheck.history import Attempt, Failover
 from tests.writecheck.verdict import Violation, find_data_violations
 
 #: The token timeout is long because three database servers and their state transfers compete with the daemons for CPU.
-RECIPE = Recipe(Walkthrough.GALERA, GaleraStore, "mariadb-server", synchronous=True, nodes=3, token=10_000)
+RECIPE = Recipe(
+    Walkthrough.GALERA,
+    GaleraStore,
+    "mariadb-server",
+    synchronous=True,
+    nodes=3,
+    packages=("hashell", "hashelld", "libpam-systemd"),
+    token=10_000,
+)
 _WAITING = "Waiting on node <{}>"
 
 pytestmark = pytest.mark.timeout(1800)
@@ -96,6 +104,10 @@ def test_writes_survive_switchover_and_restart_without_an_alarm(scenario: Galera
     scenario.switch_over()
     scenario.restart()
     scenario.check_no_alarm()
+
+
+def test_reboot_is_a_clean_handover(scenario: GaleraScenario) -> None:
+    scenario.reboot_primary()
 
 
 def test_writes_survive_the_loss_of_one_node(scenario: GaleraScenario) -> None:

@@ -41,6 +41,15 @@ def test_healthy_database_raises_no_alarm(name: str) -> None:
         scenario.check_no_alarm()
 
 
+@pytest.mark.parametrize("name", RECIPES)
+@pytest.mark.timeout(900)
+def test_reboot_of_the_primary_is_a_clean_handover(name: str) -> None:
+    """As on most servers, pam_systemd puts a daemon that an agent starts with `su -` into a login session."""
+    recipe = RECIPES[name]
+    with Scenario.start(replace(recipe, packages=(*recipe.packages, "libpam-systemd"))) as scenario:
+        scenario.reboot_primary(*(("rm", "/var/lib/postgresql/cluster/PGSQL.lock") if name == "pgsql" else ()))
+
+
 @pytest.mark.timeout(900)
 def test_paf_returns_after_the_loss_of_a_standby_and_of_all_nodes() -> None:
     with Scenario.start(RECIPES["paf"]) as scenario:

@@ -82,6 +82,8 @@ def test_n_plus_one_fails_over_to_the_spare_and_back(site: Website) -> None:
     run(first, "node", "online", "node1")
     site.settle()
     wait_served(site, N_PLUS_ONE, shop="node1", wiki="node2", blog="node3")
+    site.reboot(second)
+    wait_served(site, N_PLUS_ONE, shop="node1", wiki="node2", blog="node3")
 
 
 def test_n_plus_one_restarts_only_the_killed_server(site: Website) -> None:
@@ -187,6 +189,8 @@ def test_a_site_serves_while_it_has_the_ticket(site: Website) -> None:
     run(site.hosts[0], "-F", "site", "ticket", "grant", "shop-ticket")
     active = site.wait_served(SHOP)
     assert site.page(SHOP)[1] == f"this is {active.name}\n"
+    site.reboot(active)
+    active = site.only_server(SHOP)
     active.run("kill", "-9", main_process(active, "nginx"), check=True)
     active = site.wait_served(SHOP, active)
     active.kill()

@@ -141,6 +141,13 @@ def test_site_is_served_again_after_the_supervisor_is_killed(site: Website, disk
     assert mounts(site) == [site.only_server(ADDRESS)] and site.page(ADDRESS)[1] == PAGE
 
 
+def test_reboot_hands_the_disk_over(site: Website, disk: str) -> None:
+    active = site.only_server(ADDRESS)
+    site.reboot(active)
+    assert site.only_server(ADDRESS) != active and mounts(site) == [other(site, active)]
+    assert site.page(ADDRESS)[1] == PAGE
+
+
 def test_survivor_mounts_the_disk_only_after_fencing(site: Website, disk: str) -> None:
     """The lost host must be confirmed as powered off first."""
     active, seen = site.only_server(ADDRESS), len(orders(site))

@@ -139,6 +139,14 @@ def test_maintenance_restart_keeps_the_address(cluster: Cluster) -> None:
     cluster.check_no_alarm()
 
 
+def test_reboot_hands_the_address_over(cluster: Cluster) -> None:
+    holder = wait_until_ready(cluster)
+    cluster.reboot(holder)
+    successor = wait_until_ready(cluster)
+    assert successor != holder and not cluster.list_fenced()
+    assert "Failed Resource Actions" not in run(successor, "status")
+
+
 def test_address_fails_over_after_a_power_loss_and_stays(cluster: Cluster) -> None:
     victim = wait_until_ready(cluster)
     victim.kill()

@@ -87,5 +87,8 @@ def test_shared_disk_recipe_keeps_committed_rows_after_a_power_loss(site: PlainS
         site.type(Walkthrough.POSTGRESQL_SHARED)
         check_differences(site)
         lose_the_server(site)
+        site.reboot(server(site))
+        run(site.alive(), "cluster", "wait_for_startup", "120")
+        assert _committed() <= set(_ask("SELECT number FROM numbers").split())
         run(site.alive(), "-w", "resource", "stop", "db")
         run(site.alive(), "-F", "configure", "delete", "db", "db-disk", "db-server", "db-ip")

@@ -12,10 +12,12 @@ import subprocess
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
+from hashell.model.events import EventId
 from tests.lab.harness import admin, extras, peerlab
 from tests.lab.harness.fencing import add_controller_addresses, is_on
 from tests.lab.harness.peerlab import HOME, REPO, Host, wait_for
 from tests.lab.harness.redfish import Controller, Power
+from tests.lab.harness.stalls import EventLog
 
 EXAMPLES = REPO / "examples"
 VISITOR = Host(9)
@@ -83,6 +85,19 @@ class Website:
         for device, path in self._disks:
             _attach(host, device, path)
         admin.start_enabled(host)
+
+    def reboot(self, host: Host) -> None:
+        """Reboot a host through its systemd, and check that no action has failed and no node was fenced."""
+        witness = next(other for other in self.hosts if other != host)
+        run(witness, "-w", "resource", "cleanup")
+        events = EventLog(self.hosts)
+        admin.shut_down(host)
+        run(witness, "cluster", "wait_for_startup", "120")
+        status = run(witness, "status")
+        assert "Failed Resource Actions" not in status, status
+        assert not events.find(EventId.FENCING_REQUESTED, host)
+        self.switch_on(host)
+        self.wait_online()
 
     @contextlib.contextmanager
     def shared_disk(self, *paths: str, formatted: bool = True) -> Iterator[str]:

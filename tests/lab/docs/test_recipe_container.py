@@ -33,7 +33,7 @@ SERVER = (
 )
 BUILD = f"""
 mkdir -p {DATA}
-{{ echo /bin/true; echo /usr/bin/redis-server; ldd /usr/bin/redis-server | grep -o '/[^ ]*'; }} | tar -ch -T - 2>/dev/null |
+ldd /usr/bin/redis-server | grep -o '/[^ ]*' | tar -ch /bin/true /usr/bin/redis-server -T - 2>/dev/null |
     podman --root {containers.SHARED} import -q --change 'CMD {json.dumps(SERVER.split())}' - {IMAGE}
 """
 

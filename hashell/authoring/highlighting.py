@@ -49,6 +49,26 @@ class ClusterLookup(Protocol):
         """Return the closest match for an unknown agent name, or "" if the agent exists or nothing is similar."""
 
 
+class TextLookup:
+    """The cluster's data as seen from one line of a text, whose other lines may define or delete objects."""
+
+    def __init__(self, known: ClusterLookup) -> None:
+        self._known = known
+        self.parse, self.parameters, self.misspelt = known.parse, known.parameters, known.misspelt
+        self._defined: set[str] = set()
+        self.is_outdated = False  #: an earlier line may have created or deleted any object
+
+    def define(self, words: list[Word]) -> None:
+        """Record the names that a statement defines: its id, a node's name, and the name of a guest node."""
+        names = [word.text for word in words[1 : 3 if words[0].text.lower() == "node" else 2]]
+        names += [word.text for word in words if word.text.startswith("remote-node=")]
+        self._defined.update(name.rpartition("=")[2].rstrip(":") for name in names)
+
+    def has(self, kind: str, name: str) -> bool | None:
+        found = None if self.is_outdated else self._known.has(kind, name)
+        return None if found is False and name in self._defined else found
+
+
 @dataclass(frozen=True)
 class Span:
     """A highlighted range of text. `kind` selects its style, and `message` describes its error, if any."""
@@ -223,7 +243,12 @@ def highlight_lines(
 
 
 def statement_spans(text: str, known: ClusterLookup) -> list[Span]:
-    """Return the highlighting spans for a text of crm statements."""
+    """Return the highlighting spans for a text of crm statements, which may refer to each other in any order."""
+    lookup = TextLookup(known)
+    for line in logical_lines(text):
+        words, _ = split_partial_line(line, text)
+        if words and words[0].text.lower() in KEYWORDS:
+            lookup.define(words)
 
     def look(marks: LineHighlighter, words: list[Word], finished: bool) -> None:
         if words:
@@ -232,7 +257,7 @@ def statement_spans(text: str, known: ClusterLookup) -> list[Span]:
             if right and words[0].text.lower() != "xml":
                 marks.statement(words)
 
-    return highlight_lines(text, known, look)
+    return highlight_lines(text, lookup, look)
 
 
 def first_error_span(found: list[Span]) -> Span | None:

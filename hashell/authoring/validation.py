@@ -8,7 +8,15 @@ from lxml import etree
 
 from hashell.authoring.cluster_agents import ClusterAgents
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.diagnostics import CheckError, CheckWarning, OneNodeOnly, OrderCycle, UnknownNode, UnusableValue
+from hashell.grammar.diagnostics import (
+    CheckError,
+    CheckWarning,
+    ImpossibleValue,
+    OneNodeOnly,
+    OrderCycle,
+    UnknownNode,
+    UnusableValue,
+)
 from hashell.grammar.editable_cib import Cib, object_id
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import Diagnostic, Severity
@@ -26,6 +34,7 @@ class Validation:
     agents: ClusterAgents
     history: Sequence[etree._Element]  #: earlier working copies, the oldest first
     loaded: Collection[str]  #: ids loaded from a file, which may name nodes that have not joined yet
+    is_strict: bool = False  #: a new value that no agent can use is an error
 
     def run(self, everything: bool) -> tuple[list[Diagnostic], list[Diagnostic]]:
         """Return (errors that nothing overrides, other problems), for the changed objects or for `everything`."""
@@ -41,7 +50,7 @@ class Validation:
         found = self._downgrade_existing_errors(check(self.config, elements))
         if not everything:
             found = self._reject_unknown_nodes([*found, *self._new_findings_in_unchanged(found)])
-            found = self._downgrade_cycles(found)
+            found = self._reject_impossible_values(self._downgrade_cycles(found))
         found += check_files_exist(self.config, elements, self.agents.has_file)
         found += check_interfaces_exist(self.config, elements, self.agents.has_file)
         found += [
@@ -134,6 +143,15 @@ class Validation:
             if all(cib.find(name) is not None for name in cycle.constraints):
                 return any(each.constraints == cycle.constraints for each in list_order_cycles(cib))
         return True
+
+    def _reject_impossible_values(self, found: list[Diagnostic]) -> list[Diagnostic]:
+        """Return the diagnostics with each new warning about an impossible value as an error, in strict mode."""
+        from hashell.grammar.checks.objects import find_impossible_values
+
+        if not self.is_strict or not any(isinstance(f, ImpossibleValue) for f in found):
+            return found
+        old = [f for element in self.original.objects() for f in find_impossible_values(self.original, element)]
+        return [f.as_error() if isinstance(f, ImpossibleValue) and f not in old else f for f in found]
 
     def _reject_unknown_nodes(self, found: list[Diagnostic]) -> list[Diagnostic]:
         """Return the diagnostics with each new warning about an unknown node turned into an error.

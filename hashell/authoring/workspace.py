@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
+from copy import deepcopy
 from typing import TYPE_CHECKING, Protocol
 
 from lxml.etree import _Element as Element
@@ -16,7 +17,7 @@ from hashell.authoring.diagnostics import NotCommitted
 from hashell.authoring.edit_rollback import revert_resources
 from hashell.authoring.record_keeping import is_same_configuration, keep_records, list_changed_keys
 from hashell.authoring.validation import Validation, downgrade_to_warning, is_fatal
-from hashell.client.diagnostics import Conflict, Note
+from hashell.client.diagnostics import Conflict, Note, Warned
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import CheckError, CheckWarning
 from hashell.grammar.editable_cib import Cib, object_id
@@ -60,7 +61,8 @@ class WorkspaceOptions:
     checked: bool = True  # check for semantic errors on commit
     relaxed: bool = False  #: semantic errors are warnings
     forced: bool = False  # semantic errors do not block a commit
-    at_once: bool = False  # report an object's errors when it is changed, and not again on commit
+    at_once: bool = False  # report an object's errors when it is changed, and on commit only those that block it
+    strict: bool = False  #: a new value that no agent can use is an error instead of a warning
 
 
 @dataclass(frozen=True)
@@ -132,6 +134,28 @@ class Workspace:
             for steps in (self._earlier, self._later):
                 merged = [merge(step.base, step.root, current, settled) for step in steps]
                 steps[:] = [_UndoStep(current, one.root) for one in merged if not one.clashes]
+
+    def catch_up(self) -> None:
+        """Rebase the working copy after the user has changed the cluster with another command, or warn of a conflict.
+
+        Changes that were only previewed or were refused remain so, because leaving `configure` would commit any others.
+        """
+        is_previewed, was_refused = self.is_previewed, self.was_refused
+        try:
+            current = self._connection.run(self._connection.cluster().newest())
+        except HashellError:
+            return  # the commit merges the change too
+        if names := dict.fromkeys(clash.owner for clash in self.clashes(current)):
+            message = f"the pending changes of {' '.join(names)} conflict with this change, so they cannot be committed"
+            hint = "`configure undo` takes back the last one, and `configure refresh` discards them all"
+            self._dialogue.tell(Warned(message=message, hint=hint))
+            return
+        self.follow(deepcopy(current))
+        text = _canonical_text(self.config)
+        if is_previewed:
+            self._planned = text, self._planned[1]
+        if was_refused:
+            self._refused = text
 
     def clashes(self, current: Element) -> tuple[MergeConflict, ...]:
         """Return the conflicts between the pending changes and the `current` CIB."""
@@ -335,7 +359,7 @@ class Workspace:
         Only the masks are checked if ACLs hide part of the CIB, because the missing parts would cause false errors.
         """
         history = [step.root for step in self._earlier]
-        validation = Validation(self.original, self.config, self.agents, history, self.loaded)
+        validation = Validation(self.original, self.config, self.agents, history, self.loaded, self._choices.strict)
         if self._is_restricted_by_acls():
             self._note("ACLs hide part of the configuration from you, so only the cluster can validate it")
             return validation.find_new_masks(), []
@@ -431,15 +455,19 @@ class Workspace:
         refused, found = self.findings()
         if not self._choices.checked:
             found = []
-        said = [one.text() for one in self._said if not is_fatal(one)]
         if self._choices.relaxed:
             found = [downgrade_to_warning(f) for f in found]
-        found = [f for f in found if f not in known]
-        self._dialogue.tell(*refused, *(f for f in found if f not in refused and f.text() not in said))
+        # The schema and the semantic checks both find some errors, such as a reference to a missing resource.
+        texts = {f.text() for f in refused}
+        found = [f for f in found if f not in known and (f.text() not in texts or f.severity is not Severity.ERROR)]
         errors = [f for f in found if f.severity is Severity.ERROR]
-        question = "".join(f"{f.text()}. " for f in errors if f.text() in said) + "Do you still want to commit"
         fatal = any(map(is_fatal, errors))
         forced = force or self._choices.forced
+        # What may block the commit is always listed, even if it was reported as a warning when it was typed.
+        blocking = errors if refused or fatal or not forced else []
+        said = [one.text() for one in self._said]
+        self._dialogue.tell(*refused, *(f for f in found if f in blocking or f.text() not in said))
+        question = "Do you still want to commit"
         if refused or fatal or (errors and not forced and not self._dialogue.insist(question)):
             count = len(refused) + len(errors)
             raise HashellError(NotCommitted(errors=count, forcible=not refused and not fatal))

@@ -56,7 +56,7 @@ _PRESENT = ("online", "standby", "maintenance", "pending")
 # How long a working ring may take to report a powered-off node, and the polling interval, in seconds.
 _NOTICED_SECONDS, _LOOK_SECONDS = 5.0, 0.5
 # Seconds of waiting after which progress messages name the pending operations.
-_PROGRESS_SECONDS = 5.0
+_PROGRESS_SECONDS = 1.0
 #: How long a node may take to report on its disk, in seconds.
 _REPORT_SECONDS = 2.0
 

@@ -225,6 +225,13 @@ class CheckWarning(CheckError):
     severity: ClassVar[Severity] = Severity.WARNING
 
 
+class ImpossibleValue(CheckWarning):
+    """A parameter has a value that no agent can use, but that earlier releases have accepted."""
+
+    def as_error(self) -> UnusableValue:
+        return UnusableValue(owner=self.owner, message=self.message, hint=self.hint)
+
+
 class AbsentAgent(CheckError):
     """A resource cannot start because its agent is not installed on any node."""
 

@@ -102,7 +102,7 @@ def conclude(id: str, findings: Iterable[Check], message: str, examined: Iterabl
     found = list(findings)
     names = tuple(dict.fromkeys(examined))
     if not names:
-        return found or [Check(id, State.NOTE, f"the {id} check is not applicable: it found nothing to examine")]
+        return found or [Check(id, State.NOTE, f"the check '{id}' found nothing to examine")]
     if Report(tuple(found)).state is not State.OK:
         return found
     return [Check(id, State.OK, message, examined=names), *found]

@@ -35,6 +35,7 @@ class Caller(Context):
         user: str = "",
         read_only: bool = False,
         local: bool = False,
+        on_note: Callable[[str], None] = lambda message: None,
         on_progress: Callable[[str], None] = lambda message: None,
         on_risks: Callable[[Sequence[Risk]], None] = lambda risks: None,
     ) -> None:
@@ -44,7 +45,7 @@ class Caller(Context):
         self.plan: Plan | None = None  #: the plan that the call has begun to carry out
         #: What a local connection can roll back, since it keeps no rollback record.
         self.observed_changes: Sequence[Change] = ()
-        self._on_progress = on_progress
+        self._on_note, self._on_progress = on_note, on_progress
         self._on_risks = on_risks  # may ask a user, and raise HashellError to prevent the change
         self._change_count = 0
 
@@ -52,10 +53,13 @@ class Caller(Context):
         self.messages += diagnostics
 
     def note(self, message: str) -> None:
+        self._on_note(message)
+
+    def show_progress(self, message: str) -> None:
         self._on_progress(message)
 
     def out(self, text: str) -> None:
-        self._on_progress(text)
+        self._on_note(text)
 
     def confirm_risks(self, risks: Iterable[Risk]) -> None:
         """Let `on_risks` refuse a change. The caller has seen the risks in the plan, which has the stops as steps."""

@@ -109,11 +109,10 @@ class Commit:
         current = context.cib().root  # a prompt may have taken long
         if not (names := list_unprobed(current, deleted)):
             return current
-        context.note(f"waiting for the probes of {' '.join(names)} before the deletion")
+        step = f"probing {' '.join(names)} before the deletion"
         with suppress(HashellError):
-            wait_for_goals(
-                context, None, seconds or _PROBE_SECONDS, None, until=lambda cib: not list_unprobed(cib, deleted)
-            )
+            limit = seconds or _PROBE_SECONDS
+            wait_for_goals(context, None, limit, None, until=lambda cib: not list_unprobed(cib, deleted), step=step)
         current = context.cib().root
         if names := list_unprobed(current, deleted):
             message = f"deleting {' '.join(names)} before the cluster has probed it, so it may keep running"
@@ -187,7 +186,7 @@ def stopped_for_deletion(
         return context.run(context.cluster().newest())
 
     baseline, goals = take_baseline(context), [Goal(name, State.STOPPED) for name in names]
-    context.note(f"stopping {' '.join(names)} before the deletion")
+    step = f"stopping {' '.join(names)} before the deletion"
     with ExitStack() as stack:
         if may_undo:  # before the stop, which an interruption may overtake
             stack.enter_context(
@@ -198,7 +197,7 @@ def stopped_for_deletion(
             stack.enter_context(_reporting(context, names))
         # Unrelated actions, such as a long migration, need not finish first.
         until = build_arrival_check(read_newest(), goals) if may_undo else None
-        wait_for_goals(context, baseline, seconds or None, goals, until=until)
+        wait_for_goals(context, baseline, seconds or None, goals, until=until, step=step)
         yield undo
 
 

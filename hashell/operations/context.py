@@ -27,6 +27,7 @@ class Context(ABC):
     #: Receives the pending operations throughout a wait, for a front end that displays them continuously.
     on_operations: Callable[[str], None] | None = None
     is_committed = False  #: the last action or configuration change has been made, although its wait may have failed
+    has_waited = False  #: the last action has waited for its own result and reported it
     needs_wait_for_all = False  #: a change has been announced that exposes a replicated resource to a stale start
 
     @abstractmethod
@@ -34,8 +35,11 @@ class Context(ABC):
         """Report errors, warnings and notes to the shell user or API caller."""
 
     def note(self, message: str) -> None:
-        """Report progress."""
+        """Report a result, or a step that should stay on record."""
         self.tell(Note(message=message))
+
+    def show_progress(self, message: str) -> None:  # noqa: B027  # most front ends have no such line
+        """Replace the line that shows what a command is waiting for. An empty message removes it."""
 
     @cached_property
     def announced(self) -> set[str]:

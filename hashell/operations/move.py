@@ -119,7 +119,7 @@ class Move:
                 f"`why {self._name}{' ' + self._node if self._node else ''}` shows the reason",
                 reason="resource-not-moved",
             )
-        arrived = Note(message=f"{self._name} {'is promoted' if self._is_led else 'runs'} on {' '.join(nodes)}")
+        arrived = f"{self._name} {'is promoted' if self._is_led else 'runs'} on {' '.join(nodes)}"
         cib = Cib(await self._cluster.cib())
         made, without = self._changed_constraints(cib), Cib(deepcopy(cib.root))
         relocation.remove_constraints(without, made)
@@ -131,12 +131,12 @@ class Move:
             )
             self.holds = True
             return [
-                arrived,
+                Note(message=arrived),
                 stays,
                 *fencing_gap_warnings_for_edit(without if self._origin is None else self._origin, cib),
             ]
         await self._cluster.change(lambda cib: relocation.remove_constraints(cib, made))
-        return [arrived, Note(message=_describe_removed(made))]
+        return [Note(message=f"{arrived}; {_describe_removed(made)}")]
 
     def _is_there(self, nodes: list[str]) -> bool:
         return self._node in nodes if self._node else bool(nodes) and not set(self._away_from) & set(nodes)
@@ -178,10 +178,11 @@ def move_and_wait(context: Context, request: MoveRequest, seconds: float | None)
     baseline = take_baseline(context)
     try:
         context.run(move.begin())
-        context.note(f"moving {request.action.subject} {move.goal}")
         # `Move.end` checks the node, with an error that also says what became of the constraint.
         goals = [goal for goal in request.goals if goal.state is State.COMPLETE]
-        code = wait_for_transition(context, baseline, seconds, goals)
+        code = wait_for_transition(
+            context, baseline, seconds, goals, step=f"moving {request.action.subject} {move.goal}"
+        )
         messages = context.run(move.end(settled=code is ExitCode.OK))
     except HashellError:
         with uninterrupted():
@@ -191,4 +192,5 @@ def move_and_wait(context: Context, request: MoveRequest, seconds: float | None)
         context.tell(*context.run(move.leave()))
         raise
     context.tell(*messages)
+    context.has_waited = code is ExitCode.OK
     return move.holds

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Sequence
 from typing import TYPE_CHECKING
 
-from hashell.client.diagnostics import failed
+from hashell.client.diagnostics import Warned, failed
+from hashell.client.pending_operations import find_pending_operations
 from hashell.deploy.interrupts import all_or_nothing, uninterrupted
 from hashell.grammar.edit import meta_attributes, nvpairs
 from hashell.grammar.editable_cib import Cib
@@ -15,8 +16,8 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.values.ids import base_name
 from hashell.operations.context import Context
 from hashell.operations.deletions import list_unprobed
-from hashell.operations.goals import UnmetGoal, explain_unmet_goal
-from hashell.operations.wait import Baseline, refuse_new_fencing, take_baseline, wait_for_transition
+from hashell.operations.goals import Goal, UnmetGoal, explain_unmet_goal
+from hashell.operations.wait import Baseline, refuse_new_fencing, take_baseline, wait_for_goals, wait_for_transition
 from hashell.status.dashboard.board_builder import build_board
 
 if TYPE_CHECKING:
@@ -34,7 +35,8 @@ class Restart:
         self._places = {name: list(board.places(name)) for name in names}
         self._roles = {name: _read_target_roles(cib, name) for name in names if self._places[name]}
         self._idle = [name for name in names if name not in self._roles]
-        self.baseline: Baseline | None = None  #: the status before the stop, and the CIB before the start
+        self._baseline: Baseline | None = None  # the status before the stop, and the CIB before the start
+        self._related = {each.get("id", "") for name in names for each in cib.resource(name).iter(*RESOURCES)}
 
     def stop(self, cib: Cib) -> None:
         """Make the temporary edit that stops the running resources."""
@@ -53,41 +55,54 @@ class Restart:
         they would describe the change as permanent.
         """
         context = self._context
-        for name in self._idle:
-            context.note(f"{name} is not running")
         baseline = take_baseline(context)
         if self._roles:
             self._stop_and_wait(baseline, seconds)
-        for name in self._places:
-            context.note(f"ordering {name} to start")
 
         def start(cib: Cib) -> None:
             self._restore(cib)
             self.start_idle(cib)
 
         if baseline is not None and (stopped := take_baseline(context)) is not None:
-            self.baseline = baseline._replace(cib=stopped.cib)
+            self._baseline = baseline._replace(cib=stopped.cib, related=self._related)
         with uninterrupted():
             context.connection.change(start)
 
-    def report_moved(self) -> None:
-        """Report the resources that came back on other nodes, which happens because a stopped one has no stickiness."""
+    def wait(self, seconds: float | None, goals: Sequence[Goal] | None) -> None:
+        """Wait for the start, as `wait_for_goals` does, but not for another resource that keeps failing."""
+        baseline, until = self._baseline, None
+        if baseline is not None:
+            until = build_start_check(baseline.board, self._places, self._related)
+        wait_for_goals(self._context, baseline, seconds, goals, until=until, step=f"starting {' '.join(self._places)}")
+
+    def report(self) -> None:
+        """Report where the resources run now. That may be elsewhere, because a stopped one has no stickiness."""
         board = self._context.board()
         for name, before in self._places.items():
-            now = list(board.places(name))
-            if before and now and {*now} != {*before}:
-                self._context.note(f"{name} moved from {' '.join(before)} to {' '.join(now)} during the restart")
+            now = " ".join(sorted(board.places(name)))
+            if not now:
+                if not board.partial:
+                    self._context.tell(Warned(message=f"{name} is not running", hint=f"`why {name}` shows the reason"))
+            elif not before:
+                self._context.note(f"started {name} on {now}; it was not running")
+            elif {*board.places(name)} != {*before}:
+                self._context.note(f"restarted {name} on {now}; it ran on {' '.join(sorted(before))} before")
+            else:
+                self._context.note(f"restarted {name} on {now}")
 
     def _stop_and_wait(self, baseline: Baseline | None, seconds: float | None) -> None:
         context = self._context
-        for name in self._roles:
-            stops = ", and with it all services on that node" if context.cib().remote_node(name) else ""
-            context.note(f"ordering {name} to stop{stops}")
+        for name in filter(context.cib().remote_node, self._roles):
+            context.note(f"stopping {name} also stops all services on that node")
         with all_or_nothing(context.tell, lambda: context.connection.change(self._restore)):
             before, stopping = context.connection.change(self.stop)
-            has_stopped = build_stop_check(before, stopping.root, self._roles)
+            dependents = predict_stops(before, stopping.root)
+            self._related |= dependents or set()
+            has_stopped = build_stop_check(self._roles, dependents)
             # Other resources may still be recovering, so only the wait for the start judges their failures.
-            code = wait_for_transition(context, None, seconds, until=has_stopped)
+            code = wait_for_transition(
+                context, None, seconds, until=has_stopped, step=f"stopping {' '.join(self._roles)}"
+            )
             board = context.board()
             if code is ExitCode.OK and baseline is not None:
                 refuse_new_fencing(context, baseline, board)
@@ -114,19 +129,24 @@ class Restart:
                 nvpairs.set_parameter(cib, ident, "target-role", role, tag="meta_attributes")
 
 
-def build_stop_check(before: _Element, stopping: _Element, names: Collection[str]) -> Callable[[_Element], bool]:
-    """Return a test of whether a CIB shows that the named resources, and all that stop with them, have stopped.
-
-    `before` and `stopping` are the CIB before and after the stop request. Other resources do not count, because one
-    that keeps failing would prolong the outage without end.
-    """
+def predict_stops(before: _Element, stopping: _Element) -> set[str] | None:
+    """Return the primitives that stop because of a request, given the CIB before and after it, or None if unknown."""
     from hashell.status.simulation.resulting_cib import cib_after_transition
 
     try:
         kept, left = (_list_active(build_board(cib_after_transition(cib))) for cib in (before, stopping))
-    except HashellError:  # without a prediction, only an idle DC ends the wait
+    except HashellError:
+        return None
+    return kept - left
+
+
+def build_stop_check(names: Collection[str], dependents: set[str] | None) -> Callable[[_Element], bool]:
+    """Return a test of whether a CIB shows that the named resources, and the `dependents`, have stopped.
+
+    Other resources do not count, because one that keeps failing would prolong the outage without end.
+    """
+    if dependents is None:  # without a prediction, only an idle DC ends the wait
         return lambda _cib: False
-    dependents = kept - left
 
     def has_stopped(cib: _Element) -> bool:
         board = build_board(cib)
@@ -137,6 +157,34 @@ def build_stop_check(before: _Element, stopping: _Element, names: Collection[str
         return not unprobed and dependents.isdisjoint(_list_active(board))
 
     return has_stopped
+
+
+def build_start_check(before: Board, names: Collection[str], related: Collection[str]) -> Callable[[_Element], bool]:
+    """Return a test of whether a CIB shows a finished restart, in a cluster that another resource keeps busy.
+
+    That resource had failed `before` the restart and has failed again, so the DC may never become idle. `related` has
+    the named resources, their members, and what stopped with them.
+    """
+    from hashell.status.simulation.plan import plan_of
+
+    failing = {base_name(each.resource) for each in before.failures}.difference(related)
+
+    def has_started(cib: _Element) -> bool:
+        if not failing:
+            return False
+        board = build_board(cib)
+        if board.partial or failing.isdisjoint(
+            base_name(each.resource) for each in {*board.failures} - {*before.failures}
+        ):
+            return False
+        # No promotion is planned until the agent has set a score.
+        if not all(board.places(name) and len(board.primaries(name)) >= len(before.primaries(name)) for name in names):
+            return False
+        pending = [each.resource for each in find_pending_operations(cib)]
+        planned = [change.id for change in plan_of(cib).possible]
+        return not any(base_name(name) in related for name in (*pending, *planned))
+
+    return has_started
 
 
 def _list_active(board: Board) -> set[str]:

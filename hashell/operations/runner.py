@@ -121,11 +121,9 @@ class Runner:
 
     def _run_restart(self, restart: Restart, seconds: float | None) -> None:
         """Restart resources. The stop is awaited even if `seconds` is 0, because the start must follow it."""
-        from hashell.operations.wait import wait_for_goals
-
         restart.run(seconds or None)
         self._context.is_committed = True
-        wait_for_goals(self._context, restart.baseline, seconds, self.goals)
+        restart.wait(seconds, self.goals)
 
     def _execute(self, is_edit_needed: bool, seconds: float | None) -> bool:
         context, request = self._context, self.declaration.request

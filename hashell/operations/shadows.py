@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
+from fnmatch import fnmatchcase
 from pathlib import Path
 
 from lxml.etree import _Element as Element
@@ -10,9 +12,15 @@ from lxml.etree import _Element as Element
 from hashell.client.diagnostics import Warned
 from hashell.client.factory import fetch_cib
 from hashell.client.sources import FileSource, find_shadow, find_source
+from hashell.grammar.syntax_tree import RESOURCES, attributes, iter_own_elements, keyword_of
 from hashell.model.cib.merge import merge
 from hashell.model.diagnostics import HashellError
+from hashell.model.secrets import HIDDEN
 from hashell.operations.context import Context
+
+_MEMBERS = (*RESOURCES, "resource_ref", "obj_ref", "role")
+#: The objects whose id does not say what they set.
+_SETTING_LISTS = ("property", "rsc_defaults", "op_defaults", "node")
 
 
 def base_path(shadow: Path) -> Path:
@@ -27,6 +35,60 @@ def with_later_changes(shadow: Element, base: Element, live: Element) -> Element
     """Return a shadow CIB merged with the changes from `base` to `live`, which win every conflict."""
     conflicts = merge(base, shadow, live).clashes
     return merge(base, shadow, live, {conflict.owner: False for conflict in conflicts}).root
+
+
+def describe_changes(before: Element, after: Element, hidden: Collection[str] = ()) -> list[str]:
+    """Describe each changed object with its changed settings, as in "updates node n2 (removes maintenance=true)".
+
+    Secrets are redacted. `hidden` has globs for the names of further values to redact.
+    """
+    from hashell.authoring.declarative_config.comparison import index_objects
+    from hashell.authoring.declarative_config.secret_masking import build_masked_copy
+    from hashell.grammar.configuration import Configuration
+    from hashell.operations.plans import list_changes
+
+    configs = Configuration(before), Configuration(after)
+    objects = [
+        {(keyword_of(element), key.name): element for key, element in index_objects(build_masked_copy(each)).items()}
+        for each in configs
+    ]
+    described = []
+    for change in list_changes(*configs):
+        settings = [f"changes the secret {name}" for name in change.secrets]
+        if change.action == "update" or change.kind in _SETTING_LISTS:
+            old, new = (_read_settings(each.get((change.kind, change.id))) for each in objects)
+            settings += _compare_settings(old, new, hidden)
+        details = f" ({', '.join(settings)})" if settings else ""
+        described.append(f"{change.action}s {change.kind} {change.id}{details}")
+    return described
+
+
+def _read_settings(owner: Element | None) -> dict[str, str]:
+    """Return an object's attributes, name-value pairs and members by name, such as "monitor timeout"."""
+    found: dict[str, list[str]] = {}
+    for element in iter_own_elements(owner) if owner is not None else ():
+        operation = next((each for each in (element, *element.iterancestors()) if each.tag == "op"), None)
+        prefix = "" if operation is None else f"{operation.get('name')} "
+        if element.tag == "nvpair":
+            pairs = [(element.get("name", "id-ref"), element.get("value", element.get("id-ref", "")))]
+        else:
+            pairs = [
+                (name, value) for name, value in attributes(element) if name != "id" and (name != "name" or not prefix)
+            ]
+        pairs += [("members", each.get("id", "")) for each in element if each.tag in _MEMBERS]
+        for name, value in pairs:
+            found.setdefault(prefix + name, []).append(value)
+    return {name: ",".join(values) for name, values in found.items()}
+
+
+def _compare_settings(old: Mapping[str, str], new: Mapping[str, str], hidden: Collection[str]) -> Iterator[str]:
+    for name in (name for name in {**old, **new} if old.get(name) != new.get(name)):
+        is_hidden = any(fnmatchcase(name.rpartition(" ")[2], pattern) for pattern in hidden)
+        before, after = (HIDDEN if is_hidden else each.get(name, "") for each in (old, new))
+        if name in old and name in new:
+            yield f"changes {name} from {before} to {after}"
+        else:
+            yield f"removes {name}={before}" if name in old else f"adds {name}={after}"
 
 
 def with_live_status(context: Context, cib: Element) -> Element:

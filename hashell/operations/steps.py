@@ -50,8 +50,7 @@ def _convert_plan(plan: Plan, devices: set[str]) -> Iterator[Step]:
         # A fence device stays usable while it moves or restarts.
         disruption = "" if name in devices and change.kind != "Stop" else _DISRUPTION_BY_KIND.get(change.kind, "")
         node = change.origin if change.kind in ("Stop", "Demote") else change.target or change.origin
-        # The scheduler gives this reason for every resource that stays stopped, even at the user's request.
-        text = " ".join(str(change).split()).replace(" due to node availability", "")
+        text = " ".join(str(change).split())
         yield Step(change.kind.lower(), name, node, change.origin, disruption, change.blocked, text)
 
 

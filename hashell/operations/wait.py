@@ -61,10 +61,17 @@ class Baseline(NamedTuple):
     board: Board
     when: float  #: epoch seconds
     targets: tuple[str, ...] = ()  #: the nodes that the change fences on purpose
+    #: If given, a wait that ends before the DC is idle judges only the failures of these resources.
+    related: Collection[str] | None = None
 
 
 class StillBusy(HashellError):
     """A wait has timed out."""
+
+    def warn(self, context: Context) -> ExitCode:
+        """Report the timeout as a warning, and return its exit code."""
+        context.tell(*(Warned(message=each.text(), hint=each.remedy()) for each in self.diagnostics))
+        return ExitCode.TIMEOUT
 
 
 def take_baseline(context: Context) -> Baseline | None:
@@ -87,13 +94,15 @@ def wait_for_transition(
     optional: Collection[str] = (),
     until_joined: bool = False,
     until: Callable[[_Element], bool] | None = None,
+    step: str = "",
 ) -> ExitCode:
     """Wait as `wait_for_goals` does, but report a timeout as a warning. Return the exit code OK or TIMEOUT."""
     try:
-        wait_for_goals(context, baseline, seconds, goals, optional=optional, until_joined=until_joined, until=until)
+        wait_for_goals(
+            context, baseline, seconds, goals, optional=optional, until_joined=until_joined, until=until, step=step
+        )
     except StillBusy as error:
-        context.tell(*(Warned(message=each.text(), hint=each.remedy()) for each in error.diagnostics))
-        return ExitCode.TIMEOUT
+        return error.warn(context)
     return ExitCode.OK
 
 
@@ -106,11 +115,12 @@ def wait_for_goals(
     optional: Collection[str] = (),
     until_joined: bool = False,
     until: Callable[[_Element], bool] | None = None,
+    step: str = "",
 ) -> None:
     """Wait until the DC has finished its transition, or `until(cib)` is true. Raises StillBusy on timeout.
 
     `seconds` limits the wait, and 0 skips it. With None, it lasts while operations are within their timeouts.
-    Without `until`, it also lasts while a node attribute that a rule reads is being dampened.
+    Unless `until` has ended it, it also lasts while a node attribute that a rule reads is being dampened.
 
     `baseline` is the cluster's state before the change. Raises HashellError if a failure since then has left a resource
     down or a node fenced.
@@ -121,30 +131,43 @@ def wait_for_goals(
 
     `optional` names resources that cause a warning instead of an error if they do not start. With `until_joined`,
     the wait also lasts until no node is pending.
+
+    `step`, such as "stopping web", heads the progress line of an action that reports its own result. Without it, the
+    wait reports that the cluster has settled, if it has.
     """
     if seconds == 0 or context.is_file:
         return
-    context.note("waiting for the cluster to settle" + (f", at most {seconds:.0f} s" if seconds else ""))
-    wait = _Wait(context, Deadline(seconds, is_fixed=seconds is not None), until)
-    if goals is not None and baseline is not None:
-        newest = context.run(context.cluster().newest())
-        wait.record_configuration(newest)
-        goals = [*goals, *derive_goals(baseline.cib.root, newest)]
-    while wait.follow_transition():
-        cib = context.cib()
-        _refuse_stalled_transition(cib)
-        board = context.board()
-        if (until_joined and wait.awaits_nodes(board)) or (until is None and wait.awaits_attributes(cib)):
-            continue
-        unmet = find_unmet_goals(cib, _exempt_resources(board, optional), goals or ())
-        if wait.awaits_goals(cib, unmet):
-            continue
-        context.note(_describe_idle_cluster(board, wait.unwritten))
-        _check_side_effects(context, baseline, cib, board, optional)
-        if unmet:
-            raise HashellError(*_diagnose_unmet(cib, unmet))
-        return
-    raise StillBusy(*failed(*wait.explain_timeout(), reason="timed-out").diagnostics, exit_code=ExitCode.TIMEOUT)
+    title = (step or "waiting for the cluster") + (f" (at most {seconds:.0f} s)" if seconds else "")
+    wait = _Wait(context, Deadline(seconds, is_fixed=seconds is not None), until, title)
+    context.show_progress(title)
+    try:
+        if goals is not None and baseline is not None:
+            newest = context.run(context.cluster().newest())
+            wait.record_configuration(newest)
+            goals = [*goals, *derive_goals(baseline.cib.root, newest)]
+        while wait.follow_transition():
+            cib = context.cib()
+            _refuse_stalled_transition(cib)
+            board = context.board()
+            if (until_joined and wait.awaits_nodes(board)) or (not wait.is_early and wait.awaits_attributes(cib)):
+                continue
+            unmet = find_unmet_goals(cib, _exempt_resources(board, optional), goals or ())
+            if wait.awaits_goals(cib, unmet):
+                continue
+            obstacles = "" if wait.is_early else _describe_obstacles(board, wait.unwritten)
+            if obstacles:
+                context.note(f"the cluster is idle, but {obstacles}")
+            if wait.is_early:
+                board = _exempt_resources(board, _list_unrelated(baseline, board))
+            _check_side_effects(context, baseline, cib, board, optional)
+            if unmet:
+                raise HashellError(*_diagnose_unmet(cib, unmet))
+            if not (step or obstacles or wait.is_early):
+                context.note("the cluster has settled")
+            return
+        raise StillBusy(*failed(*wait.explain_timeout(), reason="timed-out").diagnostics, exit_code=ExitCode.TIMEOUT)
+    finally:
+        context.show_progress("")
 
 
 def build_arrival_check(committed: _Element, goals: Sequence[Goal]) -> Callable[[_Element], bool]:
@@ -172,9 +195,13 @@ def build_arrival_check(committed: _Element, goals: Sequence[Goal]) -> Callable[
 class _Wait:
     """The progress of one wait. Each `awaits_` method returns whether it must continue although the DC is idle."""
 
-    def __init__(self, context: Context, deadline: Deadline, until: Callable[[_Element], bool] | None) -> None:
+    def __init__(
+        self, context: Context, deadline: Deadline, until: Callable[[_Element], bool] | None, title: str
+    ) -> None:
         self._context, self._deadline, self._until = context, deadline, until
+        self._title = title
         self._reported = ""
+        self.is_early = False  #: `until` has ended the wait, so the DC may still be busy
         self._idle_since = 0.0  # when the DC was first seen idle
         self._configuration: tuple[int, int] | None = None  # admin_epoch and epoch at the last look
         self._pending: dict[str, str] = {}
@@ -183,11 +210,14 @@ class _Wait:
     def follow_transition(self) -> bool:
         """Wait until the DC is idle. Return False on timeout."""
         cluster, on_operations = self._context.cluster(), self._context.on_operations
-        is_idle = self._context.run(
-            _follow_with_holds(cluster, self._deadline, self._report, on_operations, self._until)
-        )
+        until = self._has_ended_early if self._until is not None else None
+        is_idle = self._context.run(_follow_with_holds(cluster, self._deadline, self._report, on_operations, until))
         self._idle_since = self._idle_since or time.monotonic()
         return is_idle
+
+    def _has_ended_early(self, cib: _Element) -> bool:
+        self.is_early = self._until is not None and self._until(cib)
+        return self.is_early
 
     def record_configuration(self, root: _Element) -> bool:
         """Remember the version of the configuration, and return whether it is new to this wait."""
@@ -235,7 +265,14 @@ class _Wait:
     def _report(self, state: str) -> None:
         if (words := _STATES.get(state, state)) != self._reported:
             self._reported = words
-            self._context.note(f"  {words}")
+            self._context.show_progress(f"{self._title}: {words}")
+
+
+def _list_unrelated(baseline: Baseline | None, board: Board) -> set[str]:
+    """Return the resources that the change does not concern, if the baseline says which it does."""
+    if baseline is None or baseline.related is None:
+        return set()
+    return {base_name(view.id) for view in board.resources}.difference(baseline.related)
 
 
 def _check_side_effects(
@@ -299,12 +336,12 @@ def _describe_unwritten(attributes: Sequence[str]) -> str:
     return f"the CIB does not yet have the new value of {format_name_list(list(attributes))}"
 
 
-def _describe_idle_cluster(board: Board, unwritten: Sequence[str]) -> str:
-    """Return the final message of a wait. A DC is also idle while pending nodes or missing quorum block its work."""
+def _describe_obstacles(board: Board, unwritten: Sequence[str]) -> str:
+    """Return what blocks the work of an idle DC, such as pending nodes or missing quorum, or ""."""
     obstacles = [] if board.have_quorum else ["this partition has no quorum"]
     obstacles += explain_pending_nodes(board).values()
     obstacles += [_describe_unwritten(unwritten)] if unwritten else []
-    return f"the cluster is idle, but {'; '.join(obstacles)}" if obstacles else "the cluster has settled"
+    return "; ".join(obstacles)
 
 
 def _exempt_resources(board: Board, names: Collection[str]) -> Board:

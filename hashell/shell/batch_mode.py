@@ -133,7 +133,10 @@ class ScriptRun:
             code = work()
         finally:  # Ctrl-C most often comes while -w waits, which is after the commit
             if session.connection.change_count > count:
-                session.definitions.clear()  # later errors in these objects come from later lines
+                if session.pending:  # a command of another level has made the change
+                    versions = None
+                else:
+                    session.definitions.clear()  # later errors in these objects come from later lines
                 names = _list_changed_ids(*versions) if versions and len(self._commits) < _MAX_LISTED else []
                 shadow = session.environ().get("CIB_shadow")
                 target = f", with the shadow CIB {shadow} in use" if shadow else ""

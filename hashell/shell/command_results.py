@@ -38,20 +38,36 @@ def report_errors(session: Session, work: Work) -> ExitCode:
 def run_and_wait(session: Session, work: Work, *, always: bool = False) -> ExitCode:
     """Run a command and, if the user gave -w, wait until the cluster reaches the requested state.
 
-    The wait is skipped if the command failed. Unless `always` is true, it is also skipped if the command neither
-    changed the cluster nor named a state to wait for.
+    The wait is skipped if the command failed or has waited itself. Unless `always` is true, it is also skipped if the
+    command neither changed the cluster nor named a state to wait for.
     """
-    session.goals = []
+    session.goals, session.has_waited = [], False
     if not session.options.wait:
         return _run_with_offer(session, work)
     from hashell.operations.wait import take_baseline, wait_for_transition
 
     baseline, count = take_baseline(session), session.connection.change_count
-    code = _run_with_offer(session, work)
-    if code is ExitCode.OK and (always or session.goals or session.connection.change_count > count):
+    with _holding_results(session) as results:
+        code = _run_with_offer(session, work)
+        is_needed = always or session.goals or session.connection.change_count > count
+        if code is not ExitCode.OK or not is_needed or session.has_waited:
+            return code
         with _waiting_for_monitor(session) if session.options.is_from_monitor else nullcontext():
-            return wait_for_transition(session, baseline, goals=session.goals)
-    return code
+            step = "waiting for the cluster" if results else ""
+            return wait_for_transition(session, baseline, goals=session.goals, step=step)
+
+
+@contextmanager
+def _holding_results(session: Session) -> Iterator[list[str]]:
+    """Print the results of an action after the `with` block, even if its wait fails, because the change was made."""
+    results: list[str] = []
+    outer, session.results = session.results, results
+    try:
+        yield results
+    finally:
+        session.results = outer
+        for message in results:
+            session.note(message)
 
 
 def _run_with_offer(session: Session, work: Work) -> ExitCode:

@@ -37,7 +37,7 @@ def adapt_hint_to_level(hint: str, root: Level, path: Sequence[str], outside: bo
             return f"{lead}hashell {first} {second}"
         if list(path) == [first]:
             return f"{lead}{second}"
-        above = first if here.level(first) is None else above
+        above = first if here.level(first) is None and not here.is_borrowed(root, [first, second]) else above
         return match[0]
 
     text = _QUOTED.sub(written, hint)

@@ -191,6 +191,7 @@ class Level:
     skill: str = "operator"  # the minimum skill-level needed to enter
     # Unsupported crmsh 5.0 commands of this level, as (name, reason and alternative).
     refused: tuple[tuple[str, str], ...] = ()
+    borrowed: tuple[str, ...] = ()  #: the commands and levels of the top level that also work here
     _index: dict[str, Command] = field(default_factory=dict, compare=False, repr=False)
     _loaded: dict[str, Level] = field(default_factory=dict, compare=False, repr=False)
 
@@ -210,6 +211,17 @@ class Level:
                     self._loaded[name] = below.load()
                 return self._loaded[name]
         return None
+
+    def is_borrowed(self, root: Level, words: Sequence[str]) -> bool:
+        """Return whether a line typed at this level is a command of the top level.
+
+        Only full names count, so that abbreviations keep their meaning. A level must be followed by one of its
+        commands, because `resource` is also an alias of `primitive`.
+        """
+        if not words or words[0] not in self.borrowed:
+            return False
+        level = root.level(words[0])
+        return level is None or (len(words) > 1 and level.command(words[1]) is not None)
 
     @property
     def levels(self) -> tuple[Level, ...]:

@@ -50,8 +50,10 @@ def _select(found: list[Candidate], current: str) -> list[Candidate]:
 
 
 def _find_candidates(source: Source, here: Level, root: Level, words: list[str], current: str) -> list[Candidate]:
-    level = here
+    level = root if here.is_borrowed(root, words) else here
     index = 0
+    if len(words) == 1 and words[0] in here.borrowed and (other := root.level(words[0])) is not None:
+        return _complete_children(other)
     while index < len(words):
         word = words[index]
         if word in ("help", "?"):
@@ -67,8 +69,8 @@ def _find_candidates(source: Source, here: Level, root: Level, words: list[str],
         if command is None:
             return []
         return _complete_arguments(source, command, words[index:], current)
-    common = [Candidate(name, about) for name, about in _COMMON] if level is here else []
-    return _complete_children(level) + common
+    common = [*((name, root.summary_of(name)) for name in here.borrowed), *_COMMON] if level is here else []
+    return _complete_children(level) + [Candidate(name, about) for name, about in common]
 
 
 def _descend(level: Level, words: list[str]) -> Level | None:

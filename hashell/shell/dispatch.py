@@ -92,6 +92,18 @@ def run_words(session: Session, words: list[Word]) -> ExitCode:
     words = strip_program_name(words)
     start = list(session.stack)
     session.standing = [level.name for level in start[1:]]
+    if not session.level.is_borrowed(session.root, [word.text for word in words]):
+        return _run_from(session, words, start)
+    session.stack[:] = [session.root]
+    try:
+        with session.set_workspace_aside():
+            return _run_from(session, words, [session.root])
+    finally:
+        session.stack[:] = start
+
+
+def _run_from(session: Session, words: list[Word], start: list[Level]) -> ExitCode:
+    """Look up a line's command, beginning at the last of the levels `start`, and run it."""
     session.connection.purpose = _summarize_command([level.name for level in start[1:]] + [word.text for word in words])
     index = 0
     while index < len(words):

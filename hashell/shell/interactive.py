@@ -84,10 +84,10 @@ class PromptLexer(Lexer):
 
         The result is cached until the line, the shell level or the cluster data changes.
         """
-        key = (text, self._session.level.name, self._knowledge.version)
+        key = (text, self._session.path(), self._knowledge.version)
         if key != self._of:
             try:
-                self._spans = highlight_spans(text, self._session.level, self._knowledge)
+                self._spans = highlight_spans(text, self._session.stack, self._knowledge)
             except Exception:  # noqa: BLE001  # a defect in colouring must not take the user's line away
                 self._spans = []
             self._of = key
@@ -303,7 +303,7 @@ class Prompt:
             fault.message if fault else "",
             app.output.get_size().columns,
             searching=self.completer.history is not None,
-            top=self._session.level is self._session.root,
+            top=self._session.level is self._session.root or "status" in self._session.level.borrowed,
         )
 
     def read(self) -> list[LogicalLine]:

@@ -6,17 +6,23 @@ import io
 import os
 import re
 import sys
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
+from contextlib import suppress
 from typing import TextIO, TypeVar
 
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity, printable
+from hashell.model.hints import commands_in
 from hashell.model.text.control_characters import show_controls
 from hashell.shell.diagnostics import OutputLost
 
 T = TypeVar("T")
 # Matches the first column of a table row, up to its description.
 _COLUMN = re.compile(r" *\S+ {2,}(?=\S)")
+# Matches the indentation of a report's line, with its bullet if it has one.
+_BULLET = re.compile(r" *([*|-] )?")
+#: Stands for a space at which a line must not be broken. It is a noncharacter, which no real text contains.
+_GLUE = "\ufdd0"
 _MIN_WIDTH = 40
 _COLOURS = {Severity.ERROR: "31", Severity.WARNING: "33", Severity.NOTE: "32"}
 
@@ -25,10 +31,7 @@ def wrap_to_terminal(text: str, stream: TextIO) -> str:
     """Wrap text to the width of the stream's terminal, keeping the indentation on continuation lines."""
     if not stream.isatty():
         return text
-    import shutil
-    import textwrap
-
-    width = max(_MIN_WIDTH, shutil.get_terminal_size().columns)
+    width = _read_width(stream)
     lines: list[str] = []
     left = text.split("\n")
     while left:
@@ -36,21 +39,51 @@ def wrap_to_terminal(text: str, stream: TextIO) -> str:
         while len(line) > width and left and left[0][:1].strip():  # a paragraph written for a wider terminal
             line = f"{line} {left.pop(0)}"
         column = _COLUMN.match(line)
-        below = " " * (len(column[0]) if column is not None else len(line) - len(line.lstrip()))
-        lines += (
-            textwrap.wrap(
-                line,
-                width,
-                subsequent_indent=below,
-                break_long_words=False,
-                break_on_hyphens=False,
-                replace_whitespace=False,
-                drop_whitespace=True,
-            )
-            if len(line) > width
-            else [line]
-        )
+        lines += _wrap_line(line, width, len(column[0]) if column is not None else len(line) - len(line.lstrip()))
     return "\n".join(lines)
+
+
+def _read_width(stream: TextIO) -> int:
+    """Return the width of the terminal, also if standard output is redirected and only `stream` is on it."""
+    import shutil
+
+    size = (80, 24)
+    with suppress(OSError):
+        size = (os.get_terminal_size(stream.fileno()).columns or size[0], size[1])
+    return shutil.get_terminal_size(fallback=size).columns
+
+
+def _wrap_item(line: str, width: int, commands: Collection[str]) -> list[str]:
+    """Wrap one line of a report, so that it continues after its bullet, or else two columns further in."""
+    if len(line.expandtabs()) <= width:
+        return [line]
+    bullet = _BULLET.match(line)
+    assert bullet is not None
+    indent = len(bullet[0]) + (0 if bullet[1] else 2)
+    return _wrap_line(re.sub(r"\t ?", " ", line), width, indent, commands)
+
+
+def _wrap_line(line: str, width: int, indent: int, commands: Collection[str] = ()) -> list[str]:
+    """Break a line between words, and indent the continuation lines.
+
+    A command is never broken, so that it can be copied. If it is too long, the terminal wraps it without a newline.
+    """
+    import textwrap
+
+    width = max(_MIN_WIDTH, width)
+    if len(line) <= width:
+        return [line]
+    for command in sorted({*commands, *(f"`{each}`" for each in commands_in(line))}, key=len, reverse=True):
+        line = line.replace(command, command.replace(" ", _GLUE))
+    rows = textwrap.wrap(
+        line,
+        width,
+        subsequent_indent=" " * indent,
+        break_long_words=False,
+        break_on_hyphens=False,
+        replace_whitespace=False,
+    )
+    return [row.replace(_GLUE, " ") for row in rows]
 
 
 def format_table(rows: Iterable[tuple[str, str]], least: int = 18, margin: str = "  ") -> list[str]:
@@ -74,6 +107,7 @@ class Output:
     collecting: bool = False  # output is being captured for a JSON or XML document, so notes go to stderr
     has_json_errors: bool = False  #: a diagnostic was printed as JSON, so a program may be parsing stderr
     fields: dict[str, object] = field(default_factory=dict)  #: structured results to add to the next JSON document
+    has_progress: bool = False  #: the cursor is on a progress line, which the next output erases
 
     def uses_colour(self, stream: TextIO) -> bool:
         if "color-always" in self.style:
@@ -95,6 +129,28 @@ class Output:
     def print_wrapped(self, text: str) -> None:
         """Print text, word-wrapped on a terminal."""
         self._write(self.stdout, wrap_to_terminal(text, self.stdout))
+
+    def print_report(self, text: str, commands: Collection[str] = ()) -> None:
+        """Print a report with one item per line. On a terminal, wrap each item with a hanging indent.
+
+        `commands` are those that the text suggests without backticks. No command is broken.
+        """
+        if self.stdout.isatty():
+            width = _read_width(self.stdout)
+            text = "\n".join(row for line in text.split("\n") for row in _wrap_item(line, width, commands))
+        self._write(self.stdout, text)
+
+    def show_progress(self, message: str) -> None:
+        """Replace the progress line on a terminal. An empty message erases it."""
+        if not (self.has_progress or (message and self.form == "text" and self.stderr.isatty())):
+            return
+        width = _read_width(self.stderr) - 1  # some terminals wrap as soon as the last column is written
+        line = show_controls(" ".join(message.split()))
+        if len(line) > width - len("^C"):
+            line = f"{line[: width - len('^C') - 1]}…"
+        self.has_progress = bool(line)
+        with suppress(OSError, UnicodeError):  # a lost terminal must not abort the action
+            print(f"\r{' ' * width}\r{line}", end="", file=self.stderr, flush=True)
 
     def capture(self, work: Callable[[], T]) -> tuple[T, list[str]]:
         """Call a function with standard output captured, and return its result and the captured lines."""
@@ -149,6 +205,7 @@ class Output:
         self._write(stream, text)
 
     def _write(self, stream: TextIO, text: str, *, exact: bool = False) -> None:
+        self.show_progress("")
         if not exact:
             text = show_controls(text, keep_colours=self.uses_colour(stream))
         try:

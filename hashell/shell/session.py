@@ -87,6 +87,7 @@ class Session(Context):
         self.history: Records | None = None  #: the source and limits of the history level
         self.template = ""  #: the template in use, for commands that name none
         self.goals: list[Goal] = []  #: the states that the current command requests; -w checks them
+        self.results: list[str] | None = None  #: the results that are held back while -w waits
         self._workspace: Workspace | None = None
         self._given = (self.options.force, self.options.wait, self.options.debug, self.options.style)
         for name, value in self.options.temporary.items():
@@ -114,12 +115,18 @@ class Session(Context):
             relaxed=self.preferences.get("core.check_mode") == "relaxed",
             forced=self.options.force,
             at_once=self.interactive,
+            strict=self.refuses_impossible_values,
         )
 
     @property
     def is_strict(self) -> bool:
         """Whether a failed command ends the run and discards the pending changes."""
         return not self.interactive and (self.options.strict or self.preferences.on("core.strict"))
+
+    @property
+    def refuses_impossible_values(self) -> bool:
+        """Whether a value such as ip=192.0.2.300 is an error. An ordinary script is only warned of it."""
+        return self.is_strict or (self.is_typed and not self.has_agreed)
 
     def invoke(self, command: Command, arguments: list[Any]) -> object:
         """Call a command's handler. The sessions of `check` and --dry-run override this to skip commands."""
@@ -169,6 +176,17 @@ class Session(Context):
     def shows_progress(self) -> bool:
         """Whether a person is reading the messages as they appear."""
         return self.output.stderr.isatty()
+
+    def report_result(self, message: str) -> None:
+        """Report what an action has done. With -w, this follows the wait and replaces the wait's own result."""
+        if self.results is None:
+            self.note(message)
+        else:
+            self.results.append(message)
+
+    def show_progress(self, message: str) -> None:
+        if not (message and self.hides_notes):
+            self.output.show_progress(message)
 
     async def _report_stalled_ring(self) -> None:
         if self.shows_progress and (cluster := self.connection.opened) is not None:
@@ -358,6 +376,20 @@ class Session(Context):
 
     def drop_workspace(self) -> None:
         self._workspace = None
+
+    @contextmanager
+    def set_workspace_aside(self) -> Iterator[None]:
+        """Hide the working copy from a command of another level, and afterwards add that command's changes to it."""
+        space, self._workspace = self._workspace, None
+        count = self.connection.change_count
+        try:
+            if space is not None and space.pending and not self.hides_notes:
+                self.output.tell(Note(message="this command does not see or commit the pending changes"), stderr=True)
+            yield
+        finally:
+            self._workspace = space
+            if space is not None and self.connection.change_count > count:
+                space.catch_up()
 
     def end_line(self) -> None:
         """Close the cluster connection after a command line has run.

@@ -17,7 +17,7 @@ def render_toolbar(
 ) -> StyleAndTextTuples:
     """Render the prompt's status toolbar, dropping the least important parts to fit the terminal width.
 
-    `top` means that the user is at the shell's top level.
+    `top` means that `status` works at the user's level.
     """
     if searching:
         return [(_NOTE, _truncate(" history: type to search, Enter selects, Esc cancels", columns))]

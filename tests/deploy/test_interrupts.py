@@ -13,6 +13,7 @@ from types import SimpleNamespace
 from typing import Any, cast
 
 import pytest
+from lxml import etree
 
 from hashell.client.diagnostics import CommandFailed, HostChanged
 from hashell.client.host import Host
@@ -26,6 +27,7 @@ from hashell.deploy.nodelist_lock import lock_node_list
 from hashell.deploy.sbd import fence_resources, rollout
 from hashell.deploy.setup_options import Options
 from hashell.deploy.setup_plan import Plan, Step, execute_plan
+from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.operations import move as moves
 from hashell.operations import restart
@@ -372,12 +374,12 @@ def test_the_stop_of_a_restart_is_taken_back_and_a_move_is_left_to_the_cluster(
         return lambda *_: (press_all(), done.append(what))[1]
 
     move = SimpleNamespace(begin=lambda: None, goal="to node2", leave=lambda: (done.append("left"), [])[1])
-    cib, board = SimpleNamespace(remote_node=lambda _: None), SimpleNamespace(places=lambda _: ["node1"])
+    cib, board = Cib(etree.fromstring(made(primitive("p")))), SimpleNamespace(places=lambda _: ["node1"])
     quiet = dict.fromkeys(("note", "tell"), lambda *_: None)
     live = SimpleNamespace(cib=lambda: cib, board=lambda: board, is_file=False, run=lambda result: result, **quiet)
     monkeypatch.setattr(restart, "take_baseline", lambda _: None)
     monkeypatch.setattr(restart, "wait_for_transition", stop)
-    monkeypatch.setattr(restart, "build_stop_check", lambda *_: None)
+    monkeypatch.setattr(restart, "predict_stops", lambda *_: None)
     monkeypatch.setattr(restart, "_read_target_roles", lambda *_: None)
     monkeypatch.setattr(restart.Restart, "stop", lambda *_: None)
     monkeypatch.setattr(restart.Restart, "_restore", undo("role"))

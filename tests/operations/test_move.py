@@ -39,7 +39,9 @@ async def test_the_constraint_goes_when_the_resource_is_there(place: CibFile) ->
     await move.begin()
     assert constraints(place) == [("cli-prefer-db", "node2")]
     told = [str(each) for each in await move.end(settled=True)]
-    assert "db runs on node2" in told[0] and "removed the temporary constraint cli-prefer-db" in told[1]
+    assert (
+        len(told) == 1 and "db runs on node2" in told[0] and "removed the temporary constraint cli-prefer-db" in told[0]
+    )
     assert constraints(place) == [] and not move.holds
 
 
@@ -50,7 +52,7 @@ async def test_several_constraints_are_told_as_several(place: CibFile) -> None:
 
     move = Move(place, "db", edit, "node2")
     await move.begin()
-    told = str((await move.end(settled=True))[1])
+    told = str((await move.end(settled=True))[0])
     assert "removed the temporary constraints cli-prefer-db and cli-ban-db-on-node1" in told
 
 

@@ -40,6 +40,8 @@ def wait(
     lag: int = 0,
     began: float = 0,
     is_changed_when_idle: bool = False,
+    related: set[str] | None = None,
+    **options: Any,
 ) -> int:
     """Wait for a cluster that shows the next of the boards `after` each time it becomes idle."""
     root, boards = cluster(), iter(after)
@@ -63,9 +65,10 @@ def wait(
         cluster=lambda: SimpleNamespace(cib=read, newest=read, wait_idle=wait_idle, failures=failures or {}),
         run=lambda answer: asyncio.run(answer) if asyncio.iscoroutine(answer) else answer,
         note=print,
+        show_progress=lambda _: None,
         tell=print,
     )
-    return wait_for_transition(session, Baseline(Cib(root), before, began), goals=goals)
+    return wait_for_transition(session, Baseline(Cib(root), before, began, related=related), goals=goals, **options)
 
 
 def test_goal_is_not_missed_until_the_dc_has_been_idle_with_the_latest_configuration() -> None:
@@ -157,10 +160,15 @@ def test_progress_names_a_fencing_hold_once_and_continues_after_it(monkeypatch: 
     notes: list[str] = []
     connection = SimpleNamespace(source=None, wait_idle=wait_idle)
     session: Any = SimpleNamespace(
-        is_file=False, on_operations=None, cluster=lambda: connection, run=asyncio.run, note=notes.append, tell=print
+        is_file=False,
+        on_operations=None,
+        cluster=lambda: connection,
+        run=asyncio.run,
+        show_progress=notes.append,
+        tell=print,
     )
     assert wait_for_transition(session, None) == ExitCode.TIMEOUT
-    assert ["node3" in note for note in notes[1:]] == [False, True, False]
+    assert ["node3" in note for note in notes[1:-1]] == [False, True, False]
 
 
 def test_an_unanswered_ping_is_not_reported_as_an_election(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -175,10 +183,15 @@ def test_an_unanswered_ping_is_not_reported_as_an_election(monkeypatch: pytest.M
     notes: list[str] = []
     connection = SimpleNamespace(source=None, wait_idle=wait_idle)
     session: Any = SimpleNamespace(
-        is_file=False, on_operations=None, cluster=lambda: connection, run=asyncio.run, note=notes.append, tell=print
+        is_file=False,
+        on_operations=None,
+        cluster=lambda: connection,
+        run=asyncio.run,
+        show_progress=notes.append,
+        tell=print,
     )
     assert wait_for_transition(session, None) == ExitCode.TIMEOUT
-    assert ["elect" in note for note in notes[1:]] == [False, True]
+    assert ["elect" in note for note in notes[1:-1]] == [False, True]
 
 
 def test_events_before_the_command_do_not_count_although_the_baseline_lacks_them() -> None:
@@ -193,3 +206,25 @@ def test_events_before_the_command_do_not_count_although_the_baseline_lacks_them
         assert wait(fine, after, began=NOW + 30) == ExitCode.OK
         with pytest.raises(HashellError):
             wait(fine, after, began=NOW - 1)
+
+
+@pytest.mark.parametrize(
+    ("options", "has_result"),
+    [({}, True), ({"until": lambda _: False}, True), ({"until": lambda _: True}, False), ({"step": "moving"}, False)],
+)
+def test_only_a_whole_wait_for_an_idle_dc_reports_a_settled_cluster(
+    options: dict[str, Any], has_result: bool, capsys: pytest.CaptureFixture[str]
+) -> None:
+    fine = board_of(cluster())
+    assert wait(fine, fine, **options) == ExitCode.OK
+    assert capsys.readouterr().out.splitlines() == ["the cluster has settled"] * has_result
+
+
+def test_a_wait_that_ends_early_judges_only_the_related_resources() -> None:
+    fine = board_of(cluster())
+    failed = board_of(without(cluster(db_failed=True), "db"))
+    failed = replace(failed, failures=board_of(cluster(db_failed=True)).failures)
+    assert wait(fine, failed, related={"other"}, until=lambda _: True) == ExitCode.OK
+    for related, is_early in (({"db"}, True), ({"other"}, False)):
+        with pytest.raises(HashellError, match="db is not running"):
+            wait(fine, failed, related=related, until=lambda _, answer=is_early: answer)

@@ -28,8 +28,9 @@ from tests.support.hashellcommand import Hashell
             "stop it first: resource stop a; or: configure delete --force a",
             "configure",
             False,
-            "stop it first: resource stop a; or: delete --force a; type `up` first to reach `resource`",
+            "stop it first: resource stop a; or: delete --force a",
         ),
+        ("`node online a` ends it", "configure", False, "`node online a` ends it; type `up` first to reach `node`"),
         ("`configure show` lists all objects", "configure", False, "`show` lists all objects"),
         ("`ra list ocf` shows the agents", "configure", False, "`ra list ocf` shows the agents"),
         ("`configure commit force` takes it", "configure", False, "`commit force` takes it"),
@@ -75,11 +76,11 @@ def test_command_of_another_level_gets_a_hint_with_its_path(
     assert "`hashell help` lists the commands" in hashell("qqq").err
     session = Session()
     assert "at another level: configure undo" in typed(session, capsys, "undo")
-    assert "`status` belongs to the top level: type `up` first" in typed(session, capsys, "configure\nstatus")
+    assert "`apply` belongs to the top level: type `up` first" in typed(session, capsys, "configure\napply")
     session.close()
 
 
-@pytest.mark.parametrize("line", ["resource move web node3 force", "node standby node1", "cluster stop"])
+@pytest.mark.parametrize("line", ["node standby node1", "cluster stop"])
 def test_top_level_command_in_configure_is_not_parsed_as_a_definition(
     hashell: Hashell, capsys: pytest.CaptureFixture[str], line: str
 ) -> None:

@@ -18,6 +18,7 @@ from hashell.shell.commit_preview import show_disruption
 from hashell.shell.dispatch import run_line
 from hashell.shell.session import Session
 from hashell.status.membership.lease_view import LeaseView
+from hashell.status.simulation.plan import plan_of
 from tests.shell.runningcib import let_run
 from tests.stack.pengine import cibs
 from tests.status.why.situations import FENCE
@@ -141,3 +142,24 @@ def test_preview_notes_a_fencing_that_the_dc_is_holding(
     )
     show_disruption(session, parse(lost), parse(lost))
     assert printed and ["n1" in note for note in notes] == [True] * is_noted
+
+
+@pytest.mark.parametrize(
+    ("change", "reason"),
+    [("set p.target-role Stopped", "target-role"), ("location no p rule -inf: defined #uname", "no node")],
+)
+def test_a_planned_stop_has_its_real_reason(hashell: Hashell, cib_file: Path, change: str, reason: str) -> None:
+    assert hashell(*["configure", "primitive", "p", "ocf:pacemaker:Dummy", "meta", "target-role=Started"]).code == 0
+    let_run(cib_file, p="node1")
+    [stop] = [
+        line for line in hashell(stdin=f"configure\n{change}\ncommit --plan\n").out.splitlines() if "stop " in line
+    ]
+    assert reason in stop
+
+
+@pytest.mark.parametrize("primary", [1, 2])
+def test_only_the_primary_of_a_deleted_clone_is_called_promoted(primary: int) -> None:
+    states = "".join(cibs.state(node, cibs.ran("db", "promote" if node == primary else "start")) for node in (1, 2))
+    plan = plan_of(parse(cibs.cib("", states=states)))
+    promoted = {change.origin: "Promoted" in str(change) for change in plan.changes}
+    assert promoted == {"n1": primary == 1, "n2": primary == 2}

@@ -305,3 +305,10 @@ def test_forced_delete_of_a_missing_object_succeeds(hashell: Hashell) -> None:
 def test_remedy_for_a_full_disk_is_to_free_space() -> None:
     full = UnreadableFile(path="/mnt/a", reason=os.strerror(errno.ENOSPC))
     assert "free space" in full.remedy() and "permissions" in UnreadableFile(path="a", reason="x").remedy()
+
+
+def test_a_deletion_names_what_else_it_deletes_and_why(hashell: Hashell) -> None:
+    script = "primitive gone ocf:pacemaker:Dummy\nclone copies gone\nlocation home copies 5: node1\ntag all gone\n"
+    assert hashell("configure", stdin=script).code == 0
+    notes = hashell("configure", "delete", "gone").out
+    assert all(f"deleted {what}, which" in notes for what in ("clone copies", "location home", "tag all"))

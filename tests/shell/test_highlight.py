@@ -10,7 +10,7 @@ import pytest
 from lxml import etree
 
 from hashell.authoring.completion_cache import CompletionCache, Snapshot
-from hashell.authoring.highlighting import first_error_span, paint
+from hashell.authoring.highlighting import first_error_span, paint, statement_spans
 from hashell.grammar.configuration import Configuration
 from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_table import Level
@@ -35,10 +35,10 @@ def knowledge(hashell: Hashell, cib_file: Path) -> Iterator[CompletionCache]:
     reader.close()
 
 
-def level(name: str) -> Level:
-    found = root_level().level(name) if name else root_level()
-    assert found is not None
-    return found
+def level(name: str) -> list[Level]:
+    """Return the levels from the top to the named one."""
+    root = root_level()
+    return [root, *filter(None, [root.level(name)])]
 
 
 def fault(knowledge: CompletionCache, where: str, text: str) -> tuple[str, str] | None:
@@ -123,7 +123,7 @@ def test_misspelt_agent_is_marked_only_after_its_lookup(knowledge: CompletionCac
 
 def test_words_are_classified_by_kind(knowledge: CompletionCache) -> None:
     text = "configure primitive n Dummy params state=/a op monitor interval=10s"
-    kinds = {text[s.start : s.end]: s.kind for s in highlight_spans(text, root_level(), knowledge)}
+    kinds = {text[s.start : s.end]: s.kind for s in highlight_spans(text, level(""), knowledge)}
     assert kinds == {
         "configure": "level",
         "primitive": "command",
@@ -144,7 +144,7 @@ def test_words_are_classified_by_kind(knowledge: CompletionCache) -> None:
 
 def test_painting_keeps_every_character(knowledge: CompletionCache) -> None:
     for text in ("", "configure \\\n  show", "# c\nprimitive n Dummy \\\n x=1", "group g2 nosuch  "):
-        assert "".join(piece for _, piece in paint(text, highlight_spans(text, root_level(), knowledge), str)) == text
+        assert "".join(piece for _, piece in paint(text, highlight_spans(text, level(""), knowledge), str)) == text
 
 
 def test_pasted_lines_are_each_checked_at_their_own_level(knowledge: CompletionCache) -> None:
@@ -211,3 +211,31 @@ def test_common_fence_device_parameters_are_not_marked(
         "plog=1",
         "stonith:fence_embedded has no parameter plog",
     )
+
+
+@pytest.mark.parametrize(
+    "paste",
+    [
+        "primitive d2 Dummy\ngroup g2 db d2\norder o1 web g2\n",
+        "primitive d2 Dummy\ncommit\nresource stop d2\nwhy d2\nstatus\n",
+        "node 4: node4\nlocation l db 5: node4\n",
+        "primitive vm Dummy meta remote-node=guest\nlocation l db 5: guest\n",
+        "delete db\nprimitive db Dummy\n",
+        "rename db d2\nlocation l d2 5: node1\n",
+        "load update more.crm\nlocation l d2 5: node1\n",
+        "up\nnode standby node1\ncd resource\nstop db\n",
+        "up\ncfg show db\n",
+    ],
+)
+def test_a_valid_paste_is_not_marked(knowledge: CompletionCache, paste: str) -> None:
+    assert fault(knowledge, "configure", paste) is None
+
+
+@pytest.mark.parametrize("paste", ["primitive d3 Dummy\ngroup g2 d2\n", "group g2 d2\nprimitive d2 Dummy\n"])
+def test_a_paste_that_uses_an_undefined_name_is_marked(knowledge: CompletionCache, paste: str) -> None:
+    assert fault(knowledge, "configure", paste) == ("d2", "d2 does not exist")
+
+
+def test_edited_statements_may_refer_to_each_other_in_any_order(knowledge: CompletionCache) -> None:
+    assert first_error_span(statement_spans("group g2 d2\nprimitive d2 Dummy\n", knowledge)) is None
+    assert first_error_span(statement_spans("group g2 d2\nprimitive d3 Dummy\n", knowledge)) is not None

@@ -102,12 +102,12 @@ def test_typed_changes_are_committed_and_saved_in_the_history(
     assert "primitive p Dummy" in history_file().read_text()
 
 
-def test_warning_for_a_line_is_shown_once(
+def test_warning_for_a_line_is_repeated_only_as_the_error_that_blocks_the_commit(
     hashell: Hashell, cib_file: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     drive("configure\nprimitive p ocf:pacemaker:Dummy params fak=1\nmonitor p 10s\nquit\n", monkeypatch, ["y", "y"])
     told = capsys.readouterr()
-    assert told.err.count('"fak" is not known') == 1 and "warning: p: parameter" in told.err, told
+    assert [line.partition(":")[0] for line in told.err.splitlines() if '"fak"' in line] == ["warning", "error"], told
     assert 'name="fak"' in cib_file.read_text()
     drive("configure\nset p.fak 2\nset p.fak 3\nup\nquit\n", monkeypatch, ["n"])
     assert capsys.readouterr().err.count('"fak" is not known') == 1

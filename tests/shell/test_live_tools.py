@@ -14,7 +14,6 @@ from unittest.mock import AsyncMock, patch
 import pytest
 
 from hashell.cli import main
-from hashell.model.exit_codes import ExitCode
 from hashell.model.release import VERSION
 from hashell.model.votes import Votes
 from hashell.shell.session import Session
@@ -70,11 +69,8 @@ def test_move_waits_and_leaves_nothing() -> None:
     goal = other("p")
     moved = run("resource", "move", "p", goal)
     assert moved.code == 0, moved.err
-    assert (
-        f"moving p to {goal}" in moved.out
-        and "settled" in moved.out
-        and "removed the temporary constraint" in moved.out
-    )
+    [result] = (moved.out + moved.err).splitlines()
+    assert f"p runs on {goal}" in result and "removed the temporary constraint" in result
     assert goal in run("resource", "locate", "p").out
     assert "cli-" not in run("configure", "show").out
 
@@ -287,15 +283,23 @@ def test_a_reload_says_what_it_could_not_bring_into_force(cluster: Path) -> None
     assert "in effect" not in run("corosync", "reload").err
 
 
-def test_restart_shows_what_it_waits_for() -> None:
+@pytest.mark.parametrize(
+    "command", ["resource move p", "resource restart p", "resource start p", "node standby node2", "node online node2"]
+)
+def test_an_awaited_action_prints_one_result_in_a_pipe(command: str) -> None:
+    result = run("-w", *command.split())
+    assert result.code == 0 and len(result.out.splitlines()) == 1 and not result.err, result
+
+
+def test_restart_leaves_the_configuration_as_it_was() -> None:
     before = run("configure", "show").out
     result = run("resource", "restart", "p")
-    assert result.code == 0 and result.out.index("to stop") < result.out.index("settled") < result.out.index("to start")
+    assert result.code == 0 and "restarted p" in result.out
     assert run("configure", "show").out == before and "running on" in run("resource", "locate", "p").out
 
 
 def test_a_restart_is_not_delayed_by_a_resource_that_keeps_failing(cluster: Path) -> None:
-    """Each monitor of `loop` times out, so the DC never becomes idle. The command's last wait is therefore left out."""
+    """Each monitor of `loop` times out, so the DC never becomes idle."""
     monitors = "op monitor interval=0 timeout=20s op monitor interval=10s timeout=500ms"
     loop = f"primitive loop ocf:pacemaker:Dummy params state={cluster}/loop.state op_sleep=1 {monitors}"
     state = cluster / "p.state"
@@ -303,9 +307,10 @@ def test_a_restart_is_not_delayed_by_a_resource_that_keeps_failing(cluster: Path
     assert run("configure", *loop.split()).code == 0
     try:
         wait_until(lambda: "fail-count-loop" in run("cibstatus", "show").out)
-        with patch("hashell.shell.commands.resource.relocation.wait_for_transition", return_value=ExitCode.OK):
-            assert run("resource", "restart", "p").code == 0
-        wait_until(lambda: state.exists() and "before" not in state.read_text())
+        for options in ((), ("-w",)):
+            result = run(*options, "resource", "restart", "p")
+            assert result.code == 0 and "settled" not in result.out, result
+            assert state.exists() and "before" not in state.read_text()
     finally:
         assert run("-w", "-y", "resource", "delete", "loop").code == 0
 
@@ -313,7 +318,7 @@ def test_a_restart_is_not_delayed_by_a_resource_that_keeps_failing(cluster: Path
 def test_a_restart_starts_what_does_not_run() -> None:
     assert run("-w", "resource", "stop", "p").code == 0
     result = run("resource", "restart", "p")
-    assert result.code == 0 and "p is not running" in result.out and "to stop" not in result.out
+    assert result.code == 0 and "not running" in result.out and "restarted" not in result.out
     assert "running on" in run("resource", "locate", "p").out
 
 

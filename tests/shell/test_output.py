@@ -49,3 +49,60 @@ def test_results_and_pipes_get_whole_lines() -> None:
     Output("plain", stdout=screen).out(text)
     Output("plain", stdout=pipe).print_wrapped(text)
     assert screen.getvalue() == pipe.getvalue() == f"{text}\n"
+
+
+def test_a_report_wraps_each_item_below_its_bullet() -> None:
+    screen, pipe = Screen(), io.StringIO()
+    text = f"Problem: {'word ' * 10}end\nNode List:\n  * web\t(Dummy):\t Started\n    - {'word ' * 10}end"
+    for stream in (screen, pipe):
+        Output("plain", stdout=stream).print_report(text)
+    assert pipe.getvalue() == f"{text}\n"
+    assert screen.getvalue().splitlines() == [
+        f"Problem:{' word' * 8}",
+        "  word word end",
+        "Node List:",
+        "  * web\t(Dummy):\t Started",
+        f"    -{' word' * 9}",
+        "      word end",
+    ]
+
+
+@pytest.mark.parametrize("command", ["resource cleanup web node1", f"configure location {'long ' * 12}end"])
+def test_a_suggested_command_stays_on_one_line(command: str) -> None:
+    screens = Screen(), Screen(), Screen()
+    Output("plain", stdout=screens[0]).print_report(f"  * web has failed on node1; run `{command}` now")
+    Output("plain", stdout=screens[1]).print_report(f"      to let it run there again: {command}", [command])
+    Output("plain", stderr=screens[2]).tell(CommandFailed(message=f"web has failed on node1; run `{command}` now"))
+    assert all(command in screen.getvalue() and screen.getvalue().count("\n") > 1 for screen in screens)
+
+
+def render(text: str) -> list[str]:
+    """Return the rows of a terminal that has received `text`."""
+    rows = []
+    for line in text.split("\n"):
+        row = ""
+        for part in line.split("\r"):
+            row = part + row[len(part) :]
+        rows.append(row.rstrip())
+    return rows
+
+
+def test_progress_is_one_line_that_other_output_erases() -> None:
+    screen = Screen()
+    output = Output("plain", stdout=screen, stderr=screen)
+    output.show_progress("moving web: " + "stop of web on node1, " * 5)
+    [row] = render(screen.getvalue())
+    assert row.startswith("moving web") and len(row) < 50
+    output.show_progress("starting")
+    assert render(screen.getvalue()) == ["starting"]
+    output.out("done")
+    assert render(screen.getvalue()) == ["done", ""]
+
+
+@pytest.mark.parametrize(("stream", "form"), [(io.StringIO, "text"), (Screen, "json")])
+def test_a_program_gets_no_progress(stream: type[io.StringIO], form: str) -> None:
+    target = stream()
+    output = Output("plain", form, stdout=target, stderr=target)
+    output.show_progress("moving web")
+    output.show_progress("")
+    assert not target.getvalue()

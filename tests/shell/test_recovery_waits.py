@@ -46,8 +46,9 @@ def build_session(*polls: tuple[bool, Board]) -> Mock:
 def test_startup_lasts_until_a_pending_node_has_joined() -> None:
     session = build_session(*((True, board_with(state)) for state in ("pending", "pending", "online")))
     assert lifecycle.wait(session, []) == ExitCode.OK
-    _, reason, result = (call.args[0] for call in session.note.call_args_list)
-    assert REASON in reason and result == "the cluster has settled"
+    _, reason, erased = (call.args[0] for call in session.show_progress.call_args_list)
+    assert REASON in reason and not erased
+    session.note.assert_called_once_with("the cluster has settled")
 
 
 @pytest.mark.parametrize(("state", "message"), [("pending", "n3 did not join"), ("online", "still busy")])

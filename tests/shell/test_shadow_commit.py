@@ -133,3 +133,21 @@ def test_simulate_uses_the_live_status_but_never_stores_it(hashell: Hashell, cib
     assert "n1 -> n2" in result.out and "UNCLEAN" not in result.out and "node_state" not in shadow.read_text()
     assert "withstatus" in hashell("-c", "trial", "simulate", "-X").err
     assert "web_" not in shadow.read_text() and cib_file.read_text() == live
+
+
+@pytest.mark.parametrize(
+    ("command", "setting"),
+    [
+        ("resource stop web", "primitive web (removes target-role=Stopped)"),
+        ("node maintenance n2", "node n2 (removes maintenance=true)"),
+        ("configure property stonith-enabled=false", "changes stonith-enabled from false to true"),
+        ("configure rsc_defaults resource-stickiness=7", "removes resource-stickiness=7"),
+        ("configure location own web 7: n1", "location own (changes score from 7 to 5)"),
+        ("configure monitor web 10s:30s", "removes monitor timeout=30s"),
+        ("resource param web set passwd hunter2", "removes passwd="),
+    ],
+)
+def test_a_reverted_setting_is_named_without_secrets(hashell: Hashell, command: str, setting: str) -> None:
+    assert hashell(*command.split()).code == 0
+    warning = hashell("cib", "commit", "trial").err
+    assert setting in warning and "hunter2" not in warning

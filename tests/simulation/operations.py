@@ -27,7 +27,7 @@ from hashell.model.values.ids import base_name
 from hashell.operations.actions import DECLARATIONS, Action, edit_copy
 from hashell.operations.harm import Harm, Risk
 from hashell.operations.node_loss import find_members, without_nodes
-from hashell.operations.restart import build_stop_check
+from hashell.operations.restart import build_stop_check, predict_stops
 from hashell.operations.risks import find_risks
 from hashell.operations.runner import find_action_risks
 from hashell.stack.supervisor.state_machine import Phase
@@ -207,7 +207,7 @@ class Operator:
     def _stop_for_restart(self, name: str, session: Session) -> Waits:
         """Stop a resource, and wait as `hashell.operations.restart` does."""
         cluster, before, stop = self._cluster, session.read(), Action("stop", name).edit
-        has_stopped = build_stop_check(before, edit_copy(before, stop), [name])
+        has_stopped = build_stop_check([name], predict_stops(before, edit_copy(before, stop)))
         yield from session.commit(stop)
         deadline = cluster.now + _PATIENCE
         while cluster.now < deadline:

@@ -89,7 +89,7 @@ async def test_problems_that_do_not_fit_are_counted() -> None:
         told = text_of(app, "#problems-line").splitlines()
         count = len(app.view.findings())
         shown = sum(line.startswith("!") for line in told)
-        assert told[-1] == f"… and {count - shown} more: 2 lists them"
+        assert told[-1] == f"… and {count - shown} more (press 2 to see all)"
         assert all(len(line) <= 78 for line in told)
 
 

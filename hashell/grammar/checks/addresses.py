@@ -10,7 +10,7 @@ from lxml.etree import _Element as Element
 
 from hashell.grammar.checks.start_order import has_constraint_path, ids_with_ancestors, starts_before
 from hashell.grammar.constraint_text.dependencies import Link, links_in
-from hashell.grammar.diagnostics import CheckWarning, NoNetwork
+from hashell.grammar.diagnostics import CheckWarning, ImpossibleValue, NoNetwork
 from hashell.grammar.editable_cib import Cib, object_id
 from hashell.model.cib.node_kinds import remote_nodes
 
@@ -286,13 +286,13 @@ def check_subnets(config: Configuration, elements: list[Element]) -> Iterator[No
             yield NoNetwork(owner=element.get("id", ""), message=message, hint=hint)
 
 
-def check_netmasks(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
+def check_netmasks(config: Cib, elements: list[Element]) -> Iterator[ImpossibleValue]:
     """Warn about IPv4 virtual IPs with a prefix length above 32."""
     for element in elements:
         mask = _value(config, element, "cidr_netmask") if _agent_type(config, element) in _IP_AGENTS else ""
         if mask.isdecimal() and int(mask) > _BITS and ":" not in _value(config, element, "ip"):
             message = f"cidr_netmask of an IPv4 address cannot be '{mask}'"
-            yield CheckWarning(
+            yield ImpossibleValue(
                 owner=element.get("id", ""),
                 message=message,
                 hint=f"expected a prefix length from 0 to {_BITS}, such as 24",

@@ -30,8 +30,8 @@ from hashell.model.text.spelling import closest_match
 
 _QUOTED = re.compile(r"[\"']([^\"']+)[\"']")
 _ELSEWHERE = re.compile(
-    r"(referenced node|target) \S+ (does not exist|not a node)|resource \S+ does not exist|"
-    r"[\w-]+ names \S+, which does not exist|\S+: no such resource template"
+    r"(referenced node|target) \S+ (does not exist|not a node)|"
+    r"(resource|role|object|template) \S+ does not exist|\S+: no such resource template"
 )
 _EMPTY = (
     '<cib validate-with="{}" crm_feature_set="3.20.0" epoch="0" num_updates="0" admin_epoch="0"><configuration>'

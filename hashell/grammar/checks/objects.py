@@ -35,6 +35,7 @@ from hashell.grammar.checks.fencing import (
 )
 from hashell.grammar.checks.ignored_id_refs import find_ignored_references
 from hashell.grammar.checks.misread_values import find_misread_values
+from hashell.grammar.checks.node_lists import check_node_lists
 from hashell.grammar.checks.order_cycles import find_order_cycles
 from hashell.grammar.checks.remote_nodes import check_remote_conflicts
 from hashell.grammar.checks.renamed_options import check_option_names
@@ -50,7 +51,14 @@ from hashell.grammar.checks.storage_order import check_storage_order
 from hashell.grammar.checks.timeouts import check_timeouts
 from hashell.grammar.checks.xml_escaping import check_old_pacemaker_values
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.diagnostics import AbsentAgent, CheckError, CheckWarning, UnknownNode, UnusableValue
+from hashell.grammar.diagnostics import (
+    AbsentAgent,
+    CheckError,
+    CheckWarning,
+    ImpossibleValue,
+    UnknownNode,
+    UnusableValue,
+)
 from hashell.grammar.editable_cib import object_id
 from hashell.grammar.render.attribute_sets import Style
 from hashell.grammar.syntax_tree import attributes, iter_own_elements, keyword_of
@@ -109,6 +117,7 @@ def check_objects(config: Configuration, elements: list[Element]) -> list[Diagno
     ]
     found += check_timeouts(config.query, config.agents, elements)
     found += _check_monitors(config, elements)
+    found += check_node_lists(config, elements)
     found += check_remote_conflicts(config, elements)
     found += check_required_addresses(config, elements)
     found += [
@@ -141,12 +150,18 @@ def check_value_types(config: Configuration, element: Element) -> Iterator[Diagn
         info = config.agents.info(*agent) if agent.type else None
         faults += find_invalid_parameters(element, info.parameters) if info is not None else []
     for fault in faults:
-        kind = UnusableValue if fault.sure else CheckWarning
+        kind = UnusableValue if fault.sure else ImpossibleValue if fault.impossible else CheckWarning
         yield kind(owner=object_id(element), message=fault.text(), hint=fault.hint)
     for strange in (
         find_rule_errors(element, _list_node_attributes(config)) if element.find(".//expression") is not None else ()
     ):
         yield UnusableValue(owner=object_id(element), message=f"invalid rule: {strange.text}", hint=strange.hint)
+
+
+def find_impossible_values(config: Configuration, element: Element) -> list[ImpossibleValue]:
+    """Return a warning for each parameter of a resource whose value no agent can use."""
+    found = [*check_value_types(config, element), *check_netmasks(config, [element])]
+    return [each for each in found if isinstance(each, ImpossibleValue)]
 
 
 def check_redacted_values(config: Configuration, element: Element) -> Iterator[Diagnostic]:

@@ -52,7 +52,7 @@ class InvalidSetting:
     """A setting whose value has the wrong type, with a hint for the user.
 
     `subject` names the setting in messages. `sure` is true if the value certainly does not work, and `refused` if the
-    CIB schema rejects it too.
+    CIB schema rejects it too. `impossible` is true if no agent can use it, whatever its metadata says.
     """
 
     name: str
@@ -61,8 +61,11 @@ class InvalidSetting:
     subject: str
     sure: bool = True
     refused: bool = False
+    impossible: bool = False
 
     def text(self) -> str:
+        if not (self.sure or self.impossible):
+            return f"{self.subject} is '{self.value}', which may not work"
         return f"{self.subject} cannot be '{self.value}'"
 
 
@@ -114,7 +117,9 @@ def find_invalid_parameters(element: Element, parameters: Mapping[str, Parameter
         if default and not wanted.test(default):
             continue  # the agent's own default violates the declared type
         sure = bool(default) and parameter.kind != "boolean"  # most agents treat unrecognized booleans as false
-        yield InvalidSetting(name, value, wanted.wanted, f"parameter {name}", sure)
+        yield InvalidSetting(
+            name, value, wanted.wanted, f"parameter {name}", sure, impossible=wanted.is_impossible(value)
+        )
 
 
 def _type_of(parameter: Parameter) -> ValueType:

@@ -22,6 +22,8 @@ class ValueType:
 
     test: Callable[[str], bool]
     wanted: str
+    #: Whether a value that fails `test` is certain not to work. Others may, such as a host name for an address.
+    is_impossible: Callable[[str], bool] = lambda value: False
 
 
 def one_of(*words: str) -> ValueType:
@@ -42,6 +44,17 @@ def is_address(value: str) -> bool:
     except ValueError:
         return False
     return True
+
+
+def _is_impossible_address(value: str) -> bool:
+    """Return whether an invalid address can be neither a host name nor an unusual spelling, such as 10.0.0.010."""
+    if re.fullmatch(r"\d+(\.\d+){3,}", value, re.ASCII):
+        return value.count(".") > 3 or any(_exceeds(part, 255) for part in value.split("."))
+    return value.count(":") > 1 and re.fullmatch(r"[0-9A-Fa-f:]+", value) is not None
+
+
+def _exceeds(value: str, most: int) -> bool:
+    return value.isascii() and value.isdecimal() and float(value) > most
 
 
 def _is_netmask(value: str) -> bool:
@@ -90,9 +103,9 @@ KINDS: Mapping[str, ValueType] = {
         lambda value: parse_date(value, from_epoch(0, 0)) is not None, "expected a date such as 2026-01-31 02:00:00"
     ),
     "id": ValueType(lambda value: _ID.match(value) is not None, "expected a letter, then letters, digits, _ . -"),
-    "ip": ValueType(is_address, "expected an IP address such as 192.0.2.9"),
-    "netmask": ValueType(_is_netmask, "expected a prefix length such as 24"),
-    "port": ValueType(_is_port, "expected a number from 1 to 65535"),
+    "ip": ValueType(is_address, "expected an IP address such as 192.0.2.9", _is_impossible_address),
+    "netmask": ValueType(_is_netmask, "expected a prefix length such as 24", lambda value: _exceeds(value, 128)),
+    "port": ValueType(_is_port, "expected a number from 1 to 65535", lambda value: _exceeds(value, 65535)),
     "pairs": ValueType(_are_pairs, "expected space-separated name=value pairs"),
     "number": ValueType(lambda value: _NUMBERS.fullmatch(value) is not None, "the agent expects an integer"),
     "flag": ValueType(lambda value: boolean(value) is not None, "the agent expects true or false"),

@@ -70,7 +70,7 @@ def _delete(cib: Cib, element: Element) -> None:
                 _delete(cib, user)
     container = cib.container_of(element)
     if container is not None and [c for c in container if c.tag in ("primitive", "group")] == [element]:
-        cib.note(f"hanging {container.tag}:{container.get('id')} deleted")
+        cib.note(f"also deleted {keyword_of(container)} {container.get('id')}, which has no other member")
         _delete(cib, container)  # first, so that its constraints pass to the member and are handled with it
     heir = ""
     if element.tag in CONTAINERS:
@@ -92,7 +92,7 @@ def _drop_from_tags(cib: Cib, name: str) -> None:
             if ref.get("id") == name:
                 tag.remove(ref)
                 if not tag.findall("obj_ref"):
-                    cib.note(f"hanging tag:{tag.get('id')} deleted")
+                    cib.note(f"also deleted tag {tag.get('id')}, which has no other member")
                     _delete(cib, tag)
 
 
@@ -101,13 +101,13 @@ def _drop_from_constraints(cib: Cib, name: str, heir: str) -> None:
         if constraint.tag not in CONSTRAINTS:
             continue
         before = etree.tostring(constraint)
-        what = f"{keyword_of(constraint)}:{constraint.get('id')}"
+        what = f"{keyword_of(constraint)} {constraint.get('id')}"
         keep = _drop_from_constraint(constraint, name, heir)
         if not keep:
-            cib.note(f"hanging {what} deleted")
+            cib.note(f"also deleted {what}, which refers to {name}")
             _delete(cib, constraint)
         elif etree.tostring(constraint) != before:
-            cib.note(f"modified {what} from {name} to {heir}" if heir else f"constraint {what} updated")
+            cib.note(f"{what} now refers to {heir} instead of {name}" if heir else f"removed {name} from {what}")
 
 
 def _drop_from_constraint(constraint: Element, name: str, heir: str) -> bool:

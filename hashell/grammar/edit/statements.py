@@ -435,10 +435,10 @@ class _Applier:
                 continue
             if conflict := check_group_conflict(constraint, name, members):
                 self.config.notes.append(conflict)
-            what = f"{keyword_of(constraint)}:{constraint.get('id')}"
+            what = f"{keyword_of(constraint)} {constraint.get('id')}"
             redirected = [member for member in members if replace_references(constraint, member, name)]
             for member in redirected:
-                self.config.note(f"modified {what} from {member} to {name}")
+                self.config.note(f"{what} now refers to {name} instead of {member}")
             if not merge_references(constraint, name):
                 self.config.note(f"deleted {what}, which refers only to members of {name}")
                 self.store.discard_tree(constraint)

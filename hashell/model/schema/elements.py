@@ -34,6 +34,8 @@ REFERENCES: dict[str, tuple[str, ...]] = {
     "acl_permission": ("reference",),
     "primitive": ("template",),
 }
+# What an element refers to, unless that is a resource.
+_REFERRED = {"role": "role", "acl_permission": "object", "primitive": "template"}
 # Elements whose `id` is a reference or belongs to a separate namespace.
 _NO_IDS = ("resource_ref", "obj_ref", "role", "node")
 
@@ -60,7 +62,7 @@ def find_element_errors(configuration: _Element, version: tuple[int, int]) -> It
             value = element.get(name)
             if value is not None and value not in ids:
                 out = f"`configure delete {element.get('id')}`" if element.getparent() in constraints else "remove it"
-                yield element, f"{name} names {value}, which does not exist", f"define {value}, or {out}"
+                yield element, f"{_REFERRED.get(tag, 'resource')} {value} does not exist", f"define {value}, or {out}"
 
 
 def _check_attributes(element: _Element, shape: Shape) -> Iterator[Finding]:

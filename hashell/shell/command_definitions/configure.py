@@ -348,7 +348,9 @@ def configure_level() -> Level:
             LazyLevel("history", "history:history_level"),
         ),
         "Commands change a working copy. `diff` shows the changes and `commit` applies them to the cluster.\n"
-        "Leaving the level also commits; the interactive shell asks first.",
+        "Leaving the level also commits; the interactive shell asks first.\n"
+        "`status`, `why` and `resource COMMAND` work here too. They act on the cluster, not on the working copy.",
         leave="configure.working_copy:leave",
         skill="administrator",
+        borrowed=("status", "why", "resource"),
     )

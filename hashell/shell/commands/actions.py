@@ -46,6 +46,8 @@ def run_actions(session: Session, *actions: Action) -> Runner:
     session.confirm_risks(runner.find_risks(), in_scripts=declaration.edit is not None or declaration.warns_of_outage)
     runner.run(None if runner.move else 0)
     session.goals += runner.goals
+    if actions[0].verb == "delete" and not session.is_file:
+        session.report_result(f"deleted {' '.join(each.subject for each in runner.actions)}")
     return runner
 
 

@@ -18,14 +18,14 @@ from hashell.stack.launcher import python_command
 
 def on(session: Session, words: list[str]) -> None:
     run_actions(session, Action("maintenance-on", "".join(words)))
-    session.note(
+    session.report_result(
         f"{''.join(words) or 'the cluster'} is in maintenance; `{' '.join(['maintenance off', *words])}` ends it"
     )
 
 
 def off(session: Session, words: list[str]) -> None:
     run_actions(session, Action("maintenance-off", "".join(words)))
-    session.note(f"{''.join(words) or 'the cluster'} is no longer in maintenance")
+    session.report_result(f"{''.join(words) or 'the cluster'} is no longer in maintenance")
 
 
 def _in_maintenance(session: Session, element: etree._Element) -> bool:

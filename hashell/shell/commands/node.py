@@ -79,20 +79,20 @@ def _run(session: Session, verb: str, words: Arguments, note: str) -> list[str]:
     if names := _target_nodes(session, words):
         run_actions(session, *(Action(verb, name) for name in names))
     for name in names:
-        session.note(note.format(name))
+        session.report_result(note.format(name))
     return names
 
 
 def standby(session: Session, words: Arguments) -> None:
     nodes = Arguments((word for word in words if word not in ("reboot", "forever")), words.options)
     if "reboot" in words[-1:]:
-        _run(session, "standby-until-reboot", nodes, "standby node {} (standby ends when the node restarts)")
+        _run(session, "standby-until-reboot", nodes, "put {} in standby until it restarts")
     else:
-        _run(session, "standby", nodes, "standby node {}")
+        _run(session, "standby", nodes, "put {} in standby")
 
 
 def online(session: Session, words: Arguments) -> None:
-    _warn_if_unavailable(session, _run(session, "online", words, "online node {}"))
+    _warn_if_unavailable(session, _run(session, "online", words, "set {} online"))
 
 
 def _warn_if_unavailable(session: Session, names: list[str]) -> None:

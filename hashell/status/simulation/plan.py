@@ -12,6 +12,7 @@ from lxml import etree
 from hashell.client.fencing.gaps import find_fencing_gaps_at
 from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
+from hashell.model.operation.history import was_promoted
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
 from hashell.stack.pengine import ResourceChange, Schedule, build_dot, resource_changes, schedule, upgrade
@@ -20,7 +21,7 @@ from hashell.status.start_records import restore_start_records
 from hashell.status.time_formats import host_now
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine import WorkingSet
+    from hashell.stack.pengine import Resource, WorkingSet
 
 # The summary category of each kind of resource change.
 _COUNTED = {
@@ -137,12 +138,23 @@ def plan_of(cib: etree._Element, silent: Collection[int] | None = ()) -> Plan:
 
 def plan_from(working_set: WorkingSet) -> Plan:
     """Return the node and resource actions that a completed scheduler run has decided on."""
-    deleted = {leaf.id for top in working_set.resources for leaf in top.leaves() if leaf.removed}
-    changes = [
-        change._replace(reason="as it is deleted") if change.kind == "Stop" and change.id in deleted else change
-        for change in resource_changes(working_set)
-    ]
+    leaves = {leaf.id: leaf for top in working_set.resources for leaf in top.leaves()}
+    changes = [_explain_stop(each, leaves.get(each.id), working_set.cib) for each in resource_changes(working_set)]
     return _block_unfenceable(Plan(tuple(node_actions(working_set)), tuple(changes)), working_set)
+
+
+def _explain_stop(change: ResourceChange, leaf: Resource | None, cib: etree._Element) -> ResourceChange:
+    """Give a stop its real reason. The scheduler blames node availability for every resource that stays down."""
+    if change.kind != "Stop" or leaf is None:
+        return change
+    if leaf.removed:  # the instances of a deleted clone become one resource with a single role
+        states = (state for state in cib.iterfind("status/node_state") if state.get("uname") == change.origin)
+        histories = (each for state in states for each in state.iter("lrm_resource") if each.get("id") == change.id)
+        role = "Promoted " * any(map(was_promoted, histories))
+        return change._replace(details=role + change.origin, reason="as it is deleted")
+    is_requested = (leaf.meta.get("target-role") or "").lower() == "stopped"
+    reason = "as its target-role is Stopped" if is_requested else "as no node can run it"
+    return change._replace(reason=change.reason.replace("due to node availability", reason))
 
 
 def _block_unfenceable(plan: Plan, working_set: WorkingSet) -> Plan:

@@ -379,7 +379,7 @@ def finding_lines(findings: Sequence[Finding], width: int) -> Lines:
             return whole
     shown = findings if len(findings) < _MAX_LINES else findings[: _MAX_LINES - 2]
     more = len(findings) - len(shown)
-    return [_line(each) for each in shown] + [(f"… and {more} more: ^S lists them", "warn")] * (more > 0)
+    return [_line(each) for each in shown] + [(f"… and {more} more (press ^S to see all)", "warn")] * (more > 0)
 
 
 def _line(finding: Finding) -> tuple[str, str]:

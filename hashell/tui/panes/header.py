@@ -227,7 +227,7 @@ def problems_text(
         )
         room = most - len(lines) - (index < len(findings) - 1)
         if len(words) > room and index:
-            more = f"… and {len(findings) - index} more: 2 lists them"
+            more = f"… and {len(findings) - index} more (press 2 to see all)"
             return Text("\n").join([*lines, Text(more, styles.get("warn", Style()))])
         if len(words) > room:
             words = [*words[: max(room, 1)]]

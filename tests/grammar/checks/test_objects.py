@@ -111,8 +111,8 @@ def test_clean_configuration_has_no_findings() -> None:
         ("meta fencing-lease=auto", "error: p: fencing-lease cannot be 'auto'"),
         ("meta multiple-active=both", "error: p: multiple-active cannot be 'both'"),
         ("port=80a", "error: p: parameter port cannot be '80a' (the agent expects an integer)"),
-        ("depth=deep", "warning: p: parameter depth cannot be 'deep'"),
-        ("quick=maybe", "warning: p: parameter quick cannot be 'maybe'"),
+        ("depth=deep", "warning: p: parameter depth is 'deep', which may not work"),
+        ("quick=maybe", "warning: p: parameter quick is 'maybe', which may not work"),
         ("how=c", "error: p: parameter how cannot be 'c' (expected a or b)"),
     ],
 )

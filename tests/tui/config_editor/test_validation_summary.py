@@ -25,6 +25,6 @@ def test_many_findings_are_truncated_with_a_count() -> None:
     assert [text for text, _ in lines] == [
         "✗ web: listens on an address that nobody brings",
         "! a: is odd",
-        "… and 4 more: ^S lists them",
+        "… and 4 more (press ^S to see all)",
     ]
     assert len(finding_lines(others[:4], 30)) == 4

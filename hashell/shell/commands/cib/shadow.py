@@ -27,7 +27,7 @@ from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import pretty
 from hashell.operations.commit import Commit, deliver_secrets, needs_secrets
-from hashell.operations.shadows import base_path, with_later_changes
+from hashell.operations.shadows import base_path, describe_changes, with_later_changes
 from hashell.shell.command_results import run_and_wait
 from hashell.shell.commit_preview import show_disruption
 from hashell.shell.diagnostics import usage_error
@@ -243,7 +243,6 @@ def _replace_configuration(session: Session, path: Path, wanted: etree._Element)
 
 def _warn_of_reverts(session: Session, path: Path, live: etree._Element, shadow: etree._Element) -> bool:
     """Warn of the live changes that committing a shadow CIB would revert, and return whether there may be any."""
-    from hashell.operations.plans import list_changes
     from hashell.status.history.history_files import read_input
 
     try:
@@ -252,11 +251,10 @@ def _warn_of_reverts(session: Session, path: Path, live: etree._Element, shadow:
     except HashellError:
         kept = live
         effect = "the shadow CIB has no record of its origin, so the commit may revert later changes"
-    changes = list_changes(Configuration(kept), Configuration(keep_records(kept, shadow).root))
+    changes = describe_changes(kept, keep_records(kept, shadow).root, session.obscure_patterns())
     if changes:
-        names = ", ".join(f"{each.action}s {each.kind} {each.id}" for each in changes)
         hint = f"`hashell -c {path.name.removeprefix('shadow.')} cib diff` shows the details before a commit"
-        session.tell(Warned(message=f"{effect}: it {names}", hint=hint))
+        session.tell(Warned(message=f"{effect}: it {'; '.join(changes)}", hint=hint))
     return bool(changes)
 
 

@@ -3,17 +3,23 @@
 from __future__ import annotations
 
 from fnmatch import fnmatchcase
+from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import Warned, failed
+from hashell.grammar.diagnostics import ImpossibleValue
 from hashell.grammar.edit import agent_tracing, meta_attributes, nvpairs
 from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import RESOURCES
+from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.secrets import HIDDEN, redact_pair_value
-from hashell.operations.actions import Action, require_known
+from hashell.operations.actions import Action, Edit, edit_copy, require_known
 from hashell.operations.goals import Goal, State
 from hashell.shell.commands.actions import apply_edit, run_actions
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
 
 
 def manage(session: Session, words: list[str]) -> None:
@@ -30,7 +36,7 @@ def maintenance(session: Session, words: list[str]) -> None:
         raise usage_error("resource", "maintenance RESOURCE [on|off]", f"'{value}' is neither on nor off")
     run_actions(session, Action(f"maintenance-{value}", words[0]))
     ends = f"is in maintenance; `resource maintenance {words[0]} off` ends it"
-    session.note(f"{words[0]} {ends}" if value == "on" else f"{words[0]} is no longer in maintenance")
+    session.report_result(f"{words[0]} {ends}" if value == "on" else f"{words[0]} is no longer in maintenance")
 
 
 def active_nodes(session: Session, name: str) -> list[str]:
@@ -85,7 +91,7 @@ def status(session: Session, words: list[str]) -> None:
         return
     from hashell.status.crm_mon.report import list_of_resources
 
-    session.out(list_of_resources(session.cib().root))
+    session.output.print_report(list_of_resources(session.cib().root))
 
 
 def locate(session: Session, words: list[str]) -> None:
@@ -199,6 +205,8 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
         def work(cib: Cib) -> None:
             nvpairs.set_parameter(cib, name, attribute, words[3], tag=tag)
 
+        if tag == "instance_attributes":
+            _check_parameter(session, name, work)
         # A resource that fits on no node stops, which the user may not expect.
         cib = apply_edit(session, work, outage=tag == "utilization")
         _warn_of_misread_values(session, cib, name)
@@ -229,6 +237,31 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
         session.out(f"Deleted '{name}' option: name={attribute}")
     else:
         raise usage_error("resource", f"{label} RESOURCE set NAME VALUE | show NAME | delete NAME", given=len(words))
+
+
+def _check_parameter(session: Session, name: str, edit: Edit) -> None:
+    """Report an impossible value or an unknown node that an edit gives a resource, as a commit would.
+
+    Raises HashellError for such a value in strict mode, or if the user at a terminal does not insist on it.
+    """
+    from hashell.authoring.cluster_agents import ClusterAgents
+    from hashell.grammar.checks.node_lists import check_node_lists
+    from hashell.grammar.checks.objects import find_impossible_values
+    from hashell.grammar.configuration import Configuration
+
+    def check(root: _Element) -> list[Diagnostic]:
+        config = Configuration(root, ClusterAgents(session.connection))
+        element = config.resource(name)
+        return [*find_impossible_values(config, element), *check_node_lists(config, [element])]
+
+    before = session.cib().root
+    found = check(edit_copy(before, edit))
+    old = check(before) if found else []
+    for each in (each for each in found if each not in old):
+        if not (isinstance(each, ImpossibleValue) and session.refuses_impossible_values) or session.options.force:
+            session.tell(each)
+        elif session.is_strict or not session.insist(f"{each.text()}. Set it anyway"):
+            raise HashellError(each.as_error())
 
 
 def _warn_of_misread_values(session: Session, cib: Cib, name: str) -> None:

@@ -13,7 +13,7 @@ from hashell.lightclass import replace
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.node_names import unknown_node_hint
 from hashell.operations.actions import Action
-from hashell.operations.wait import wait_for_transition
+from hashell.operations.wait import StillBusy
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands.actions import run_actions
 from hashell.shell.commands.resource.control import active_nodes
@@ -61,6 +61,10 @@ def restart(session: Session, words: list[str]) -> ExitCode | None:
     begun = run_actions(session, *(Action("restart", name) for name in names)).restart if names else None
     if begun is None:
         return None
-    code = wait_for_transition(session, begun.baseline)
-    begun.report_moved()
-    return code
+    try:
+        begun.wait(None, session.goals if session.options.wait else None)
+    except StillBusy as error:
+        return error.warn(session)
+    begun.report()
+    session.has_waited = True
+    return ExitCode.OK

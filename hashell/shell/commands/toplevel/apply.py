@@ -69,7 +69,7 @@ def _run(session: Session, words: Arguments) -> api.Result:
     for file, text in files.items():
         refuse_script(session.root, text, file)
 
-    def report_progress(message: str) -> None:
+    def report(message: str) -> None:
         session.output.tell(Note(message=message), stderr=True)
 
     def confirm_data_loss(risks: Sequence[Risk]) -> None:
@@ -77,7 +77,9 @@ def _run(session: Session, words: Arguments) -> api.Result:
             session.confirm_risks(risk for risk in risks if risk.harm is Harm.DATA_LOSS)
 
     place = session.connection.place()
-    caller = Caller(session.environ(), place, on_progress=report_progress, on_risks=confirm_data_loss)
+    caller = Caller(
+        session.environ(), place, on_note=report, on_progress=session.show_progress, on_risks=confirm_data_loss
+    )
     with api.Cluster(caller) as cluster:
         if not words.has("--check"):
             return cluster.apply(

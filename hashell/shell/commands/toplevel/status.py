@@ -40,6 +40,7 @@ def status(session: Session, words: list[str]) -> None:
             raise _unknown_option(f"'{word}' is not an option")
     display = replace(_display([option for option in options if option] or ["-r"], form), lost=form != "xml")
     request = " ".join(["hashell", "status", *words])
+    show = session.output.print_report if form == "text" else session.out
     try:
         facts = session.connection.result_of(gather(session.cluster(), display, request))
     except HashellError as error:
@@ -47,7 +48,7 @@ def status(session: Session, words: list[str]) -> None:
 
         known = last_known(find_source(session.environ()), error)
         if known is not None:
-            session.out(full_report(last_known_facts(known, display, request), form, session.adapt_hint))
+            show(full_report(last_known_facts(known, display, request), form, session.adapt_hint))
         raise
     if form == "text" and session.is_file:
         from hashell.operations.shadows import warn_of_missing_status
@@ -58,7 +59,7 @@ def status(session: Session, words: list[str]) -> None:
 
         membership = inspect_absent_nodes(session.cluster().source, facts.beside.membership)
         facts.beside = replace(facts.beside, membership=membership)
-    session.out(full_report(facts, form, session.adapt_hint))
+    show(full_report(facts, form, session.adapt_hint))
     if session.terminal and not session.is_file and facts.cib.get("have-quorum") == "0":
         from hashell.deploy.corosync.removed_nodes import detect_local_removal
 
@@ -111,5 +112,15 @@ def why(session: Session, words: list[str]) -> None:
     from hashell.status.why import render_explanation
 
     form = session.options.form
-    for line in render_explanation(explain_state(session, words, thorough=form == "text"), form):
-        session.out(line)
+    explanation = explain_state(session, words, thorough=form == "text")
+    if form != "text":
+        session.out("\n".join(render_explanation(explanation, form)))
+        return
+    commands: list[str] = []
+
+    def record(command: str) -> str:
+        commands.append(command)
+        return command
+
+    for line in explanation.lines(record):
+        session.output.print_report(line, commands)

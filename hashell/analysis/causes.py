@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import re
+from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from enum import StrEnum
@@ -20,7 +21,8 @@ from hashell.status.history.evidence import Severity, Window, read_message
 from hashell.status.history.failover_steps import read_start_or_stop
 from hashell.status.history.log_clues import Reason, Sign, classify_reason
 from hashell.status.history.log_parser import LogLine
-from hashell.status.history.membership_changes import read_joined
+from hashell.status.history.membership_changes import name_requester, read_fenced, read_joined
+from hashell.status.simulation.impact import format_name_list
 from hashell.status.why import build_explanation
 from hashell.status.why.explanation import LAST_RESORT, walk
 
@@ -30,7 +32,7 @@ _BEFORE_RESTART = 900.0  # seconds before a boot in which a log's last words are
 _FASTEST_BOOT = 15.0  # seconds
 #: The remedies that neither fence, delete nor overrule anything, and so are safe long after the incident.
 _SAFE_REMEDIES = ("resource cleanup", "resource refresh", "resource clear", "node online", "cluster start", "why ")
-_CONTROLLERS = ("crmd", "pacemaker-controld", "hashell")
+_REGAIN_QUORUM = "bring the missing nodes back; a quorum device would let fewer nodes keep quorum"
 _MOST_EXPLAINED = 20  # resources in one incident
 #: Host evidence, the most specific first: what it means for a node, and what to check.
 _HOST_FAULTS = {
@@ -50,7 +52,11 @@ _HOST_FAULTS = {
 _EFFECTS_OF_FENCING = (Sign.SBD, Sign.HOST_SHUTDOWN, Sign.COROSYNC_EXIT, Sign.LINK_DOWN)
 _DEFAULT_TOKEN = 3.0  # seconds; the longest default of Corosync 2 and 3
 _STALL_THRESHOLD = 0.8  # the part of the token timeout above which Corosync reports a stall
-_CLUSTER_PROGRAM = re.compile(r"corosync|pacemaker|crmd")
+_CLUSTER_PROGRAM = re.compile(r"corosync|pacemaker(?:d|-.*)|crmd")
+#: Pacemaker gives the state of a systemd unit as the exit reason.
+_UNIT_STATES = ("inactive", "failed", "activating", "deactivating")
+#: An agent that finds its service gone may report only that, which is the effect and not the cause.
+_ONLY_GONE = re.compile(r"(?i)[^:;,]*(?:not running|is (?:down|stopped|dead)|died)\W*")
 #: The kinds of reason from `why` that are the resource's own failure, rather than an obstacle to its recovery.
 _OWN_FAILURES = (
     "failures",
@@ -107,7 +113,8 @@ class Investigation:
                 of_resources[key] = (failure.when, self._explain_failure(failure))
         others = [cause for _, cause in sorted((*of_nodes, *of_resources.values()), key=lambda each: each[0])]
         obstacles = [*self._explain_failed_fencing(), *self._explain_quorum()]
-        found = [*obstacles, *self._explain_stranded(has_obstacle=bool(obstacles)), *others]
+        stranded = [*self._explain_stranded(has_obstacle=bool(obstacles))] or [*self._quote_scheduler()]
+        found = [*map(self._explain_surplus_copy, incident.select(Kind.ACTIVE_TWICE)), *obstacles, *stranded, *others]
         return list({cause.text: cause for cause in found}.values())
 
     def _advise(self, advice: str) -> str:
@@ -119,7 +126,7 @@ class Investigation:
         incident = self._incident
         lost, scheduled = incident.first(Kind.LOST, node=node), incident.first(Kind.SCHEDULED, node=node)
         if request := self._find_outside_request(node, lost, scheduled):
-            client = request.detail.partition(".")[0]
+            client = name_requester(request.detail)
             host = request.detail.partition("@")[2].partition(".")[0] or request.evidence.node
             text = f"{client} on {host} requested the fencing of {node}; the scheduler did not"
             advice = f"find who or what ran {client} on {host}: a user, a script, DLM or DRBD"
@@ -145,6 +152,9 @@ class Investigation:
                 advice = f"look in {node}'s log for the failed operation, usually a stop"
                 return Cause(Certainty.CONFIRMED, "failed-operation", text, (scheduled.evidence,), advice)
             return self._blame(failure, Certainty.CONFIRMED, scheduled.evidence)
+        if scheduled and reason is Reason.OTHER:
+            text = f"the scheduler required the fencing of {node}: {scheduled.detail}"
+            return Cause(Certainty.CONFIRMED, "required-fencing", text, (scheduled.evidence,))
         if stop and not scheduled and (not lost or stop.when < lost.noticed):
             return self._blame(stop, Certainty.LIKELY, incident.select(*Kind, node=node)[-1].evidence)
         return self._explain_loss(node, lost, scheduled)
@@ -156,9 +166,11 @@ class Investigation:
         """
         requests = self._incident.select(Kind.REQUESTED, Kind.FENCED, node=node)
         request = next((each for each in requests if each.detail), None)
-        if request is None or request.detail.startswith(_CONTROLLERS):
+        if request is None or not name_requester(request.detail):
             return None
-        start = request.when - _UNKNOWN_TIMEOUT
+        request = replace(request, when=requests[0].when)  # hashell names the client only in the result
+        recent = self._timeline.lines_between(request.when - _UNKNOWN_TIMEOUT, request.when - _SLACK)
+        start = max((line.when for line in recent if read_fenced(line)), default=request.when - _UNKNOWN_TIMEOUT)
         gone = self._timeline.find(start, request.when + 1, Sign.NODE_GONE)
         earlier = self._timeline.lines_between(start, request.when)
         is_late = (
@@ -208,13 +220,10 @@ class Investigation:
         lines = self._timeline.search({node, anchor.evidence.node}, Window(start, min(end, abs(began))))
         hints = {each.sign: each for each in faults}.values()
         candidates = [_describe_fault(each)[0] for each in hints]
-        clients = (each.detail for each in self._incident.select(Kind.FENCED, Kind.REQUESTED, node=node))
-        outsiders = {client.partition(".")[0] for client in clients if client and not client.startswith(_CONTROLLERS)}
-        candidates += [f"fencing that {client} requested" for client in sorted(outsiders)]
+        clients = {name_requester(one.detail) for one in self._incident.select(Kind.FENCED, Kind.REQUESTED, node=node)}
+        candidates += [f"fencing that {client} requested" for client in sorted(clients) if client]
         reason = classify_reason(scheduled.detail) if scheduled else None
-        if scheduled and reason is Reason.OTHER:
-            text = f"the scheduler required the fencing of {node} ({scheduled.detail})"
-        elif reason is Reason.CONTROLLER and not lost:
+        if reason is Reason.CONTROLLER and not lost:
             text = f"Pacemaker on {node} stopped responding"
             candidates += ["a crash of Pacemaker", "Corosync was stopped before Pacemaker"]
         elif lost and (back := self._find_return(lost)):
@@ -269,7 +278,7 @@ class Investigation:
         if fault.sign is Sign.STALL:
             return int(fault.fields["ms"]) / 1000 >= (self._find_token(fault) or _DEFAULT_TOKEN)
         if fault.sign is Sign.OUT_OF_MEMORY:
-            return _CLUSTER_PROGRAM.match(fault.fields["program"]) is not None
+            return _CLUSTER_PROGRAM.fullmatch(fault.fields["program"]) is not None
         if fault.sign is Sign.DAEMON_CRASH:
             return is_member
         return fault.sign not in (Sign.IO_ERROR, Sign.RETRANSMISSION, Sign.HIGH_LOAD)
@@ -320,13 +329,40 @@ class Investigation:
             nodes = " and ".join(dict.fromkeys(each.node for each in lost))
             without = f" without {' and '.join(incident.victims)}" if incident.victims else " when other nodes left"
             text = f"{nodes} lost quorum{without}"
-            advice = "bring the missing nodes back; a quorum device would let fewer nodes keep quorum"
-            yield Cause(Certainty.CONFIRMED, "quorum", text, (lost[0].evidence,), advice)
+            yield Cause(Certainty.CONFIRMED, "quorum", text, (lost[0].evidence,), _REGAIN_QUORUM)
 
     # -- resources -----------------------------------------------------------------------------------------
 
-    def _search(self, failure: Operation) -> list[LogLine]:
-        """Return the best lines from the time of an operation, or since the previous run of a monitor."""
+    def _explain_surplus_copy(self, trigger: Trigger) -> Cause:
+        name = trigger.detail
+        text = f"the scheduler found {name} active on {trigger.places} at once, which can damage its data"
+        advice = f"check {name}'s data; find what started it outside the cluster, such as a unit enabled at boot"
+        for failure in self._incident.failures:
+            if failure.resource == name and failure.action.startswith(("probe", "migrate")):
+                text = (
+                    f"the scheduler assumed that {name} was active on {trigger.places} after a failed {failure.action}"
+                )
+                advice = f"find whether {name} really ran twice; if so, check its data"
+        return Cause(Certainty.CONFIRMED, "active-twice", text, (trigger.evidence,), advice)
+
+    def _quote_scheduler(self) -> Iterator[Cause]:
+        """Yield the reasons that the scheduler logged for blocking actions, and for stops without quorum."""
+        stated: dict[tuple[str, str], list[Trigger]] = defaultdict(list)
+        for trigger in self._incident.triggers:
+            if (action := trigger.action) and (action.is_blocked or "quorum" in action.reason):
+                deed = f"{'blocked' if action.is_blocked else 'ordered'} the {action.kind.lower()}"
+                stated[deed, action.reason].append(trigger)
+        for (deed, reason), same in stated.items():
+            self.is_stranded = True
+            names = format_name_list(list(dict.fromkeys(each.detail for each in same)))
+            text = f"the scheduler {deed} of {names}" + f" due to {reason}" * bool(reason)
+            near = self._timeline.find(same[0].when - 1, same[0].when + 1, Sign.RESCHEDULING)
+            warnings = [Evidence.of(each.line) for each in near if "quorum" in each.fields["text"]][:1]
+            kind, advice = ("quorum", _REGAIN_QUORUM) if warnings or "quorum" in reason else ("blocked", "")
+            yield Cause(Certainty.CONFIRMED, kind, text, (*warnings, same[0].evidence), advice)
+
+    def _find_window(self, failure: Operation) -> Window:
+        """Return the time of an operation, or that since the previous run of a monitor."""
         is_timed = failure.seconds and failure.action != "monitor"
         start = failure.when - failure.seconds - (_SLACK if is_timed else _UNKNOWN_TIMEOUT)
         own = [each for each in self._incident.failures if each.resource == failure.resource]
@@ -335,7 +371,7 @@ class Investigation:
         starts = (line for line in results if (failure.resource, "start") in read_start_or_stop(line))
         start = max((start, *(line.when for line in starts)))
         end = min((failure.when + 1, *(failure.when for each in own if 0 < each.when - failure.when <= 1)))
-        return self._timeline.search([failure.node], Window(start, end, failure.resource), 4)
+        return self._timeline.build_window(start, end, failure.resource)
 
     def _describe(self, failure: Operation) -> str:
         what = f"the {failure.action} of {failure.resource}"
@@ -346,13 +382,17 @@ class Investigation:
     def _explain_failure(self, failure: Operation) -> Cause:
         node, resource, text = failure.node, failure.resource, self._describe(failure)
         reasons = {each.reason for each in self._incident.failures} - {""}  # each is quoted with its own operation
-        lines = [line for line in self._search(failure) if read_message(line.text).body not in reasons]
+        window = self._find_window(failure)
+        lines = [
+            line for line in self._timeline.search([node], window, 4) if read_message(line.text).body not in reasons
+        ]
         evidence = (*map(Evidence.of, lines), failure.evidence)
         cleanup = f"then run `resource cleanup {resource}`"
-        start = failure.when - (failure.seconds if failure.status == ExecStatus.TIMEOUT else 0) - _SLACK
+        kills = self._timeline.find(window.start, failure.when, Sign.OUT_OF_MEMORY, node=node)
+        own_kills = [each for each in kills if window.is_named_in(each.fields["program"])]
         if failure.status == ExecStatus.TIMEOUT:
-            start = start if failure.seconds else failure.when - _UNKNOWN_TIMEOUT
-            faults = self._timeline.find(start, failure.when, Sign.IO_ERROR, Sign.LOCKUP, Sign.OUT_OF_MEMORY, node=node)
+            start = failure.when - (failure.seconds + _SLACK if failure.seconds else _UNKNOWN_TIMEOUT)
+            faults = self._timeline.find(start, failure.when, Sign.IO_ERROR, Sign.LOCKUP, node=node) + own_kills
             if faults := faults or self._find_stalls(start, failure.when, node):
                 return self._cite_host(faults[0], evidence, text)
             load = self._timeline.find(start - _UNKNOWN_TIMEOUT, failure.when, Sign.HIGH_LOAD, node=node)
@@ -363,21 +403,24 @@ class Investigation:
             advice = self._advise(f"install what {resource}'s agent needs on {node}; {cleanup}")
             return Cause(Certainty.CONFIRMED, "not-installed", text, evidence, advice)
         advice = self._advise(f"read {resource}'s own log on {node} for that time; {cleanup}")
-        if failure.reason and failure.rc != OcfCode.NOT_RUNNING:
+        is_gone = failure.rc == OcfCode.NOT_RUNNING and failure.action == "monitor"
+        has_reason = failure.reason not in ("", *_UNIT_STATES)
+        if has_reason and not is_gone:
             advice = self._advise(f"correct that on {node}; {cleanup}")
             return Cause(Certainty.CONFIRMED, "agent-error", text, evidence, advice)
-        kills = self._timeline.find(failure.when - _UNKNOWN_TIMEOUT, failure.when, Sign.OUT_OF_MEMORY, node=node)
-        if kills and failure.action == "monitor":
-            return self._cite_host(kills[-1], evidence, text)
-        is_gone = failure.rc == OcfCode.NOT_RUNNING and failure.action == "monitor"
-        # An agent that finds its service gone reports the effect, not the cause.
-        for message in (read_message(line.text) for line in lines[: not is_gone]):
-            if message.severity >= Severity.ERROR and (message.resource == resource or message.origin == "fence-agent"):
-                return Cause(
-                    Certainty.LIKELY, "agent-error", f"{text}; its agent logged: {message.body}", evidence, advice
-                )
-        candidates = ("it crashed", "it was stopped outside the cluster") if is_gone else ()
-        return Cause(Certainty.UNKNOWN, "resource-failure", text, evidence, advice, candidates)
+        if own_kills:
+            return self._cite_host(own_kills[-1], evidence, text)
+        if has_reason:
+            return Cause(Certainty.LIKELY, "agent-error", text, evidence, advice)
+        for line in lines:
+            message = read_message(line.text, node)
+            is_own = message.resource == resource or line.file in window.files or window.is_named_in(message.program)
+            if is_own and message.severity >= Severity.TROUBLE and not _ONLY_GONE.fullmatch(message.body):
+                author = "its agent" if message.origin.endswith("agent") else "it"
+                text += f"; {author} logged: {message.body}"
+                return Cause(Certainty.LIKELY, "agent-error", text, evidence, advice)
+        candidates = ["it crashed", "it was stopped outside the cluster"] if is_gone else []
+        return Cause(Certainty.UNKNOWN, "resource-failure", text, evidence, advice, tuple(candidates))
 
     def _explain_stranded(self, *, has_obstacle: bool) -> Iterator[Cause]:
         """Yield what kept resources from running elsewhere, according to the incident's last scheduler input."""
@@ -393,7 +436,7 @@ class Investigation:
         if comparison.differs:
             actions = "; ".join(sorted(map(str, comparison.logged or ()))) or "nothing"
             text = "hashell's scheduler does not reproduce Pacemaker's decision, so it cannot explain it"
-            evidence = Evidence(saved.node, saved.file, 0, f"Pacemaker scheduled: {actions}")
+            evidence = Evidence.about(saved, f"Pacemaker scheduled: {actions}")
             yield Cause(
                 Certainty.UNKNOWN, "replay-differs", text, (evidence,), f"run crm_simulate -sx {saved.path.name}"
             )
@@ -420,11 +463,9 @@ class Investigation:
                     translate_command(reason.remedy, self._shell) if reason.remedy.startswith(_SAFE_REMEDIES) else ""
                 )
                 advice = f"run `{command}`" if command else f"review {reason.id}" * bool(reason.id)
-                evidence = Evidence(
-                    saved.node, saved.file, 0, f"the scheduler finds no node for {resource}", saved.when
-                )
-                cause = Cause(Certainty.CONFIRMED, reason.kind, text, (evidence,), advice)
-                found[reason.text] = replace(cause, kind="ban") if is_ban else cause
+                evidence = Evidence.about(saved, f"the scheduler finds no node for {resource}")
+                kind = "ban" if is_ban else reason.kind
+                found[reason.text] = Cause(Certainty.CONFIRMED, kind, text, (evidence,), advice)
         yield from found.values()
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import re
+from collections import Counter
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import dataclass
@@ -13,7 +14,7 @@ from typing import Any
 
 from hashell.analysis import remedies, risks
 from hashell.analysis.causes import Cause, Certainty, Investigation
-from hashell.analysis.doubts import Leftover, find_leftovers, list_doubts
+from hashell.analysis.doubts import Leftover, check_services, find_leftovers, list_doubts
 from hashell.analysis.incidents import Incident, Kind, Trigger, find_incidents
 from hashell.analysis.replay import compare_input, prepare_cib
 from hashell.analysis.timeline import Evidence, Timeline
@@ -29,12 +30,14 @@ from hashell.status.history.evidence import Severity, read_message
 from hashell.status.history.log_clues import Sign
 from hashell.status.history.log_parser import LogLine
 from hashell.status.history.report_layout import Report, read_property
+from hashell.status.simulation.impact import format_name_list
 from hashell.status.time_formats import format_span
 
 Document = dict[str, Any]
 _MOST_EVENTS = 40  # of one incident
 _MOST_QUOTES = 8  # of one cause and its repeats
 _LEAD = 10.0  # seconds before an incident whose errors belong to it
+_FLAPPING = 900.0  # seconds within which unexplained losses of one node count as repeats
 _MOST_LEFTOVERS, _MOST_FURTHER = 1000, 3
 _EVENTS = {
     Kind.LOST: "{node} was lost",
@@ -92,6 +95,8 @@ def analyze(timeline: Timeline, scratch: Path, request: Request, progress: Calla
     )
     progress("checking the configuration")
     prepared = None if cib is None else prepare_cib(cib, last)
+    if not entries:
+        doubts += check_services(timeline, prepared, last)
     checks = [*risks.check_report(report, prepared, scratch / "checked.xml", last), *risks.check_warnings(timeline)]
     version = "" if cib is None else read_property(cib, "dc-version")
     document = {
@@ -125,6 +130,8 @@ def _fold_incidents(
     """Return the incidents and the other interruptions of services, with repeats folded into their first entry."""
     entries: dict[tuple[object, ...], Document] = {}
     interruptions: dict[tuple[object, ...], Document] = {}
+    latest: dict[tuple[object, ...], float] = {}
+    series: Counter[tuple[object, ...]] = Counter()
     for number, incident in enumerate(incidents, 1):
         progress(f"explaining incident {number} of {len(incidents)}")
         entry, target = _describe_incident(timeline, incident, shell), entries
@@ -136,7 +143,12 @@ def _fold_incidents(
         causes = (
             (each["certainty"], each["kind"], re.sub(r"[\d.]+ s\b", "", each["text"])) for each in entry["causes"]
         )
-        first = target.setdefault((entry["what"], entry["recovered"], *causes), entry)
+        key = (entry["what"], entry["recovered"], *causes)
+        is_open = incident.victims and any(each["certainty"] == Certainty.UNKNOWN for each in entry["causes"])
+        if is_open and incident.start - latest.get(key, 0.0) > _FLAPPING:
+            series[key] += 1  # nothing suggests that the two losses have the same cause
+        latest[key] = incident.start
+        first = target.setdefault((*key, series[key]), entry)
         if first is not entry:
             first["repeats"].append({"time": entry["time"], "summary": entry["summary"]})
             _keep_new_evidence(first, entry)
@@ -251,8 +263,7 @@ def _list_notes(timeline: Timeline) -> list[str]:
     if timeline.is_clipped:
         notes.append("the logs are too large to be read beyond the chosen period")
     notes += [f"{file} is not a readable scheduler input" for file in report.unreadable]
-    if timeline.periods and not report.has_year:
-        notes.append("the logs have no year, so it is taken from the dates of the files")
+    notes += report.list_guesses()
     if report.final_cib is not None and not timeline.has_one_clock:
         notes.append("without the time zone, the CIB's history cannot be matched with the logs and is ignored")
     return notes
@@ -303,6 +314,8 @@ def _summarize(incident: Incident) -> str:
     if incident.is_planned:
         done = [each for each in incident.triggers if each.node]
         names = _join(each.detail for each in done or incident.triggers)
+        if all(each.action and each.action.is_blocked and each.action.kind != "Stop" for each in incident.triggers):
+            return f"the scheduler could not bring up {names}"
         if not done:
             return f"the scheduler decided to interrupt {names}"
         nodes = [each.node for each in done]
@@ -324,6 +337,9 @@ def _summarize(incident: Incident) -> str:
     ]
     if not parts and (failures := incident.failures):
         parts.append(f"{_join(each.resource for each in failures)} failed on {_join(each.node for each in failures)}")
+    twice = incident.select(Kind.ACTIVE_TWICE)
+    if twice:
+        parts.insert(0, f"{_join(each.detail for each in twice)} may have been active on {twice[0].places}")
     if any(each.node not in incident.victims for each in incident.select(Kind.NO_QUORUM)) or not parts:
         parts.append("quorum was lost")
     return "; ".join(parts)
@@ -372,6 +388,8 @@ def _list_events(incident: Incident) -> list[Document]:
     for each in incident.triggers:
         if each.node in incident.victims or (each.node and each.kind in (Kind.FAILED, Kind.NO_QUORUM, Kind.STOPPED)):
             found.setdefault((each.node, describe(each)), (each.when, each.kind.value))
+    for each in incident.select(Kind.ACTIVE_TWICE):
+        found[each.evidence.node, f"{each.detail} is active on {each.places}"] = (each.when, each.kind.value)
     for outage in incident.outages:
         if outage.end is not None:
             found[outage.node, f"{outage.resource} is up"] = (outage.end, "recovered")
@@ -397,10 +415,7 @@ def _replay_all(timeline: Timeline, progress: Callable[[str], None]) -> Document
 
 
 def _join(names: Iterable[str]) -> str:
-    unique = list(dict.fromkeys(names))
-    if len(unique) > 4:
-        unique = [*unique[:3], f"{len(unique) - 3} more"]
-    return " and ".join(filter(None, (", ".join(unique[:-1]), unique[-1])))
+    return format_name_list(list(dict.fromkeys(names)))
 
 
 def format_seconds(seconds: float) -> str:

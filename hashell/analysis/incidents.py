@@ -18,7 +18,7 @@ from hashell.model.result_codes import OcfCode
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer
 from hashell.status.history.downtime import Change, sum_downtime
-from hashell.status.history.log_clues import Sign, is_from_stack, read_scheduled_action
+from hashell.status.history.log_clues import ScheduledAction, Sign, is_from_stack
 from hashell.status.history.log_parser import LogLine
 from hashell.status.history.membership_changes import (
     FORMING_SECONDS,
@@ -34,6 +34,7 @@ from hashell.status.history.report_layout import read_cib, read_property
 _SETTLING = 60.0  # seconds that a recovery is assumed to last if the DC's log is missing
 _SAME = 10.0  # seconds within which several lines report one event
 _LATE_RESULTS = 2.0  # seconds
+_RECHECK = 960.0  # seconds within which an idle scheduler repeats itself, by default
 _RING_EVENTS = (EventId.MEMBERSHIP_FORMED, EventId.MEMBERS_FAILED, EventId.TOKEN_LOST, *QUORUM_EVENTS)
 
 
@@ -48,7 +49,8 @@ class Kind(StrEnum):
     RESTARTED = "restarted"
     FAILED = "operation-failed"
     NO_QUORUM = "quorum-lost"
-    STOPPED = "stopped"  #: the scheduler stopped or demoted a resource without a failure
+    STOPPED = "stopped"  #: the scheduler stopped or demoted a resource without a failure, or could not start it
+    ACTIVE_TWICE = "active-twice"
 
 
 _ABOUT_NODES = (Kind.LOST, Kind.SCHEDULED, Kind.REQUESTED, Kind.FENCED, Kind.NOT_FENCED, Kind.RESTARTED)
@@ -62,10 +64,12 @@ class Trigger:
     kind: Kind
     node: str
     evidence: Evidence
-    detail: str = ""  #: the reason for fencing or for its failure, or the fencing client
+    detail: str = ""  #: the reason for fencing or for its failure, the fencing client, or the resource
     since: float = 0.0  #: for a loss or restart, when the node was last known to be well
     noticed: float = 0.0  #: for a loss, when the token was first missed
     operation: Operation | None = None
+    action: ScheduledAction | None = None
+    places: str = ""  #: where a resource was active twice, as names or as a count
 
 
 class Outage(NamedTuple):
@@ -118,13 +122,15 @@ def find_incidents(timeline: Timeline) -> list[Incident]:
     states = _ResourceStates(timeline)
     triggers = [*_find_losses(timeline), *_find_fencing(timeline), *_find_failures(timeline, states)]
     triggers += _find_unmarked_losses(timeline, triggers)
-    triggers += [*_find_quorum_losses(timeline), *_find_restarts(timeline)]
+    triggers += [*_find_quorum_losses(timeline), *_find_restarts(timeline), *_find_surplus_copies(timeline)]
     triggers += _find_planned_fencing(timeline, triggers)
     idle = [line for line in timeline.lines if line.match(EventId.DC_IDLE)]
     incidents: list[Incident] = []
     for trigger in sorted(triggers, key=lambda each: each.when):
         incident = next((each for each in incidents[:-6:-1] if _continues(timeline, each, trigger)), None)
         if incident is None:
+            if incidents and _is_further_loss(timeline, incidents[-1], trigger):
+                incidents[-1].end = min(incidents[-1].end, (trigger.since or trigger.when) - _LATE_RESULTS)
             if incidents and trigger.when <= incidents[-1].end:
                 incident = incidents[-1]
             else:
@@ -142,10 +148,10 @@ def _find_planned_stops(timeline: Timeline, others: list[Incident], idle: list[L
     """Return the transitions outside other incidents that stopped or demoted a resource, or were meant to."""
     done = (each for each in timeline.operations if each.outcome == "ok" and each.action in ("stop", "demote"))
     stops = [Trigger(each.when, Kind.STOPPED, each.node, each.evidence, each.resource) for each in done]
-    for line in timeline.lines:  # the DC's log alone has no results from other nodes
-        kind, resource, _ = read_scheduled_action(line.text) or ("", "", "")
-        if kind in ("Stop", "Move", "Restart", "Recover", "Demote"):
-            stops.append(Trigger(line.when, Kind.STOPPED, "", Evidence.of(line), base_name(resource)))
+    # The DC's log alone has no results from other nodes.
+    decided = [each for each in timeline.scheduled if each[1].kind in ("Stop", "Move", "Restart", "Recover", "Demote")]
+    for line, action in (*decided, *_find_blocked_starts(timeline)):
+        stops.append(Trigger(line.when, Kind.STOPPED, "", Evidence.of(line), base_name(action.subject), action=action))
     periods = [(each.start - 1, each.end) for each in others]
     found: list[Incident] = []
     for stop in sorted(stops, key=lambda each: each.when):
@@ -156,6 +162,52 @@ def _find_planned_stops(timeline: Timeline, others: list[Incident], idle: list[L
             stop = replace(stop, when=_find_decision(timeline, stop))
         found[-1].triggers.append(stop)
     return found
+
+
+def _find_blocked_starts(timeline: Timeline) -> Iterator[tuple[LogLine, ScheduledAction]]:
+    """Yield the first report of each start or promotion that stayed blocked for longer than a node's start takes."""
+    free = [(each.when, each.resource) for each in timeline.operations if each.shows_active]
+    free += [(line.when, base_name(action.subject)) for line, action in timeline.scheduled if not action.is_blocked]
+    until: dict[str, float] = {}
+    for line, action in timeline.scheduled:
+        name = base_name(action.subject)
+        if action.is_blocked and action.kind in ("Start", "Promote") and line.when > until.get(name, 0.0):
+            until[name] = min((when for when, each in free if each == name and when >= line.when), default=math.inf)
+            if until[name] - line.when > LONGEST_FAILOVER:
+                yield line, action
+
+
+def _find_surplus_copies(timeline: Timeline) -> Iterator[Trigger]:
+    """Yield the first report of each occasion on which a resource was active on several nodes."""
+    reports = [(each.line, each.fields) for each in timeline.find(0, math.inf, Sign.ACTIVE_TWICE)]
+    reports += [(line, event.fields) for line in timeline.lines if (event := line.match(EventId.ACTIVE_TWICE))]
+    last: dict[str, float] = {}
+    for line, fields in sorted(reports, key=lambda each: each[0].when):
+        name = base_name(fields.get("resource", ""))
+        own = [each for each in timeline.operations if each.resource == name]
+        before, last[name] = last.get(name, -math.inf), line.when
+        if line.when - before < _RECHECK and not any(before < e.when < line.when for e in own if e.action == "stop"):
+            continue
+        near = timeline.lines_between(line.when - _SAME, line.when + _SAME)
+        events = (each.event for each in near if each.event and each.match(EventId.ACTIVE_TWICE))
+        nodes = {node for each in events if base_name(each["resource"]) == name for node in each["nodes"].split()}
+        nodes = nodes or {each.node for each in own if each.action == "stop" and 0 <= each.when - line.when < _SETTLING}
+        count = integer(fields.get("count"), len(nodes))
+        places = " and ".join(sorted(nodes)) if len(nodes) == count else f"{count} nodes"
+        yield Trigger(line.when, Kind.ACTIVE_TWICE, "", Evidence.of(line), name, places=places)
+
+
+def _is_further_loss(timeline: Timeline, incident: Incident, trigger: Trigger) -> bool:
+    """Return whether a node was lost or fenced only after an incident's nodes had been fenced or had returned."""
+    victims = incident.victims
+    is_new = trigger.kind is Kind.LOST or (trigger.kind in _ABOUT_NODES and trigger.node not in victims)
+    if not victims or not is_new or trigger.kind is Kind.RESTARTED or trigger.evidence.node in victims:
+        return False
+    settled = (trigger.since or trigger.when) - _SAME
+    done = {each.node for each in incident.select(Kind.FENCED) if each.when < settled}
+    for line in timeline.lines_between(incident.triggers[0].when, settled):
+        done.update(timeline.names.of_ids(read_joined(line)))
+    return done.issuperset(victims)
 
 
 def _find_decision(timeline: Timeline, stop: Trigger) -> float:
@@ -268,7 +320,7 @@ def _find_planned_fencing(timeline: Timeline, triggers: list[Trigger]) -> list[T
             continue
         comparison = compare_input(timeline, saved)
         for action in () if comparison.differs else comparison.fencing:
-            evidence = Evidence(saved.node, saved.file, 0, f"{action.node} must be fenced: {action.reason}")
+            evidence = Evidence.about(saved, f"{action.node} must be fenced: {action.reason}")
             found.append(Trigger(saved.when, Kind.SCHEDULED, action.node, evidence, action.reason))
     return found
 

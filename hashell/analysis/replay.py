@@ -130,5 +130,5 @@ def _read_logged_actions(timeline: Timeline, saved: SavedInput) -> frozenset[Act
         if log_clues.read_calculated_input(line.text):
             break
         if found := log_clues.read_scheduled_action(line.text):
-            actions.add(_reduce(timeline, *found))
+            actions.add(_reduce(timeline, found.kind, found.subject, found.details))
     return frozenset(actions)

@@ -76,7 +76,7 @@ def describe_absence(document: Document) -> str:
     if document["leftovers"]:
         return "No incident was recognized, but the logs show trouble."
     if document["inconclusive"]:
-        return "These files are not enough to tell whether there was an incident: see the notes above."
+        return "No incident was recognized, but these files do not rule one out: see the notes above."
     if not any(node["start"] for node in document["nodes"]):
         return "These files include no cluster logs, so they cannot show every incident."
     if document["interruptions"]:

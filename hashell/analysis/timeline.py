@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 from bisect import bisect_left, bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping
@@ -17,7 +18,9 @@ from lxml import etree
 
 from hashell import lightclass
 from hashell.model.events import EventId
-from hashell.model.result_codes import ExecStatus, OcfCode, describe_agent_result
+from hashell.model.operation import effective_rc
+from hashell.model.operation.history import read_expected_rc
+from hashell.model.result_codes import ExecStatus, OcfCode, describe_agent_result, describe_failed_result
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer, integer_of
 from hashell.status.history import log_clues
@@ -37,6 +40,7 @@ _SAME_OPERATION = 5.0  # seconds between two records of one result
 _SAME_TRANSITION = 1.0  # seconds in which the scheduler logs one calculation
 #: A probe with these results finds that the resource cannot be running, which is no failure.
 _ABSENT = (OcfCode.NOT_INSTALLED, OcfCode.INVALID_PARAM)
+_FENCER, _DEVICE_NAME = re.compile(r"stonith|pacemaker-fenced"), re.compile(r"(?i)fenc|stonith|^st(?![a-z])")
 
 
 class Evidence(NamedTuple):
@@ -51,6 +55,10 @@ class Evidence(NamedTuple):
     @classmethod
     def of(cls, line: LogLine) -> Evidence:
         return cls(line.node, line.file, line.number, " ".join(line.text.split()), line.when)
+
+    @classmethod
+    def about(cls, saved: SavedInput, text: str) -> Evidence:
+        return cls(saved.node, saved.file, 0, text, saved.when)
 
 
 class Observation(NamedTuple):
@@ -75,6 +83,7 @@ class Operation:
     evidence: Evidence
     reason: str = ""
     seconds: float = 0.0  #: how long it took, if that is known
+    expected: int | None = None  #: the exit code, if the record has it
 
     @property
     def is_failure(self) -> bool:
@@ -83,8 +92,14 @@ class Operation:
         return self.outcome == "failed" and self.action != "notify" and not is_absent
 
     @property
+    def shows_active(self) -> bool:
+        """Whether the resource was running after this operation."""
+        is_leaving = self.action in ("stop", "migrate_to", "notify")
+        return self.outcome == "ok" and self.rc != OcfCode.NOT_RUNNING and not is_leaving
+
+    @property
     def result(self) -> str:
-        return describe_agent_result(self.rc, self.status).lower()
+        return describe_failed_result(self.rc, self.status, self.expected).lower()
 
 
 class Timeline:
@@ -111,6 +126,7 @@ class Timeline:
         self.observations = [
             Observation(line, *clue) for line in self.lines if (clue := log_clues.recognize_clue(line.text))
         ]
+        self.scheduled = [(line, found) for line in self.lines if (found := log_clues.read_scheduled_action(line.text))]
         cib = report.final_cib
         names = Names() if cib is None else Names.of(cib)
         self.names = lightclass.replace(names, nodes={**self._learn_node_ids(), **report.node_ids})
@@ -133,12 +149,20 @@ class Timeline:
     def search(self, nodes: Collection[str], window: Window, most: int = 3) -> list[LogLine]:
         """Return the lines of the given nodes that best explain what happened in a window, the best first."""
         lines = self.lines_between(window.start - LOOKBACK, window.end)
-        if window.resource:
-            words = self._words.get(window.resource) or list_words(window.resource)
-            files = [log.name for log in self.report.logs if not log.is_cluster_log and not any(log.hosts)]
-            window = window._replace(words=words, files=files)
         lines = [line for line in lines if line.node in nodes or line.node == "localhost"]
         return select_evidence(lines, window, self.usual, most)
+
+    def build_window(self, start: float, end: float, resource: str) -> Window:
+        """Return a period of a resource, with the words and files by which its lines are recognized."""
+        words = self._words.get(resource)
+        if words is None:  # without a CIB, only its name or the fencer's log reveals a fence device
+            fencer = (line.text for line in self.lines_between(start, end) if _FENCER.match(line.text))
+            is_device = _DEVICE_NAME.search(resource) or any(
+                resource in re.findall(r"[\w.-]+", text) for text in fencer
+            )
+            words = list_words(resource, "fence_" if is_device else "")
+        files = [log.name for log in self.report.logs if not log.is_cluster_log and not any(log.hosts)]
+        return Window(start, end, resource, words, files)
 
     @cached_property
     def usual(self) -> set[str]:
@@ -148,6 +172,17 @@ class Timeline:
         times += [each.when for each in self.operations if each.is_failure or each.action in ("stop", "demote")]
         times += [each.line.when for each in self.find(0, math.inf, Sign.FENCING_REASON, Sign.NODE_GONE, Sign.BOOT)]
         return find_usual(self.lines, times) if times else set()
+
+    @cached_property
+    def ran(self) -> dict[str, float]:
+        """When each resource was last seen running. The DC's log shows that by becoming idle after a start."""
+        idle = max((line.when for line in self.lines if line.match(EventId.DC_IDLE)), default=0.0)
+        starts = [(line, each) for line, each in self.scheduled if each.kind in ("Start", "Move", "Recover", "Restart")]
+        seen = [
+            (line.when, base_name(each.subject)) for line, each in starts if line.when <= idle and not each.is_blocked
+        ]
+        seen += [(each.when, each.resource) for each in self.operations if each.shows_active]
+        return {resource: when for when, resource in sorted(seen)}
 
     @cached_property
     def _words(self) -> dict[str, frozenset[str]]:
@@ -230,6 +265,7 @@ class Timeline:
                     same.append(new)
                 else:
                     old = same[index]
+                    old = replace(old, expected=new.expected) if old.expected is None else old
                     same[index] = replace(old, reason=old.reason or new.reason, seconds=old.seconds or new.seconds)
             for same in known.values():
                 same.sort(key=_time_of)
@@ -297,10 +333,8 @@ class Timeline:
             if any(r["node"] == fields["node"] and classify_reason(r["reason"]) is Reason.FAILURE for r in reasons):
                 return True
         actions = filter(None, (log_clues.read_scheduled_action(each.text) for each in self.lines_between(*period)))
-        return any(
-            (kind, id) == ("Recover", fields["resource"]) and fields["node"] in details.partition("->")[0].split()
-            for kind, id, details in actions
-        )
+        recoveries = (each for each in actions if (each.kind, each.subject) == ("Recover", fields["resource"]))
+        return any(fields["node"] in each.details.partition("->")[0].split() for each in recoveries)
 
     def _read_dc_failures(self) -> Iterator[Operation]:
         for line, sign, fields in self.observations:
@@ -308,9 +342,11 @@ class Timeline:
                 continue
             _, rc, status, _ = read_result(fields["result"]) if "result" in fields else ("", fields["rc"], "", "")
             action = _name_action(fields)
-            if rc and judge_result(int(rc), integer(status), is_probe=action == "probe") == "failed":
-                resource, node = base_name(fields["resource"]), fields["node"]
-                yield Operation(line.when, resource, action, node, "failed", int(rc), 0, Evidence.of(line))
+            wanted = fields.get("expected", "")
+            expected = integer(read_result(wanted)[1] or wanted)
+            if rc and _judge(action, int(rc), integer(status), expected) == "failed":
+                resource, node, evidence = base_name(fields["resource"]), fields["node"], Evidence.of(line)
+                yield Operation(line.when, resource, action, node, "failed", int(rc), 0, evidence, expected=expected)
 
     def _read_histories(self) -> Iterator[Operation]:
         seen: set[tuple[str | None, ...]] = set()
@@ -336,19 +372,16 @@ class Timeline:
                     action, rc, status = entry.get("operation", ""), *(integer_of(entry, n) for n in _CODES)
                     action = "probe" if (action, entry.get("interval", "0")) == ("monitor", "0") else action
                     status = status if status != ExecStatus.ERROR else ExecStatus.DONE
-                    outcome = judge_result(rc, status, is_probe=action == "probe")
-                    if (
-                        outcome == "failed"
-                        and not status
-                        and entry.get("transition-key", "").split(":")[2:3] == [str(rc)]
-                    ):
-                        continue  # the expected result of a monitor for the stopped role
+                    expected = read_expected_rc(entry)
+                    outcome = _judge(action, rc, status, expected)
                     resource, reason = base_name(history.get("id", "")), entry.get("exit-reason", "")
                     seconds = integer_of(entry, "exec-time") / 1000
                     text = f"{action} of {resource} on {node}: {describe_agent_result(rc, status)}"
                     when = integer(key[3]) + seconds - self.skews.get(node, 0.0)
                     evidence = Evidence(dc, file, 0, text + (f" ({reason})" if reason else ""), when)
-                    yield Operation(when, resource, action, node, outcome, rc, status, evidence, reason, seconds)
+                    yield Operation(
+                        when, resource, action, node, outcome, rc, status, evidence, reason, seconds, expected
+                    )
 
 
 _CODES = ("rc-code", "op-status")
@@ -356,6 +389,13 @@ _NEEDS_FENCING = (
     "status/node_state[@expected='member'][@in_ccm='false' or @in_ccm='0' or @crmd='offline' or @crmd='0']"
     "|status//nvpair[@name='terminate']|status//lrm_rsc_op[@operation='stop'][@rc-code!='0'][@op-status!='-1']"
 )
+
+
+def _judge(action: str, rc: int, status: int, expected: int | None) -> str:
+    """Return the outcome of an operation. A monitor also fails if it finds the resource in another role."""
+    if action == "monitor" and not status and expected is not None:
+        return "ok" if effective_rc(rc) == expected else "failed"
+    return judge_result(rc, status, is_probe=action == "probe")
 
 
 def _put_in_order(lines: list[LogLine]) -> list[LogLine]:

@@ -16,6 +16,7 @@ from hashell.status.history.report_layout import read_cib
 
 _REACTION = 60.0  # seconds from a change to its transition, allowing for the dampening of attributes
 _MOST = 3
+_CONSEQUENCES = ("node availability", "required ", "unrunnable ")  # the scheduler's reasons that follow from a change
 _TEXTS = {
     Sign.NODE_SHUTDOWN: "{node} was shut down",
     Sign.CLUSTER_STOP: "{node} was shut down",
@@ -26,7 +27,7 @@ _TEXTS = {
 
 
 def find_triggers(timeline: Timeline, incident: Incident) -> dict[str, Evidence]:
-    """Return the last changes before an interruption, each with its evidence. Scheduler inputs are preferred."""
+    """Return the scheduler's reasons for an interruption and the last changes before it, each with its evidence."""
     start = incident.start - _REACTION
     earlier = timeline.lines_between(start, incident.start - 0.001)
     start = max((start, *(line.when for line in earlier if line.match(EventId.DC_IDLE))))
@@ -36,7 +37,10 @@ def find_triggers(timeline: Timeline, incident: Incident) -> dict[str, Evidence]
         signs = signs or timeline.find(incident.start - _REACTION, incident.start, *_TEXTS)
         for line, sign, fields in reversed(signs):
             found.setdefault(_TEXTS[sign].format_map({"node": line.node, **fields}), Evidence.of(line))
-    return dict(list(found.items())[:_MOST])
+    stated = {each.action.reason: each.evidence for each in incident.triggers if each.action and each.action.reason}
+    if found:
+        stated = {reason: evidence for reason, evidence in stated.items() if not reason.startswith(_CONSEQUENCES)}
+    return dict(list((stated | found).items())[:_MOST])
 
 
 def _compare_inputs(timeline: Timeline, when: float) -> Iterator[tuple[str, Evidence]]:
@@ -51,7 +55,7 @@ def _compare_inputs(timeline: Timeline, when: float) -> Iterator[tuple[str, Evid
             before, after = _list_settings(old), _list_settings(new)
             changes = [f"{key} {value[0]}" for key, value in after.items() if before.get(key) != value]
             changes += [f"{key} was removed" for key in before if key not in after]
-            evidence = Evidence(saved.node, saved.file, 0, f"compared with {previous.name}", saved.when)
+            evidence = Evidence.about(saved, f"compared with {previous.name}")
             yield from ((text, evidence) for text in changes)
 
 

@@ -90,3 +90,12 @@ def describe_exit_code(rc: int) -> str:
 def describe_agent_result(rc: int, status: int) -> str:
     """Describe an operation's result: by exit code if the agent finished, else by execution status."""
     return describe_exit_code(rc) if status in _RETURNED else describe_exec_status(status)
+
+
+def describe_failed_result(rc: int, status: int, expected: int | None) -> str:
+    """Describe a failed operation's result. If the agent reported a healthy role, also name the expected one."""
+    roles = {OcfCode.OK.value: "unpromoted", OcfCode.PROMOTED.value: "promoted", OcfCode.NOT_RUNNING.value: "stopped"}
+    if status not in _RETURNED or rc not in (OcfCode.OK, OcfCode.PROMOTED) or expected not in roles or expected == rc:
+        return describe_agent_result(rc, status)
+    found = "running" if (rc, expected) == (OcfCode.OK, OcfCode.NOT_RUNNING) else roles[rc]
+    return f"{found.capitalize()} instead of {roles[expected]}"

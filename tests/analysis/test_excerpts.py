@@ -14,6 +14,7 @@ UNEXPECTED = "00:12 n1 pacemaker-controld[9]: warning: Stonith/shutdown of node 
 SHUTDOWN = "00:00 n1 pacemaker-attrd[6]: notice: Setting shutdown[n2]: (unset) -> 1700000000"
 OLD_FAILURE = "00:01 n1 pengine[8]: warning: Processing failed op monitor for web on n2: not running (7)"
 RECORDED = "00:05 n1 pacemaker-schedulerd[8]: warning: Unexpected result (error: no disk) was recorded for start of web"
+RUNNING = "00:00 n1 crmd[9]: notice: Result of start operation for mail on n1: 0 (ok)"
 STALL = "corosync[5]: [MAIN  ] Corosync main process was not scheduled for 9000.1 ms (threshold is {}.0000 ms)."
 
 
@@ -66,7 +67,7 @@ def test_ignored_quorum_is_no_cause(tmp_path: Path) -> None:
     ],
 )
 def test_loss_is_told_from_a_shutdown(lines: list[str], expected: list[tuple[str, str]], tmp_path: Path) -> None:
-    document = analyze_log(tmp_path, *lines)
+    document = analyze_log(tmp_path, RUNNING, *lines)
     assert list_causes(document) == expected and not document["inconclusive"]
 
 
@@ -100,7 +101,7 @@ def test_failure_is_found_in_any_daemon_account(lines: list[str], kind: str, tmp
 
 @pytest.mark.parametrize("line", [TIMEOUT, GONE, OLD_FAILURE, f"{RECORDED} on n2 at May  2 08:00:00 2020"])
 def test_incomplete_sign_is_cited_as_inconclusive(line: str, tmp_path: Path) -> None:
-    document = analyze_log(tmp_path, line)
+    document = analyze_log(tmp_path, line, RUNNING)
     assert not document["incidents"] and document["inconclusive"]
     assert "excerpt.txt:1" in document["notes"][-1]
 

@@ -13,9 +13,17 @@ from lxml import etree
 
 from hashell.model.events import Event, EventId
 from hashell.model.operation import Operation
-from hashell.model.operation.history import OUTPUT, OUTPUT_RUN, AgentTraits, identify_run, is_failure, record
+from hashell.model.operation.history import (
+    OUTPUT,
+    OUTPUT_RUN,
+    AgentTraits,
+    identify_run,
+    is_failure,
+    read_expected_rc,
+    record,
+)
 from hashell.model.operation.unfinished import AT_JOIN
-from hashell.model.result_codes import describe_agent_result
+from hashell.model.result_codes import describe_agent_result, describe_failed_result
 from hashell.model.text.excerpts import extract_excerpt, summarize
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of
@@ -41,13 +49,19 @@ def read_reason(entry: etree._Element) -> str:
     return summarize(entry.get("exit-reason", ""), read_output(entry))
 
 
+def read_result(entry: etree._Element) -> str:
+    """Describe the result in a failed operation's history entry, with the expected one if that is not obvious."""
+    rc, status = integer_of(entry, "rc-code", -1), integer_of(entry, "op-status")
+    return describe_failed_result(rc, status, read_expected_rc(entry))
+
+
 def read_failure(entry: etree._Element, node: str) -> Event:
     """Convert a failed operation's history entry to a cluster event, dated at the end of the operation."""
     action, interval = entry.get("operation", ""), integer_of(entry, "interval")
     resource = entry.get("operation_key", "").removesuffix(f"_{action}_{interval}")
     rc, status, duration = (integer_of(entry, name) for name in ("rc-code", "op-status", "exec-time"))
     return EventId.OPERATION_FAILED.create(
-        f"{action} of {resource} failed on {node} ({describe_agent_result(rc, status)})",
+        f"{action} of {resource} failed on {node} ({read_result(entry)})",
         when=integer_of(entry, "last-rc-change") + (0 if interval else duration / 1000),
         bad=True,
         resource=resource,

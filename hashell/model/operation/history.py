@@ -167,6 +167,12 @@ def node_history(node_id: str, node: str, origin: str, resource: etree._Element)
     return state
 
 
+def read_expected_rc(entry: etree._Element) -> int | None:
+    """Return the exit code that the DC expected of an `<lrm_rsc_op>`, or None if its transition key is invalid."""
+    key = TransitionKey.parse(entry.get("transition-key", ""))
+    return None if key is None else key.target_rc
+
+
 def is_failure(entry: etree._Element) -> bool:
     """Return whether an `<lrm_rsc_op>` records a failure. A probe that finds the resource running does not count.
 

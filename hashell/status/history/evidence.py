@@ -37,12 +37,12 @@ _TROUBLE = re.compile(rf"(?<![/_.-])(?i:{TROUBLE})(?![=/_-]|\.\w)|\w(?:Error|Exc
 _CHANGE = re.compile(CHANGE, re.IGNORECASE)
 _LEVELS = "emerg|alert|crit|critical|fatal|panic|severe|err|error|warn|warning|notice|note|info|debug|trace"
 _LEVEL = re.compile(rf"(?<![\w/.-])(?:(?i:{_LEVELS})(?=[:\]>]| +\[[A-Z])|(?:{_LEVELS.upper()})\b)\W?\s*")
-_PROGRAM = re.compile(r"(?:/\S*/)?([^\s:\[(]*)(?:\(([\w.:-]+)\))?:?\s*(?:\[\d+\])?:?\s*")
+_PROGRAM = re.compile(r"(?:/(?:[^\s:\[(]*/)?)?([^\s:\[(]*)(?:\(([\w.:-]+)\))?:?\s*(?:\[\d+\])?:?\s*")
 _KEY = r"([\w.:-]+?)_(?:migrate_to|migrate_from|[a-z]+)_\d+"
-#: The prefixes with which executors and fencers relay an agent's output.
+#: The prefixes with which executors, controllers and fencers relay an agent's output.
 _RELAYED = re.compile(
-    rf"agent output of {_KEY}: | {_KEY}(?::\d+:stderr|\[\d+\] error output) \[ |RA output: \((\S+):\w+:stderr\) |"
-    r"\b(fence_\w+)\[\d+\]:? (?:error output|stderr):? \[ "
+    rf"agent output of {_KEY}: | {_KEY}(?::\d+(?::stderr)?|\[\d+\] error output|@\S+ output) \[ |"
+    r"RA output: \((\S+):\w+:stderr\) |\b(fence_\w+)\[\d+\]:? (?:error output|stderr):? \[ "
 )
 #: These daemons mostly log their reaction to a failure.
 _MANAGER = re.compile(r"pacemaker|crmd|pengine|schedulerd|tengine|cib|attrd|lrmd|stonith")
@@ -87,6 +87,7 @@ class Message(NamedTuple):
     resource: str  #: whose agent wrote it, if that is known
     severity: Severity
     body: str
+    program: str
 
     @property
     def pattern(self) -> str:
@@ -104,9 +105,14 @@ class Window(NamedTuple):
     words: Collection[str] = ()  #: from `list_words`
     files: Collection[str] = ()  #: the logs that only this service writes
 
+    def is_named_in(self, text: str) -> bool:
+        """Return whether a text mentions the resource, its program or its files."""
+        escaped = (re.escape(word) + ("" if len(word) > 3 else "d?(?![a-z0-9])") for word in self.words)
+        return bool(self.words) and re.search(rf"(?<![a-z])(?:{'|'.join(escaped)})", text, re.IGNORECASE) is not None
 
-def read_message(text: str) -> Message:
-    """Determine the origin and the severity of a log line."""
+
+def read_message(text: str, node: str = "") -> Message:
+    """Determine the origin and the severity of a log line. Older controllers put `node` before a resource's id."""
     text = text.replace("ocf-exit-reason:", "ERROR: ")
     head = _PROGRAM.match(text)
     assert head is not None  # every part is optional
@@ -118,8 +124,9 @@ def read_message(text: str) -> Message:
         origin = "manager"
         if relayed := _RELAYED.search(text.replace("\t", " ")):
             origin = "fence-agent" if relayed[4] else "agent"
-            resource = relayed[1] or relayed[2] or relayed[3] or ""
-            body = text[relayed.end() :].removesuffix("]").strip()
+            program, resource = relayed[4] or "", relayed[1] or relayed[2] or relayed[3] or ""
+            resource = resource.removeprefix(f"{node}-") if re.search(r":\d+ \[ $", relayed[0]) else resource
+            body = text[relayed.end() :].removesuffix("]").strip().removesuffix("\\n")
     elif program.startswith(("fence_", "external/")):
         origin = "fence-agent"
     elif _STACK.match(program) or _COROSYNC.search(text) or _HASHELL.match(text):
@@ -139,7 +146,7 @@ def read_message(text: str) -> Message:
         severity = max(severity, Severity.WARNING if level in ("info", "note") else Severity.TROUBLE)
     elif not is_verbose and _CHANGE.search(body):
         severity = max(severity, Severity.CHANGE)
-    return Message(origin, resource.partition(":")[0], severity, body)
+    return Message(origin, resource.partition(":")[0], severity, body, program)
 
 
 def list_words(resource: str, agent: str = "", params: Mapping[str, str] | None = None) -> frozenset[str]:
@@ -169,14 +176,11 @@ def select_evidence(
 
     Of equally ranked lines the earliest wins, because later errors are usually its effects.
     """
-    escaped = (re.escape(word) + ("" if len(word) > 3 else "d?(?![a-z0-9])") for word in window.words)
-    alternatives = "|".join(escaped) if window.words else "(?!)"
-    mention = re.compile(rf"(?<![a-z])(?:{alternatives})", re.IGNORECASE)
     ranked = []
     for line in lines:
         if window.start - LOOKBACK <= line.when <= window.end:
-            message = read_message(line.text)
-            score = _score(line, message, window, is_named=bool(mention.search(line.text)))
+            message = read_message(line.text, line.node)
+            score = _score(line, message, window)
             score -= 3 * (message.pattern in usual) + 2 * (line.when < window.start)
             ranked.append((score, line, message.pattern))
     ranked.sort(key=lambda each: (-each[0], abs(each[1].when - window.start)))
@@ -192,7 +196,7 @@ def select_evidence(
     return list(chosen.values())
 
 
-def _score(line: LogLine, message: Message, window: Window, *, is_named: bool) -> int:
+def _score(line: LogLine, message: Message, window: Window) -> int:
     """Return a line's severity, adjusted by how directly it concerns the resource or node."""
     origin, severity = message.origin, message.severity
     if _OWN_SCRIPT.search(line.text):
@@ -206,12 +210,14 @@ def _score(line: LogLine, message: Message, window: Window, *, is_named: bool) -
     if origin == "manager":
         return severity if severity >= Severity.ERROR else 0
     if not window.resource:
-        return severity + _NEAR_NODE.get(origin, 2 if is_named else -1) if severity else 0
-    if message.resource not in ("", window.resource) or origin == "stack":
+        return severity + _NEAR_NODE.get(origin, 2 if window.is_named_in(line.text) else -1) if severity else 0
+    if message.resource not in ("", window.resource) or (origin == "fence-agent" and not window.is_named_in(line.text)):
+        return 0
+    if origin == "stack":
         return severity - 1
     if message.resource or line.file in window.files:
         # The tools that an agent calls print their errors without a level.
         return 4 + (severity or (-2 if _LEVEL.search(line.text.partition(" output")[2] or line.text) else 0))
-    if is_named or origin == "fence-agent":
-        return severity + 4 if severity else 0
+    if severity and window.is_named_in(line.text):
+        return severity + 4
     return severity + 2 if origin in ("host", "agent") and severity else severity

@@ -30,6 +30,7 @@ class Sign(StrEnum):
     QUORUM_IGNORED = "quorum-ignored"
     REMOTE_FAILURE = "remote-failure"  #: the DC's account of an operation that failed on any node
     OLD_FAILURE = "old-failure"  #: the scheduler repeats it until it is cleaned up
+    ACTIVE_TWICE = "active-twice"  #: the scheduler repeats it until the surplus copies have stopped
     AGENT_TIMEOUT = "agent-timeout"
     ATTRIBUTE = "attribute"
     RESCHEDULING = "rescheduling"  #: the DC's reason for a new transition, or the scheduler's for a restart
@@ -57,7 +58,7 @@ class Reason(StrEnum):
     FAILURE = "failed there|resource failure"
     UNSEEN = "has not been seen"
     CONTROLLER = "process is no longer available|pending timed out"
-    LOSS = "no longer part of|unexpectedly down|un-expectedly down|is unclean"
+    LOSS = "no longer part of|un-?expectedly down|is unclean|unrecoverable|thought to be active|unknown state|criteria"
     OTHER = ""
 
 
@@ -66,6 +67,16 @@ class Clue(NamedTuple):
 
     sign: Sign
     fields: Mapping[str, str]
+
+
+class ScheduledAction(NamedTuple):
+    """An action on a resource, or the fencing of a node. Releases before 1.1.18 state no reason."""
+
+    kind: str
+    subject: str
+    details: str = ""
+    reason: str = ""
+    is_blocked: bool = False
 
 
 _KEY = r"(?P<resource>[\w.:-]+?)_(?P<action>migrate_to|migrate_from|[a-z]+)_(?P<interval>\d+)"
@@ -78,6 +89,7 @@ _TABLE: tuple[tuple[Sign, tuple[str, ...], str], ...] = (
     (Sign.FENCING_CLIENT, ("wants to fence",),
      r"Client (?P<client>\S+) wants to fence \((?:reboot|off|poweroff)\) '?(?P<node>[^\s']+)"),
     (Sign.FENCING_ORDER, ("Scheduling ",), r"Scheduling [Nn]ode (?P<node>\S+) for (?:STONITH|fencing)"),
+    (Sign.FENCING_ORDER, ("requesting that",), r"requesting that \S+ perform (?:reboot|off|poweroff) of (?P<node>\S+)"),
     (Sign.FENCING_ORDER, ("Received command",), r"^sbd\b.*Received command (?:reset|off|crashdump) from"),
     (Sign.SELF_FENCED, ("allegedly",), r"We were allegedly just fenced by"),
     (Sign.NODE_GONE, ("state is now lost",),
@@ -93,9 +105,9 @@ _TABLE: tuple[tuple[Sign, tuple[str, ...], str], ...] = (
     (Sign.QUORUM_IGNORED, ("uorum: Ignore",), r"On loss of (?:CCM )?[Qq]uorum: Ignore"),
     (Sign.NODE_ID, ("and/or uname",), r"with id=(?P<id>\d+) and/or uname=(?P<node>[^\s(]+) "),
     (Sign.REMOTE_FAILURE, ("but got",),
-     rf"action \d+ \({_KEY} on (?P<node>\S+)\): expected '.*?' but got '(?P<result>.*?)'"),
+     rf"action \d+ \({_KEY} on (?P<node>\S+)\): expected '(?P<expected>.*?)' but got '(?P<result>.*?)'"),
     (Sign.REMOTE_FAILURE, ("vs. rc",),
-     rf"Action \d+ \({_KEY}\) on (?P<node>\S+) failed \(target: \d+ vs\. rc: (?P<rc>\d+)\)"),
+     rf"Action \d+ \({_KEY}\) on (?P<node>\S+) failed \(target: (?P<expected>\d+) vs\. rc: (?P<rc>\d+)\)"),
     (Sign.REMOTE_FAILURE, ("Updating failcount",),
      r"Updating failcount for (?P<resource>\S+) on (?P<node>\S+) after failed (?P<action>\w+): rc=(?P<rc>\d+)"),
     (Sign.OLD_FAILURE, ("Processing failed",),
@@ -107,13 +119,16 @@ _TABLE: tuple[tuple[Sign, tuple[str, ...], str], ...] = (
     (Sign.OLD_FAILURE, ("was recorded for",),
      r"(?:Unexpected result \((?P<result>[^:]+?)(?:: (?P<reason>.*))?\) )?was recorded for (?P<action>\w+) of "
      r"(?P<resource>\S+) on (?P<node>[^\s:]+)(?: at (?P<time>[A-Z][a-z]{2} +\d+ \d\d:\d\d:\d\d))?"),
+    (Sign.ACTIVE_TWICE, (" active on ",),  # up to 1.1.4, the agent precedes the id
+     r"[Rr]esource (?:\w+::[^\s:]+:)?(?P<resource>\S+) (?:\(\S+\) )?(?:is|might be|may be|appears to be) "
+     r"active on (?P<count>\d+) nodes"),
     (Sign.AGENT_TIMEOUT, ("timed out after",), rf"{_KEY}(?::\d+ -|\[\d+\]) timed out after (?P<ms>\d+) ?ms"),
     (Sign.STALL, ("not scheduled", "pause detected"),
      r"(?:main process was not scheduled(?: \(@\d+\))?|Process pause detected) for (?P<ms>\d+)"
      r"(?:.*threshold is (?P<threshold>\d+))?"),
     (Sign.TOKEN_WARNING, ("Token has not",), r"Token has not been received in"),
     (Sign.COROSYNC_EXIT, ("corosync.service",),
-     r"corosync\.service: [Mm]ain process exited, code=(?:killed|dumped|exited, status=[1-9])"),
+     r"(?<![\w-])corosync\.service: [Mm]ain process exited, code=(?:killed|dumped|exited, status=[1-9])"),
     (Sign.COROSYNC_EXIT, ("CPG API", "cluster layer", "orosync connection", "connection to Corosync"),
      r"Connection to the CPG API failed|Lost connection to (?:cluster layer|Corosync)|[Cc]orosync connection lost"),
     (Sign.DAEMON_CRASH, ("signal",),
@@ -126,7 +141,8 @@ _TABLE: tuple[tuple[Sign, tuple[str, ...], str], ...] = (
      r"^(?:kernel|multipathd)\b.*(?:I/O error(?!, dev (?:fd|sr)\d)|"
      r"blocked for more than|Failing path|active paths: 0)"),
     (Sign.LINK_DOWN, ("ink is Down", "ink is down", "ink down", "ink Down", "any active interface"),
-     rf"{_KERNEL}(?:(?<!SATA )[Ll]ink (?:is )?[Dd]own|without any active interface)"),
+     rf"(?!.*\b(?:veth|vnet|virbr|docker|tap)\w){_KERNEL}(?:(?<!SATA )[Ll]ink (?:is )?[Dd]own|"
+     r"without any active interface)"),
     (Sign.RETRANSMISSION, ("Retransmit List", "FAILED TO RECEIVE"), r"\[TOTEM *\] (?:Retransmit List|FAILED TO REC)"),
     (Sign.HIGH_LOAD, ("High CPU load",), r"High CPU load detected"),
     (Sign.SBD, ("sbd",),
@@ -144,9 +160,9 @@ _TABLE: tuple[tuple[Sign, tuple[str, ...], str], ...] = (
     (Sign.ATTRIBUTE, ("Sent update",), r"Sent update \d+: (?P<name>[\w.:-]+)=(?P<value>\S+)"),
     (Sign.RESCHEDULING, (" aborted", "new transition"),
      r"(?:Transition(?: \S+)? aborted(?: by|:)|a new transition:) (?P<text>.+?)(?: \| | \((?:\w+ )?cib=|$)"),
-    (Sign.RESCHEDULING, ("Parameters to", "Forcing ", " active on "),
-     r"(?P<text>Parameters to .+? changed|Forcing \S+ away from.*|"
-     r"\S+ (?:\(\S+\) )?(?:is|might be) active on \d+ nodes)"),
+    (Sign.RESCHEDULING, ("Parameters to", "Forcing ", "migration threshold", "active orphan", " quorum"),
+     r"(?P<text>Parameters to .+? changed|Forcing \S+ away from.*|\S+ cannot run on \S+ due to reaching .*|"
+     r"active orphan \S+|We do not have quorum|lack of quorum|No quorum(?=: lost))"),
 )  # fmt: skip
 _PATTERNS = tuple((sign, words, re.compile(source)) for sign, words, source in _TABLE)
 #: A line without any of these is neither a clue, nor a scheduled action, nor an event that an analysis uses.
@@ -154,7 +170,7 @@ _WORDS = (
     *(word for _, words, _ in _TABLE for word in words if word != "sbd"), " sbd[", " sbd:", MARKER, "peration ",
     "result of", "new membership", "leave message", "new configuration", "uorum lost",
     "uorum acquired", "uorum gained", "-> S_IDLE", "Calculated ", "fencing", "STONITH", "terminated (", "ctions:",
-    "error output", "stderr",
+    "error output", "stderr", "ocf-exit-reason",
     "LogAction", " * ", "Start ", "Stop ", "Move ", "Migrate ", "Restart ", "Recover ", "Reload ", "omote ", "Demote ",
 )  # fmt: skip
 _VERBOSE = re.compile(r"\s(?:info|debug|trace): ")
@@ -168,7 +184,8 @@ _SCHEDULED = re.compile(
     r"^(?:pengine|pacemaker-schedul)\S*\s.*?(?:notice:|Actions?:|\*)\s+"
     r"(?:(?P<kind>Start|Stop|Move|Migrate|Restart|Recover|Reload|Promote|Demote|Re-promote) +"
     r"(?:resource )?(?P<id>[\w.:-]+)"
-    r"(?:\s|#011)*\((?P<details>.*?)\)|Fence \((?:reboot|off|poweroff)\) (?P<node>\S+))"
+    r"(?:\s|#011)*\((?P<details>.*?)\)(?:.*?due to (?P<reason>.+?)(?: \(blocked\))?$)?|"
+    r"Fence \((?:reboot|off|poweroff)\) (?P<node>\S+))"
 )
 _FENCING_SCHEDULED = re.compile(r"Scheduling [Nn]ode (\S+) for (?:STONITH|fencing)")
 
@@ -219,8 +236,11 @@ def read_operated_node(line: str) -> str:
     return found[1] or found[2] if "peration " in line and (found := _OPERATED.search(line[:2000])) else ""
 
 
-def read_scheduled_action(text: str) -> tuple[str, str, str] | None:
-    """Return the kind, the resource or node, and the details of an action that Pacemaker's scheduler logged."""
+def read_scheduled_action(text: str) -> ScheduledAction | None:
+    """Return the action that Pacemaker's scheduler logged in a message, if any."""
     if found := _SCHEDULED.match(text):
-        return ("Fence", found["node"], "") if found["node"] else (found["kind"], found["id"], found["details"])
-    return ("Fence", found[1], "") if (found := _FENCING_SCHEDULED.search(text)) else None
+        if found["node"]:
+            return ScheduledAction("Fence", found["node"])
+        is_blocked = text.endswith(("(blocked)", "- blocked)"))
+        return ScheduledAction(found["kind"], found["id"], found["details"], found["reason"] or "", is_blocked)
+    return ScheduledAction("Fence", found[1]) if (found := _FENCING_SCHEDULED.search(text)) else None

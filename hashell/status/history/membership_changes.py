@@ -40,6 +40,12 @@ def read_fenced(line: LogLine) -> str:
     return event["node"] if event and event["action"] != "on" else ""
 
 
+def name_requester(client: str) -> str:
+    """Return the program in a fencing client's name, such as `stonith_admin.70@n1`, or "" if it is a controller."""
+    program = client.partition(".")[0].partition("@")[0]
+    return "" if program in ("crmd", "pacemaker-controld") else program
+
+
 @dataclass
 class Ring:
     """A membership formed after nodes failed without sending a leave message."""

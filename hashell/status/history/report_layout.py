@@ -7,6 +7,7 @@ import os
 import re
 import shutil
 import sys
+import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import nullcontext, suppress
@@ -97,6 +98,7 @@ class Place:
     root: Path
     node: str = ""  #: "" if the files are not those of a single known node
     is_sos: bool = False
+    is_collected: bool = False  #: a collector or the directory's name states the node
     has_own_logs: bool = False  #: every line is this node's, whatever host name it has
     logs: list[LogFile] = field(default_factory=list)
     inputs: list[Path] = field(default_factory=list)
@@ -204,10 +206,18 @@ class Report:
         """Return a time that no line of a log is later than, from which a missing year follows."""
         return self._last_dated + _LOGS_AFTER_INPUTS if self._last_dated else log.path.stat().st_mtime
 
-    @property
-    def has_year(self) -> bool:
-        """Whether any input or log line states a year."""
-        return bool(self._last_dated) or any(line[0].isdigit() for log in self.logs for line in log.ends)
+    def list_guesses(self) -> Iterator[str]:
+        """Yield a sentence for each log whose year or host is neither stated nor confirmed by its collector."""
+        for place in self.places:
+            is_dated = self.inputs or (place.is_collected and self._last_dated)
+            for log in place.logs:
+                period = log.find_period(SampledClock(()), self.find_year_limit(log))
+                if period and not is_dated and not all(line[0].isdigit() for line in log.ends):
+                    source = "the other logs" if self._last_dated else "the file's date"
+                    yield f"{log.name} states no year; {time.gmtime(period[1]).tm_year} is assumed from {source}"
+                if log.hosts[""] and not place.is_collected:
+                    node = place.node if place.has_own_logs else self.find_author(place, log)
+                    yield f"{log.name} has lines without a host name; they are assumed to be from {node}"
 
     @cached_property
     def _last_dated(self) -> float:
@@ -269,6 +279,7 @@ class Report:
         if any(mark in place.settings for mark in _NODE_MARKS) and not place.is_sos:
             recorded = place.root.name
         place.node = self.resolve(recorded) or self.resolve(place.root.name) or recorded
+        place.is_collected = bool(place.node)
         if not place.node and len(nodes) == 1:
             place.node = min(nodes)
         elif not place.node and not nodes:

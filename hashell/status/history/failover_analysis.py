@@ -192,7 +192,7 @@ def _loss(lines: list[LogLine], rings: list[Ring], names: Names) -> Loss:
         so_far.update(names.of_ids(ring.ids))
         before = ((when, line) for when, line in moments if last <= when < ring.when)
         found_off = [(when, line) for when, line in before if line.field(EventId.FOUND_OFF, "node") in so_far]
-        steps += read_steps([*found_off, *told], begin, so_far, names)
+        steps += read_steps([*found_off, *_drop_restarts(told, names)], begin, so_far, names)
     restarts: list[tuple[str, float, bool | None]] = []
     for index, ring in enumerate(rings):
         for node in names.of_ids(ring.ids):
@@ -216,6 +216,24 @@ def _loss(lines: list[LogLine], rings: list[Ring], names: Names) -> Loss:
     interrupted = _find_earlier_stops(lines, begin) if cause else {}
     quorum_return = _find_quorum_return(during)
     return Loss(tuple(gone), begin, tuple(steps), unheard, homes, cause, quorum_return, is_tolerated, interrupted)
+
+
+def _drop_restarts(moments: list[tuple[float, LogLine]], names: Names) -> Iterator[tuple[float, LogLine]]:
+    """Yield the lines after a node loss, without the recovery of resources that fail while they serve on a survivor.
+
+    Such a resource has already failed over, or did not have to. If it keeps failing, the DC never becomes idle.
+    """
+    promoted: set[str] = set()
+    failed: set[str] = set()
+    for when, line in moments:
+        name = line.field(EventId.OPERATION_RESULT, "resource")
+        if line.field(EventId.OPERATION_RESULT, "action") == "promote" and not line.failure:
+            promoted.add(name)
+        is_monitor = line.failure and line.failure["action"] == "monitor" and line.failure["interval_ms"] != "0"
+        if name and is_monitor and (name in promoted or name not in names.copied):
+            failed.add(name)
+        if name not in failed and not (failed and _is_decision(line)):
+            yield when, line
 
 
 def _find_earlier_stops(lines: list[LogLine], begin: float) -> dict[str, Change]:

@@ -60,6 +60,7 @@ class Step:
     about: str = ""
     is_outdated: bool = False  #: a fencing whose target booted and was lost again after the request
     reason: str = ""  #: why a fencing hold ended, normally a `HoldEnd`
+    requester: str = ""  #: the program that requested a fencing, unless it was the DC
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,6 +15,7 @@ from hashell.status.history.membership_changes import (
     LONGEST_FAILOVER,
     NOTIFY_SECONDS,
     is_node_start,
+    name_requester,
     read_joined,
     read_ring,
 )
@@ -244,7 +245,8 @@ def _step(line: LogLine, after: float, lost: set[str], names: Names) -> Step | N
     if event.id in _NODE_STAGES:
         stage, subject = _NODE_STAGES[event.id]
         about, reason = NAME_SEPARATOR.join(event[subject].split()), event["reason"] * (stage is Stage.HOLD_ENDED)
-        return Step(after, event["executor"] or line.node, stage, about, reason=reason)
+        requester = name_requester(event["client"]) if stage is Stage.FENCED else ""
+        return Step(after, event["executor"] or line.node, stage, about, reason=reason, requester=requester)
     reached = _OPERATION_STAGES.get((event["action"], event["outcome"]))
     if not reached or event.subject in names.devices:
         return None

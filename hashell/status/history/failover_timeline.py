@@ -6,6 +6,7 @@ import json
 from collections.abc import Collection, Sequence
 from typing import Any
 
+from hashell.grammar.constraint_text.pieces import join_with_and
 from hashell.model.values.dates import format_local_time
 from hashell.status.dashboard.recent_fencing import describe_failure
 from hashell.status.dc_waits import describe_hold_end
@@ -60,6 +61,7 @@ def render_timeline(loss: Loss, form: str, resources: Collection[str] = ()) -> s
         "steps": [
             {"seconds": round(step.after, 3), "who": step.who, "event": step.event.value, "about": step.about}
             | ({"reason": step.reason} if step.reason else {})
+            | ({"requester": step.requester} if step.requester else {})
             for step in loss.steps
         ],
     }
@@ -94,10 +96,10 @@ def _moment(loss: Loss) -> str:
 
 def _headline(loss: Loss, up: Sequence[Step]) -> str:
     """Return a one-line failover summary: the downtime, the lost nodes, and how their loss was confirmed."""
-    lost = f"{_join_names(loss.nodes)} {'were' if len(loss.nodes) > 1 else 'was'} lost"
+    lost = f"{join_with_and(loss.nodes)} {'were' if len(loss.nodes) > 1 else 'was'} lost"
     names = list(dict.fromkeys(step.about for step in up))
     if not names and loss.is_tolerated:
-        nodes = _join_names(sorted(loss.nodes))
+        nodes = join_with_and(sorted(loss.nodes))
         return f"{nodes} lost contact on {_moment(loss)} and rejoined; nothing was stopped or fenced"
     sure = _describe_outcome(loss)
     if not names:
@@ -146,7 +148,7 @@ def _describe_late_stops(loss: Loss, up: Sequence[Step]) -> str:
     stops = [step for step in loss.find_stops_after_dropout() if step.about in recovered]
     if not stops:
         return ""
-    names = _join_names([step.about for step in stops])
+    names = join_with_and([step.about for step in stops])
     return (
         f"downtime counts from the loss of contact; {names} stopped only after {stops[0].after:.2f} s"
         f"{' or later' if len(stops) > 1 else ''}, but clients may have been cut off before that"
@@ -158,12 +160,13 @@ def _lines(loss: Loss, resources: Collection[str]) -> list[str]:
     end = up[-1].after if up else 0.0
     lines = [_headline(loss, up), ""]
     if outdated := sorted({step.about for step in loss.steps if step.is_outdated}):
-        lines.insert(1, f"fencing requested before {_join_names(outdated)} rejoined does not confirm the later loss")
+        lines.insert(1, f"fencing requested before {join_with_and(outdated)} rejoined does not confirm the later loss")
     if late := _describe_late_stops(loss, up):
         lines.insert(1, late)
     if quorum := _describe_quorum_loss(loss):
         lines.insert(1, quorum)
     lines[1:1] = [text for node in loss.nodes for text in describe_holds(loss, node)]
+    lines[1:1] = [f"{step.requester} requested the fencing of {step.about}" for step in loss.steps if step.requester]
     if loss.cause:
         lines.insert(1, f"{loss.cause['node']} was fenced because {describe_failure(loss.cause)}")
     width = max(len(step.who) for step in loss.steps)
@@ -180,12 +183,7 @@ def _text(step: Step, before: Sequence[Step]) -> str:
         return "remains the DC"  # every join starts an election
     names = step.about.split(NAME_SEPARATOR)
     template = "outdated fencing of {about} ends" if step.is_outdated else _TEXTS[step.event]
-    return template.format(about=_join_names(names), be="are" if len(names) > 1 else "is", reason=step.reason)
-
-
-def _join_names(names: Sequence[str]) -> str:
-    """Join names as in `node1, node2 and node3`."""
-    return " and ".join(filter(None, (", ".join(names[:-1]), names[-1])))
+    return template.format(about=join_with_and(names), be="are" if len(names) > 1 else "is", reason=step.reason)
 
 
 def _find_step_start(before: tuple[Step, ...], step: Step) -> float:

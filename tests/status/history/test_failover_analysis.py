@@ -17,6 +17,7 @@ from hashell.status.history.failover_model import Loss, Stage
 from hashell.status.history.failover_timeline import render_timeline
 from hashell.status.history.log_parser import Clock, LogLine, read_lines
 from hashell.status.history.names import Names
+from tests.support.hashellcommand import Hashell
 
 NAMES = Names({"1": "node1", "2": "node2", "3": "node3"}, frozenset({"power-node1"}))
 OURS = """\
@@ -857,3 +858,32 @@ def test_start_on_a_remote_node_is_not_attributed_to_the_node_that_logged_it() -
     loss = only(lines(OURS.replace("web-ip_start_0 on node3", "web-ip_start_0 on remote1")))
     assert [step.who for step in loss.taken_over()] == ["remote1"]
     assert loss.downtime("web-ip") == only(lines(OURS)).downtime("web-ip")
+
+
+def test_fencing_names_a_requester_other_than_the_dc() -> None:
+    assert not any(step.requester for step in only(lines(OURS)).steps)
+    loss = only(lines(OURS.replace("for crmd.5@", "for hashell.7@")))
+    steps = json.loads(render_timeline(loss, "json"))["steps"]
+    assert [(step["event"], step["requester"]) for step in steps if "requester" in step] == [("fenced", "hashell")]
+    assert "hashell" in render_timeline(loss, "text")
+
+
+def test_later_failures_of_a_resource_do_not_count_as_downtime() -> None:
+    def log(time: str, key: str, rc: int = 0) -> str:
+        return f"2026-12-23 17:{time},000 node3 crmd[5] NOTICE: result of {key} on node3: rc={rc} status=0\n"
+
+    text = OURS.partition("2026-12-23 17:45:26,932")[0]  # the loop keeps the DC from becoming idle
+    for minute in range(46, 49):
+        text += log(f"{minute}:00", "flap_monitor_5000", 7) + log(f"{minute}:01", "flap_start_0")
+    text += log("45:27", "db_monitor_3000", 1) + log("45:28", "db_promote_0")
+    text += log("48:20", "db_monitor_2000", 9) + log("48:30", "db_promote_0")
+    (loss,) = find_losses(lines(text), replace(NAMES, copied=frozenset({"db"})))
+    assert {step.about: round(loss.downtime(step.about)) for step in loss.taken_over()} == {"web-ip": 0, "db": 13}
+
+
+@pytest.mark.parametrize("earlier", [OURS, ""], ids=["after-a-failover", "no-failover"])
+def test_fencing_that_unblocks_a_restarted_cluster_is_mentioned(earlier: str, tmp_path: Path, hashell: Hashell) -> None:
+    unblock = "2026-12-23 19:00:00,000 node1 stonithd[4] NOTICE: reboot of node2 by node1 for hashell.8@node1 succeeded"
+    (tmp_path / "hashell.log").write_text(f"{earlier}{unblock}\n")
+    result = hashell("--report", str(tmp_path), "history", "failover")
+    assert "19:00:00" in (result.out if earlier else result.err)

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from hashell.client.diagnostics import failed
 from hashell.model.cib.node_kinds import remote_nodes
+from hashell.model.values.dates import format_local_time
 from hashell.shell.commands.history_logs import describe_period, resolve_log_names, session_records
 from hashell.shell.session import Session
 from hashell.status.history.failover_analysis import find_losses
 from hashell.status.history.failover_model import Loss
 from hashell.status.history.failover_timeline import render_timeline
 from hashell.status.history.history_files import Records, read_input
+from hashell.status.history.membership_changes import NOTIFY_SECONDS, name_requester, read_fenced
 from hashell.status.history.names import Names
 
 _RELATED_LOSS_SECONDS = 300.0  #: seconds
@@ -34,8 +36,25 @@ def failover(session: Session, words: list[str]) -> None:
     if (as_it_was := _names_at(loss, found, names)) != names:
         loss, resources = _find_loss(found, as_it_was, name)
     session.out(render_timeline(loss, form, resources))
+    if form == "text" and not name and (later := _describe_later_fencing(found, loss)):
+        session.out(f"\n{later}")
     if form == "text" and not loss.taken_over() and (moved := _find_earlier_failover(loss, found, names)):
         session.out(f"\n{moved} moved in an earlier failover shortly before: see `history failover {moved}`")
+
+
+def _describe_later_fencing(found: Records, loss: Loss | None) -> str:
+    """Describe the last fencing that a user requested after a failover, or return "".
+
+    No timeline covers it if the node was already absent, as when `cluster unblock` ends the outage of a whole cluster.
+    """
+    end = loss.when + loss.steps[-1].after + NOTIFY_SECONDS if loss else 0.0
+    for line in reversed(found.lines()):
+        if line.when > end and (node := read_fenced(line)) and line.event and name_requester(line.event["client"]):
+            return (
+                f"{node} was fenced or confirmed down on request on {format_local_time(line.when)}, outside any "
+                "failover; `history events` shows what was down then"
+            )
+    return ""
 
 
 def _names_at(loss: Loss, found: Records, names: Names) -> Names:
@@ -83,5 +102,7 @@ def _find_loss(found: Records, names: Names, name: str) -> tuple[Loss, frozenset
     if loss is None:
         unheard = [node for node in names.nodes.values() if node not in found.nodes()]
         known_of = f", as far as is known without the logs of {', '.join(unheard)}," if unheard else ""
-        raise failed(f"{missing}{known_of} {describe_period(found)}", found.suggest_wider_search(), reason="no-history")
+        hint = _describe_later_fencing(found, None) if not name else ""
+        message = f"{missing}{known_of} {describe_period(found)}"
+        raise failed(message, hint or found.suggest_wider_search(), reason="no-history")
     return loss, resources

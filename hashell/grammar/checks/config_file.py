@@ -12,6 +12,7 @@ from typing import ClassVar
 from lxml import etree
 
 from hashell.grammar.agent_metadata import AgentDirectory
+from hashell.grammar.checks.clones import MissingInterleave
 from hashell.grammar.checks.objects import check
 from hashell.grammar.checks.schema_rules import find_schema_errors
 from hashell.grammar.checks.timeouts import ShortTimeouts
@@ -251,6 +252,8 @@ def _add_location(
         hint = f"in this file, set {finding.settings}"  # the usual remedy edits the CIB
         if not finding.is_explicit:
             kind = FileAdvice
+    elif isinstance(finding, MissingInterleave):
+        kind, hint = FileAdvice, "set interleave=true if each instance needs only the local one, or else false"
     return _make_finding(kind, statement, word, finding.text(), hint)
 
 

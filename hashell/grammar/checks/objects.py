@@ -23,7 +23,7 @@ from hashell.grammar.checks.addresses import (
     check_subnets,
 )
 from hashell.grammar.checks.builtin_attributes import find_rule_errors
-from hashell.grammar.checks.clones import check_unsafe_clones
+from hashell.grammar.checks.clones import check_interleave, check_unsafe_clones
 from hashell.grammar.checks.constraints import check_contradictions, check_ineffective_orders
 from hashell.grammar.checks.fencing import (
     check_device_addresses,
@@ -120,6 +120,7 @@ def check_objects(config: Configuration, elements: list[Element]) -> list[Diagno
     found += check_storage_order(config, elements)
     found += find_ignored_references(config, elements)
     found += check_unsafe_clones(config, elements)
+    found += check_interleave(config, elements)
     if any(keyword_of(element) == "property" for element in elements):
         found += check_option_names(config.root)
     found += check_start_alone(config, elements)

@@ -7,11 +7,12 @@ from collections.abc import Iterator, Mapping
 
 from lxml import etree
 
-from hashell.model.operation.failure_records import read_output, read_reason
+from hashell.model.operation.failure_records import read_output, read_reason, read_result
 from hashell.model.operation.timeouts import Timeouts
 from hashell.model.paf_holds import describe_wait
+from hashell.model.query import CibQuery
 from hashell.model.query.agent import read_agent
-from hashell.model.result_codes import ExecStatus, OcfCode, describe_agent_result
+from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.model.secrets import HIDDEN, SECRET_PARAMETERS, is_secret, redact_named_values
 from hashell.model.values.durations import readable_interval
 from hashell.model.values.ids import base_name
@@ -22,6 +23,8 @@ from hashell.status.service_logs import find_service_log
 
 # Operations within this many seconds of a failure count as its recovery.
 _RECOVERY_SECONDS = 60
+# The fail count from which restarts on one node look like a loop.
+_LOOP = 3
 # The parameters that agents' messages call by another name, and the shortest word that counts as part of a name.
 _SYNONYMS, _SHORTEST_STEM = {"interface": "nic", "login": "username"}, 4
 
@@ -38,15 +41,15 @@ def failures_of(ws: WorkingSet) -> Iterator[FailureView]:
             resource=name or (entry.get("operation_key") or "").rsplit("_", 2)[0],
             node=node or entry.get("on_node") or "",
             operation=entry.get("operation") or "",
-            result=describe_agent_result(integer(entry.get("rc-code")), integer(entry.get("op-status"))),
+            result=read_result(entry),
             reason=read_reason(entry) or infer_exit_reason(entry),
             output=read_output(entry),
             when=integer(entry.get("last-rc-change")),
-            count=_count(entry, attributes.get(node, {})),
+            count=(count := _count(entry, attributes.get(node, {}))),
             agent_unavailable=Entry(entry).is_masked_probe(),
             parameter=_find_blamed_parameters(params, reason),
             settings=" ".join(_format_parameter(*each) for each in params.items() if not each[0].startswith("pcmk_")),
-            hint=_interpret(ws, entry),
+            hint="; ".join(filter(None, (_name_policy(ws, rsc, entry, count), _interpret(ws, entry)))),
             log=find_service_log(read_agent(rsc.xml).spec, params) if rsc is not None else "",
             superseded=latest.get(base_name(name), 0) > integer(entry.get("last-rc-change")) + _RECOVERY_SECONDS
             and not _is_banned(ws, rsc, node),
@@ -126,6 +129,21 @@ def _interpret(ws: WorkingSet, entry: etree._Element) -> str:
         advice = f"raising it with `configure edit {name}` helps only if the {action} is slow rather than stuck"
         return f"its configured {action} timeout is {limit}: {advice}"
     return ""
+
+
+def _name_policy(ws: WorkingSet, rsc: Resource | None, entry: etree._Element, count: int) -> str:
+    """Return the setting that keeps a failing resource on its node, or "" if the usual recovery needs no mention."""
+    node, action = entry.get("uname", ""), entry.get("operation", "")
+    if rsc is None or action != "monitor":
+        return ""
+    on_fail = CibQuery(ws.cib, ws.now).operation_meta(rsc.xml, action, integer_of(entry, "interval")).get("on-fail")
+    if on_fail in ("ignore", "demote"):
+        return f"it is not restarted, because its monitor has on-fail={on_fail}"
+    if count < _LOOP or on_fail not in (None, "restart") or _is_banned(ws, rsc, node):
+        return ""
+    if 0 < rsc.ban_after_failures < INF:
+        return f"migration-threshold={rsc.ban_after_failures} bans it from {node} after that many failures"
+    return "failures do not move it, because no migration-threshold is in effect"
 
 
 def _count(entry: etree._Element, attributes: Mapping[str, str]) -> int:

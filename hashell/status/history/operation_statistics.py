@@ -33,7 +33,6 @@ class Run:
     rc: int
     when: int
     took: int
-    queued: int
     timeout: int
     status: int = 0  # the execution status (op-status)
 
@@ -124,7 +123,6 @@ def runs_of(cib: etree._Element, timeouts: Timeouts, only: frozenset[tuple[str, 
                     integer(op.get("rc-code")),
                     integer(op.get("last-rc-change")),
                     integer(op.get("exec-time")),
-                    integer(op.get("queue-time")),
                     timeouts.of(base_name(name), task, interval),
                     integer(op.get("op-status")),
                 )

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from hashell.model.events import Event, EventId
 from hashell.model.operation import TransitionKey
-from hashell.model.operation.failure_records import read_reason
+from hashell.model.operation.failure_records import read_reason, read_result
 from hashell.model.operation.history import is_failure
 from hashell.model.query.agent import read_agent
 from hashell.model.result_codes import describe_agent_result
@@ -281,7 +281,7 @@ def _operation(op: etree._Element, lrm: etree._Element, node: str) -> Event | No
     if when <= 0 or status == -1:
         return None
     if is_failure(op):
-        text = failure_text(task, name, node, describe_agent_result(rc, status), read_reason(op))
+        text = failure_text(task, name, node, read_result(op), read_reason(op))
         return EventId.OPERATION_FAILED.create(text, when=when, bad=True, resource=name, action=task, node=node)
     if task == "monitor":
         return None

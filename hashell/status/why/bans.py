@@ -25,6 +25,7 @@ from hashell.status.why.colocations import (
     constraint_remedy,
     find_colocation_partner,
     is_on,
+    locate_partner,
 )
 from hashell.status.why.decisions import is_ban
 from hashell.status.why.explanation import AVOIDED, Cause, is_soft_cause, shortest_first
@@ -357,8 +358,7 @@ def _contribution(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: N
     elif entry.kind == Kind.HEALTH:
         return health_cause(case, node, entry)
     elif entry.kind == Kind.COLOCATION:
-        place = assigned_node_names(entry.other) if entry.other is not None else ""
-        id, text = _displayed_id(rsc, id), f"{points} because {other} is {f'on {place}' if place else 'stopped'}"
+        id, text = _displayed_id(rsc, id), f"{points} because {other} {locate_partner(case, rsc, entry, node)}"
     elif entry.kind == Kind.DEPENDENT:
         apart = case.keeps_apart(entry, rsc)
         wish = f"{'prefers' if (value > 0) is not apart else 'avoids'} {node.name}"

@@ -28,7 +28,10 @@ class ColocationPartner:
         self, case: SchedulerDecisions, rsc: Resource, entry: Entry, other: Resource, coloc: Colocation
     ) -> None:
         group = rsc.parent if entry.id == "#group-members" else None
-        self.other, self.role = other, coloc.primary_role if coloc.primary_role in _ROLES else Role.UNKNOWN
+        role = coloc.primary_role if other is coloc.primary else coloc.dependent_role
+        self.other, self.role = other, role if role in _ROLES else Role.UNKNOWN
+        self._attribute = "" if coloc.node_attribute == "#uname" else coloc.node_attribute
+        self._hosts = [each for each in case.ws.nodes if any(is_on(leaf, each, self.role) for leaf in other.leaves())]
         self.id = group.id if group is not None else ("" if entry.id.startswith("#") else entry.id)
         self.lift = constraint_remedy(case, self.id, rsc)
         self.wanted = coloc.score >= 0
@@ -36,11 +39,23 @@ class ColocationPartner:
         verb = "must run" if self.wanted else "must not run"
         verb += f" where {other.id} is {_ROLES[self.role]}" if self.role else f" with {other.id}"
         self.words = f"as a member of {self.id} it {verb}" if group is not None else f"it {verb}"
-        if self.wanted and coloc.node_attribute != "#uname":
-            self.words += f" (where {coloc.node_attribute} is the same)"
+        if self._attribute:
+            self.words += f" (where {self._attribute} is the same)"
+
+    def locate(self, node: Node) -> str:
+        """Return where the partner has the required role, such as `is promoted on n1`, with the attribute's values."""
+        role = f"{_ROLES[self.role]} " if self.role else ""
+        if not self.place:
+            return f"is {role}on no node" if role else "is stopped"
+        return f"is {role}on {self.place}{self._compare(node)}"
+
+    def _compare(self, node: Node) -> str:
+        nodes = dict.fromkeys((*self._hosts, node))
+        values = (f"{each.attrs.get(self._attribute, 'unset')} on {each.name}" for each in nodes)
+        return f"; {self._attribute} is {', '.join(values)}" if self._attribute else ""
 
     def cause(self, node: Node, **more: Any) -> Cause:
-        text = f"{self.words}, which is on {self.place}" if self.place else self.words
+        text = f"{self.words}, which is on {self.place}{self._compare(node)}" if self.place else self.words
         return Cause(kind=Kind.COLOCATION, id=self.id, node=node.name, text=text, **more)
 
 
@@ -52,6 +67,14 @@ def find_colocation_partner(case: SchedulerDecisions, rsc: Resource, entry: Entr
     if entry.other is None or (coloc := case.colocation(entry.id, rsc, entry.other)) is None:
         return None
     return ColocationPartner(case, rsc, entry, entry.other, coloc)
+
+
+def locate_partner(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node) -> str:
+    """Return where the other resource of a colocation is, as seen from a node that the colocation scores."""
+    if partner := find_colocation_partner(case, rsc, entry):
+        return partner.locate(node)
+    place = assigned_node_names(entry.other) if entry.other is not None else ""
+    return f"is on {place}" if place else "is stopped"
 
 
 def constraint_remedy(case: SchedulerDecisions, id: str, rsc: Resource) -> str:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -15,12 +14,12 @@ from hashell.stack.pengine.decision_log import Kind
 if TYPE_CHECKING:
     from hashell.client.fencing.history import FencingEvent
 
-_LONG_REASON = r"failed: [^(]+ \((.{40,}?)\)(?:[,;] (?:so|a|and) |$)"  # it is printed only once
 _BEFORE_FENCING = 60.0  # seconds in which the reason for a fencing usually arose
 # The cause kind for a node that is avoided because a negatively colocated resource prefers it.
 AVOIDED = "avoided"
 #: The question of an answer that reports a failed operation.
 INCIDENT = "incident"
+FIX = "fix the cause"  #: the manual step if nothing more specific is known
 #: The kind of a cause that only carries a harmful remedy, and says what that gives up.
 LAST_RESORT = "last-resort"
 #: Cause kinds that are the user's own limits.
@@ -39,6 +38,22 @@ _PURPOSES = {
 }
 
 
+class Failure(NamedTuple):
+    """A failed operation. The text output gives its result, which includes the reason, only at the first mention."""
+
+    resource: str
+    action: str
+    node: str
+    result: str = ""
+
+    @property
+    def key(self) -> tuple[str, ...]:
+        return self[:3]
+
+    def __str__(self) -> str:
+        return f"its {self.action} on {self.node} failed: {self.result}"
+
+
 @dataclass(frozen=True, kw_only=True)
 class Cause:
     """One reason for a resource's state. `id` names the responsible CIB element, and `remedy` is a command or "".
@@ -55,7 +70,7 @@ class Cause:
     value: int | None = None  # the score, if the cause has one
     because: tuple[Cause, ...] = ()
     failed: str = ""  #: the resource whose failed operation this is
-    action: str = ""  #: the action of that operation, if known
+    failure: Failure | None = None  #: the failed operation that `text` describes
     seen: str | None = None  #: the value of the node attribute that a rule tested
     doubt: float = 0.0  #: from 0 to 1; of equally harmful remedies, the one with the least doubt comes first
 
@@ -117,6 +132,7 @@ class Answer:
     node: str = ""  # for a clone, the node on which an instance stays or is missing
     output: tuple[str, ...] = ()  #: lines that a failed agent or unit printed
     goal: Goal | None = None  #: None if the answer describes no problem, and so needs no remedy
+    failures: tuple[Failure, ...] = ()  #: the failed operations that `text` describes
     occasion: Occasion | None = None
     evidence: tuple[Quote, ...] = ()  #: the best lines of that occasion, from `output` and the logs
     unread: tuple[str, ...] = ()  #: the logs that could not be searched, each with the reason
@@ -158,15 +174,17 @@ class Explanation:
             if self.unseen
             else []
         )
+        stated: set[object] = {failure.key for answer in self.answers for failure in answer.failures}
         for answer in self.answers:
+            causes = [c for c in answer.causes if not (c.kind == "failed" and c.failure and c.failure.key in stated)]
             # An incident ends in quoted output, to which punctuation would seem to belong.
-            found.append(answer.text + ("" if answer.question == INCIDENT else ":" if answer.causes else "."))
+            found.append(answer.text + ("" if answer.question == INCIDENT else ":" if causes else "."))
             quotes = [f"{format_local_time(q.time)[-8:]} {q.node} {q.source}: {q.text}" for q in answer.evidence]
             found += [f"    | {line}" for line in quotes or answer.output]
             if answer.unread:
                 _append_once(found, f"    not searched: {'; '.join(answer.unread)}")
-            for cause in answer.causes:
-                _write(cause, "  ", found, called)
+            for cause in causes:
+                _write(cause, "  ", found, called, stated)
         return found
 
 
@@ -175,21 +193,25 @@ def _append_once(found: list[str], line: str) -> None:
         found.append(line)
 
 
-def _write(cause: Cause, indent: str, found: list[str], called: Callable[[str], str]) -> None:
+def _write(cause: Cause, indent: str, found: list[str], called: Callable[[str], str], stated: set[object]) -> None:
     id = f"  [{cause.id}]" if cause.id else ""
-    text = cause.text
-    if (reason := re.search(_LONG_REASON, text)) and any(reason[1] in line for line in found):
-        text = text.replace(f" ({reason[1]})", "")
+    text, remedy = cause.text, called(cause.remedy) if cause.remedy else ""
+    if (failure := cause.failure) and failure.key in stated:
+        text = text.replace(f": {failure.result}", "", 1)
+        if any(line.endswith(f": {remedy.removesuffix(f' {failure.node}')}") for line in found):
+            remedy = ""  # the cleanup on all nodes has been suggested
+    elif failure:
+        stated.add(failure.key)
     found.append(f"{indent}- {text}{id}{':' if cause.because else ''}")
-    if cause.first:
+    if cause.first and not (cause.first.startswith(FIX) and any(f"- {FIX}" in line for line in found)):
         _append_once(found, f"{indent}    first: {translate_commands(cause.first, called)}")
-    if cause.remedy and not any(line.endswith(f": {called(cause.remedy)}") for line in found):
+    if remedy and not any(line.endswith(f": {remedy}") for line in found):
         purpose = next(
             (words for start, words in _PURPOSES.items() if cause.remedy.startswith(start)), "to change this"
         )
-        found.append(f"{indent}    {'next' if cause.kind == 'next' else purpose}: {called(cause.remedy)}")
+        found.append(f"{indent}    {'next' if cause.kind == 'next' else purpose}: {remedy}")
     for deeper in cause.because:
-        _write(deeper, indent + "    ", found, called)
+        _write(deeper, indent + "    ", found, called, stated)
 
 
 def describe_chain(causes: Sequence[Cause]) -> str:

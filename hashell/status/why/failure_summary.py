@@ -17,7 +17,7 @@ from hashell.model.values.scalars import integer
 from hashell.status.dashboard.board import Board, FailureView, failure_text
 from hashell.status.dashboard.recent_fencing import describe_failure, find_causes
 from hashell.status.simulation.cleanup import members
-from hashell.status.why.explanation import INCIDENT, Answer, Cause, Explanation, Occasion, walk
+from hashell.status.why.explanation import FIX, INCIDENT, Answer, Cause, Explanation, Failure, Occasion, walk
 from hashell.status.why.fencing import headline
 
 if TYPE_CHECKING:
@@ -60,8 +60,13 @@ def lead_with_failures(explanation: Explanation, cib: _Element, board: Board) ->
         for failure in sorted(board.failures, key=lambda failure: -failure.when)
         if explanation.node in ("", failure.node) and _is_relevant(failure, own, cited, is_down=is_down)
     ]
+    located = () if explanation.node else own  # the following answers state where these are
     awaited = {cause.node for cause in causes} | {node for name in own for node in board.places(name)}
-    incidents = [*_explain_failures(relevant, cib, board), *_explain_failed_fencing(awaited, board), *incidents]
+    incidents = [
+        *_explain_failures(relevant, located, cib, board),
+        *_explain_failed_fencing(awaited, board),
+        *incidents,
+    ]
     if incidents:  # the current one needs the space
         fencings = (answer.causes[0].text for answer in resolved if answer.causes)
         resolved = [Answer(question="fencing", text=f"earlier, {text}") for text in fencings]
@@ -76,7 +81,9 @@ def _is_relevant(failure: FailureView, own: Collection[str], cited: Collection[s
     return (name in own or name in cited) and not (failure.superseded or failure.agent_unavailable)
 
 
-def _explain_failures(failures: Sequence[FailureView], cib: _Element, board: Board) -> Iterator[Answer]:
+def _explain_failures(
+    failures: Sequence[FailureView], located: Collection[str], cib: _Element, board: Board
+) -> Iterator[Answer]:
     """Yield an explanation of each failed operation, merging identical failures on different nodes.
 
     The consequences and the remedy are given once per resource, after its last listed failure.
@@ -89,7 +96,8 @@ def _explain_failures(failures: Sequence[FailureView], cib: _Element, board: Boa
     for index, ((name, action, result, reason), group) in enumerate(shown):
         newest, nodes = group[0], sorted({failure.node for failure in group})
         text = failure_text(action, name, " ".join(nodes), result, reason)
-        answer = Answer(question=INCIDENT, text=text, output=find_further_lines(reason, newest.output))
+        stated = tuple(Failure(name, action, node) for node in nodes)
+        answer = Answer(question=INCIDENT, text=text, output=find_further_lines(reason, newest.output), failures=stated)
         entries = cib.xpath(_HISTORY, node=newest.node, resource=newest.resource, when=newest.when)
         for entry in cast("list[_Element]", entries):
             if is_failure(entry) and entry.get("operation") == action:
@@ -104,8 +112,9 @@ def _explain_failures(failures: Sequence[FailureView], cib: _Element, board: Boa
         remedy = f"why {unclean[0]}" if unclean else f"resource cleanup {name}"
         log = f" (see {newest.log} on {newest.node})" if newest.log and newest.log not in reason else ""
         is_device = any(base_name(view.id) == name and is_fence_agent(view.agent) for view in board.resources)
-        step = Cause(kind="next", text=_TEST_DEVICE if is_device else f"fix the cause{log}", remedy=remedy)
-        chain += [_locate(name, board), "" if unclean or is_device else _describe_manual_run(newest, board)]
+        step = Cause(kind="next", text=_TEST_DEVICE if is_device else FIX + log, remedy=remedy)
+        chain += [] if name in located else [_locate(name, board)]
+        chain += [] if unclean or is_device else [_describe_manual_run(newest, board)]
         yield replace(answer, causes=(*_to_causes(*chain), step))
 
 

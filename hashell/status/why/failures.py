@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from hashell.distribution import format_install
 from hashell.grammar.agent_metadata import package_of
-from hashell.model.operation.failure_records import read_reason
+from hashell.grammar.checks.clones import find_uninterleaved
+from hashell.model.operation.failure_records import read_reason, read_result
 from hashell.model.paf_holds import is_hold
 from hashell.model.query.agent import read_agent
-from hashell.model.result_codes import describe_agent_result
+from hashell.model.result_codes import OcfCode
+from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer
-from hashell.stack.pengine import INF, failcount
+from hashell.stack.pengine import INF, failcount, find_resource
 from hashell.stack.pengine.decision_log import Entry, Kind
 from hashell.status.dashboard.failures import describe_hold, find_rebuild_cause, infer_exit_reason
-from hashell.status.why.explanation import Answer, Cause
+from hashell.status.why.explanation import FIX, Answer, Cause, Failure
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -27,15 +30,15 @@ _TIMEOUT, _NO_AGENT = "2", "7"  # op-status values
 
 def failure_causes(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node | None) -> list[Cause]:
     """Explain how a failure restricts where the resource can run, naming the failed operation if known."""
-    where = entry.node or node
-    name = rsc.display_id()
-    at = f" {where.name}" if where is not None else ""
+    name, said = rsc.display_id(), node.name if node is not None else ""
+    if entry.kind == Kind.THRESHOLD and (where := entry.node or node) is not None:
+        return [_threshold(case, rsc, where)]
+    # A failure that concerns all nodes has no node in the decision log, and may have happened on several.
+    at = f" {entry.node.name}" if entry.node is not None else ""
     cleanup = f"resource cleanup {name}{at}"
-    said = node.name if node is not None else ""
-    if entry.kind == Kind.THRESHOLD and where is not None:
-        return [_threshold(case, rsc, where, cleanup)]
-    operation = _find_operation(case, entry.id, where) if entry.id else _failed_operation(case, rsc, where)
-    what = _describe(operation, where)
+    operation = _find_operation(case, entry) if entry.id else _failed_operation(case, rsc, entry.node)
+    failure = _read(operation, rsc, entry.node)
+    what = str(failure or f"an operation failed{f' on{at}' * bool(at)}")
     id = (operation.get("id") or "") if operation is not None else entry.id
     reason = "" if operation is None else operation.get("exit-reason", "")
     if entry.kind == Kind.FAILURE_BAN and (cause := find_rebuild_cause(reason)):
@@ -57,28 +60,24 @@ def failure_causes(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: 
         text = what
     else:
         text = f"{what}, so it is not tried there again"
+    first = _repair(operation, failure, rsc)
     return [
-        Cause(
-            kind=entry.kind,
-            id=id,
-            node=said,
-            text=text,
-            remedy=cleanup,
-            first=_repair(operation, where, rsc),
-            failed=name,
-            action=operation.get("operation", "") if operation is not None else "",
-        )
+        Cause(kind=entry.kind, id=id, node=said, text=text, remedy=cleanup, first=first, failed=name, failure=failure)
     ]
 
 
-def _find_operation(case: SchedulerDecisions, id: str, node: Node | None) -> _Element | None:
-    """Return the failed operation with this id on the given node. Operation ids are unique only per node.
+def _find_operation(case: SchedulerDecisions, entry: Entry) -> _Element | None:
+    """Return the failed operation behind a decision. Operation ids are unique only per node.
 
     A failed probe is recorded as both `last_0` and `last_failure_0`, but only one of them is listed as failed.
     """
-    failed = [op for op in case.ws.failed if node is None or op.get("uname") == node.name]
+    id = entry.id
+    failed = [op for op in case.ws.failed if entry.node is None or op.get("uname") == entry.node.name]
+    failed.sort(key=lambda op: -integer(op.get("last-rc-change")))
+    if entry.kind == Kind.FATAL_FAILURE:
+        failed.sort(key=lambda op: integer(op.get("rc-code")) != OcfCode.NOT_CONFIGURED)
     ids = (id, id.replace("_last_0", "_last_failure_0"), id.replace("_last_failure_0", "_last_0"))
-    return next((op for each in ids for op in failed if op.get("id") == each), case.elements.get(id))
+    return next((op for op in failed if op.get("id") in ids), case.elements.get(id))
 
 
 def repeated_failures(case: SchedulerDecisions, rsc: Resource, node: Node | None = None) -> list[Answer]:
@@ -90,39 +89,53 @@ def repeated_failures(case: SchedulerDecisions, rsc: Resource, node: Node | None
     for active in rsc.active_nodes:
         count, _ = failcount(case.ws, active, rsc)
         if node in (None, active) and 1 < count < INF:
-            cause = Cause(kind="failed", node=active.name, text=f"most recently, {describe_last(case, rsc, active)}")
             said = f"{rsc.display_id()} has failed {count} times on {active.name}"
-            answers.append(Answer(question="failures", text=said, causes=(cause,)))
+            answers.append(Answer(question="failures", text=said, causes=explain_last_failure(case, rsc, active)))
     return answers
 
 
-def _threshold(case: SchedulerDecisions, rsc: Resource, node: Node, cleanup: str) -> Cause:
-    worst, count, first = rsc, 0, ""
+def explain_shared_restart(case: SchedulerDecisions, clone: Resource) -> Iterator[Answer]:
+    """Report each failed clone whose recovery on one node interrupts all instances of `clone`."""
+    failed = {each.top().id for op in case.ws.failed if (each := find_resource(case.ws, op.get("rsc_id", "")))}
+    for link in find_uninterleaved(case.original) if failed else ():
+        if link.then == clone.id and link.first in failed:
+            cause = Cause(
+                kind="interleave", id=link.id, text=f"{clone.id} follows {link.first} without interleave=true"
+            )
+            text = f"a recovery of {link.first} on one node interrupts {clone.id} on every node"
+            yield Answer(question="failures", text=text, causes=(cause,))
+
+
+def _threshold(case: SchedulerDecisions, rsc: Resource, node: Node) -> Cause:
+    worst, count = rsc, 0
     for leaf in rsc.top().leaves() if not rsc.unique else rsc.leaves():
         failures, _ = failcount(case.ws, node, leaf)
         if failures > count:
             worst, count = leaf, failures
     name = worst.display_id()
     id, _ = case.node_pair(node, f"fail-count-{name}#", f"fail-count-{worst.id}#")
-    limit = worst.ban_after_failures
-    if count >= INF:
-        failed = _failed_operation(case, worst, node)
-        what = _describe(failed, node) if failed is not None else f"{name} failed to start on {node.name}"
-        text = f"{what}; a failed start is not tried there again (start-failure-is-fatal)"
-        first = _repair(failed, node, worst)
-        id = case.node_pair(node, f"fail-count-{name}#start_", f"fail-count-{worst.id}#start_")[0] or id
-    else:
+    operation = _failed_operation(case, worst, node) if count >= INF else None
+    failure = _read(operation, worst, node)
+    if count < INF:
         times = "once" if count == 1 else f"{count} times"
-        text = f"{name} failed {times} on {node.name} and reached migration-threshold={limit}"
-    remedy = cleanup if name == rsc.display_id() else f"resource cleanup {name} {node.name}"
-    return Cause(kind=Kind.THRESHOLD, id=id, node=node.name, text=text, remedy=remedy, first=first, failed=name)
+        text = f"{name} failed {times} on {node.name} and reached migration-threshold={worst.ban_after_failures}"
+    elif failure and failure.action != "start":
+        text = f"{failure}; its fail count there is INFINITY"
+    else:
+        what = failure or f"{name} failed to start on {node.name}"
+        text = f"{what}; a failed start is not tried there again (start-failure-is-fatal)"
+        id = case.node_pair(node, f"fail-count-{name}#start_", f"fail-count-{worst.id}#start_")[0] or id
+    remedy, first = f"resource cleanup {name} {node.name}", _repair(operation, failure, worst)
+    return Cause(
+        kind=Kind.THRESHOLD, id=id, node=node.name, text=text, remedy=remedy, first=first, failed=name, failure=failure
+    )
 
 
-def _repair(operation: _Element | None, node: Node | None, rsc: Resource) -> str:
+def _repair(operation: _Element | None, failure: Failure | None, rsc: Resource) -> str:
     """Return the manual repair that a failed operation needs, or "" if a retry may succeed."""
-    if operation is None or operation.get("op-status") == _TIMEOUT or operation.get("operation") == "stop":
+    if operation is None or failure is None or operation.get("op-status") == _TIMEOUT or failure.action == "stop":
         return ""
-    name, at = rsc.display_id(), f" on {node.name}" if node is not None else ""
+    name, at = rsc.display_id(), f" on {failure.node}"
     package = package_of(*read_agent(rsc.xml)[:2])
     if operation.get("op-status") == _NO_AGENT and package:
         return f"install its agent{at}: {format_install(package)}"
@@ -132,8 +145,8 @@ def _repair(operation: _Element | None, node: Node | None, rsc: Resource) -> str
         "5": f"check the agent and the files that it needs{at}, or correct its parameters: `configure edit {name}`",
         "6": f"correct the parameters of {name}: `configure edit {name}`",
     }
-    reason = read_reason(operation) if operation.get("operation") in ("start", "promote") else ""
-    return lasting.get(operation.get("rc-code") or "", f"fix the cause{at}" if reason else "")
+    reason = read_reason(operation) if failure.action in ("start", "promote") else ""
+    return lasting.get(operation.get("rc-code") or "", FIX + at if reason else "")
 
 
 def _failed_operation(case: SchedulerDecisions, rsc: Resource, node: Node | None) -> _Element | None:
@@ -146,16 +159,17 @@ def _failed_operation(case: SchedulerDecisions, rsc: Resource, node: Node | None
     return found
 
 
-def _describe(operation: _Element | None, node: Node | None) -> str:
-    where = f" on {node.name}" if node is not None else ""
+def _read(operation: _Element | None, rsc: Resource, node: Node | None) -> Failure | None:
+    """Return the failure in a history entry. `node` is used only if the entry names none."""
     if operation is None:
-        return f"an operation failed{where}"
-    task = operation.get("operation") or "operation"
-    result = describe_agent_result(integer(operation.get("rc-code"), -1), integer(operation.get("op-status")))
+        return None
+    where = operation.get("uname") or (node.name if node is not None else operation.get("on_node", "a node"))
     reason = operation.get("exit-reason") or read_reason(operation) or infer_exit_reason(operation)
-    return f"its {task}{where} failed: {result}" + (f" ({reason})" if reason else "")
+    result = read_result(operation) + f" ({reason})" * bool(reason)
+    return Failure(base_name(rsc.xml_id()), operation.get("operation", "operation"), where, result)
 
 
-def describe_last(case: SchedulerDecisions, rsc: Resource, node: Node) -> str:
-    """Describe the resource's last failed operation on the node."""
-    return _describe(_failed_operation(case, rsc, node), node)
+def explain_last_failure(case: SchedulerDecisions, rsc: Resource, node: Node) -> tuple[Cause, ...]:
+    """Return the resource's last failed operation on the node as a cause, if it is recorded."""
+    failure = _read(_failed_operation(case, rsc, node), rsc, node)
+    return (Cause(kind="failed", node=node.name, text=str(failure), failure=failure),) if failure else ()

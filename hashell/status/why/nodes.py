@@ -33,8 +33,7 @@ def is_node(cib: _Element, name: str) -> bool:
     If a cluster node and a resource have the same name, the resource takes precedence. A remote node always counts as a
     node, although its connection resource has the same name.
     """
-    remote = next((node for node in remote_nodes(_configuration(cib)) if node.name == name), None)
-    if remote is not None:
+    if any(node.name == name for node in remote_nodes(_configuration(cib))):
         return True
     nodes = [node.get("uname") for node in cib.iterfind("configuration/nodes/node")]
     return name in nodes and not any(name == each.get("id") for each in cib.iterfind("configuration/resources//*"))

@@ -27,7 +27,7 @@ from hashell.status.why.bans import (
     rule_causes,
     ticket_cause,
 )
-from hashell.status.why.colocations import assigned_node_names, constraint_remedy
+from hashell.status.why.colocations import constraint_remedy, locate_partner
 from hashell.status.why.explanation import Answer, Cause, Goal
 from hashell.status.why.unavailable_nodes import node_causes
 
@@ -128,8 +128,7 @@ def _scores(case: SchedulerDecisions, rsc: Resource, instance: Resource, node: N
                 )
     for written in case.facts(instance, Kind.PROMOTED_WITH):
         if written.other is not None and written.node is node and written.value:
-            where = assigned_node_names(written.other) or "no node"
-            source = f"a colocation with {written.other.id}, which is on {where}"
+            source = f"a colocation with {written.other.id}, which {locate_partner(case, rsc, written, node)}"
             text = f"{format_points(clip(written.value))} for the promoted role, from {source}"
             add(written.kind, written.id, written.value, text)
     return found

@@ -44,7 +44,7 @@ from hashell.status.why.explanation import (
     shortest_first,
     walk,
 )
-from hashell.status.why.failures import describe_last, repeated_failures
+from hashell.status.why.failures import explain_last_failure, explain_shared_restart, repeated_failures
 from hashell.status.why.placement import absence_causes, candidates, explain_chosen_node, leave_causes, not_there_causes
 from hashell.status.why.promotion import role_answer
 from hashell.status.why.stopped_resources import stopped_causes, unmanaged_causes
@@ -255,7 +255,7 @@ def _explain_in_place(case: SchedulerDecisions, rsc: Resource, node: Node) -> An
             others = f"will be stopped on {', '.join(each.name for each in stops)}, and " if stops else ""
             word = f"{others}keeps running" if rsc.stop_unexpected else f"{others}will be started again"
         if rsc.failed:
-            causes = [Cause(kind="failed", text=describe_last(case, rsc, node)), *causes]
+            causes = [*explain_last_failure(case, rsc, node), *causes]
         return Answer(question="changes", text=f"{name} {word} on {node.name}", causes=tuple(shortest_first(causes)))
     if under_way := describe_pending_operation(case, rsc):
         if rsc.pending_action == "stop":
@@ -323,6 +323,7 @@ def _clone(case: SchedulerDecisions, clone: Resource, node: Node | None) -> list
     if not answers and node is None:
         text = f"{clone.id} is stopped and stays stopped"
         return [Answer(question="stopped", text=text, causes=tuple(stopped_causes(case, spare)), goal=goal)]
+    answers += explain_shared_restart(case, clone)
     for other in missing:
         text, causes = f"{clone.id} has no instance on {other.name}", _instance_causes(case, clone, spare, other)
         there = goal._replace(node=other.name)

@@ -44,8 +44,8 @@ def unmanaged_causes(case: SchedulerDecisions, rsc: Resource) -> list[Cause]:
     found: list[Cause] = []
     for entry in case.facts(rsc, Kind.ON_FAIL_BLOCK):
         for cause in failure_causes(case, rsc, entry, entry.node):
-            hands = "so the cluster takes no further action on it until you clean it up"
-            if cause.action == "stop" and not case.ws.fencing_enabled:
+            hands = "so the cluster takes no further action on it until you clean it up (on-fail=block)"
+            if cause.failure and cause.failure.action == "stop" and not case.ws.fencing_enabled:
                 hands = "and without fencing the cluster cannot be sure that it has stopped"
             found.append(replace(cause, text=f"{cause.text}, {hands}", first=""))
     for entry in case.facts(rsc, Kind.TICKET_FREEZE):

@@ -387,6 +387,28 @@ class TicketConstraint:
         self.loss_policy = loss_policy
 
 
+class Handover:
+    """A live migration that has ended on its source, but whose remaining steps have not run."""
+
+    def __init__(
+        self,
+        rsc: Resource,
+        source: str,
+        target: Node,
+        departure: _Element | None = None,
+        *,
+        leftover: Node | None = None,
+        needs_migrate_from: bool = False,
+    ) -> None:
+        self.rsc = rsc
+        self.source = source  #: the node's name
+        self.target = target
+        self.departure = departure  #: the successful `migrate_to`, if the source's history has it
+        self.leftover = leftover  #: the node that needs a stop, although the resource does not run there
+        self.needs_migrate_from = needs_migrate_from
+        self.is_placed = False  #: the target's history has been considered
+
+
 class Relation:
     """An edge in the action graph: a preceding or following action, and the flags of the ordering.
 

@@ -41,6 +41,10 @@ class ClusterView:
         self._notices: list[Problem] = []
 
     @property
+    def name(self) -> str:
+        return self.live.board.cluster_name or self.watched.name
+
+    @property
     def shown(self) -> Snapshot:
         return self.other if self.other is not None else self.live
 
@@ -76,6 +80,9 @@ class ClusterView:
         self._notices = attribute_to_author(
             add_start_times(notices_of(shot.board), events, self._notices, now), shot.board
         )
+        if shot.is_reduced:
+            what = "another release runs on that host: storage problems, faults and waits are not shown"
+            self._notices.append(Problem(what, "status", "; run {} there to see them", severe=False, notice=True))
 
     def events(self) -> list[Event]:
         """Return the cluster events to display: those observed live, or those in a past or simulated state's CIB."""

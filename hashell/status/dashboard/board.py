@@ -21,6 +21,7 @@ from hashell.status.pending_nodes import MissingController
 if TYPE_CHECKING:
     from hashell.client.fencing.gaps import FencingGap
     from hashell.model.faults import ActiveFault
+    from hashell.model.operation.duplicates import Duplicate
     from hashell.model.wait_reasons import Wait
     from hashell.stack.wire.cib.storage_report import StorageReport
     from hashell.status.dashboard.problem import Problem
@@ -202,6 +203,11 @@ class FailureView:
     superseded: bool = False  # superseded by a later start or stop, and the resource is not banned from the node
     output: str = ""  #: an excerpt of the output of the agent or unit
 
+    @property
+    def key(self) -> str:
+        """The name under which repetitions of this failure are counted."""
+        return f"{self.resource} {self.node} {self.operation}"
+
 
 @dataclass(frozen=True)
 class MoveConstraintView:
@@ -262,6 +268,7 @@ class Board:
     nodes: tuple[NodeView, ...] = ()
     resources: tuple[ResourceView, ...] = ()
     failures: tuple[FailureView, ...] = ()
+    duplicates: tuple[Duplicate, ...] = ()  # resources that were active twice and have not been cleaned up
     fencing: tuple[FencingEvent, ...] = ()
     fenced: tuple[FencingEvent, ...] = ()  # the events that are recent or whose target is still offline
     move_constraints: tuple[MoveConstraintView, ...] = ()

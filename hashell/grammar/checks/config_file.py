@@ -12,6 +12,7 @@ from typing import ClassVar
 from lxml import etree
 
 from hashell.grammar.agent_metadata import AgentDirectory
+from hashell.grammar.checks.clones import MissingInterleave
 from hashell.grammar.checks.objects import check
 from hashell.grammar.checks.schema_rules import find_schema_errors
 from hashell.grammar.checks.timeouts import ShortTimeouts
@@ -30,8 +31,8 @@ from hashell.model.text.spelling import closest_match
 
 _QUOTED = re.compile(r"[\"']([^\"']+)[\"']")
 _ELSEWHERE = re.compile(
-    r"(referenced node|target) \S+ (does not exist|not a node)|resource \S+ does not exist|"
-    r"[\w-]+ names \S+, which does not exist|\S+: no such resource template"
+    r"(referenced node|target) \S+ (does not exist|not a node)|"
+    r"(resource|role|object|template) \S+ does not exist|\S+: no such resource template"
 )
 _EMPTY = (
     '<cib validate-with="{}" crm_feature_set="3.20.0" epoch="0" num_updates="0" admin_epoch="0"><configuration>'
@@ -251,6 +252,8 @@ def _add_location(
         hint = f"in this file, set {finding.settings}"  # the usual remedy edits the CIB
         if not finding.is_explicit:
             kind = FileAdvice
+    elif isinstance(finding, MissingInterleave):
+        kind, hint = FileAdvice, "set interleave=true if each instance needs only the local one, or else false"
     return _make_finding(kind, statement, word, finding.text(), hint)
 
 

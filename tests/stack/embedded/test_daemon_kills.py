@@ -24,8 +24,9 @@ from hashell.model.faults import ATTRIBUTE
 from hashell.stack.embedded import EmbeddedCluster
 from hashell.stack.supervisor.process_cleanup import marked_processes
 from hashell.status.dashboard.board import Board
-from hashell.status.dashboard.board_builder import read_board, read_with_daemon_state
+from hashell.status.dashboard.board_builder import read_board
 from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.live.snapshot_reader import read_current_status
 from tests.support.patience import until
 
 ADDRESS = "127.0.0.121"
@@ -226,7 +227,7 @@ async def test_a_daemon_that_keeps_exiting_is_shown_on_the_peer_without_a_cib_wr
     async def is_shown() -> bool:
         async with stage.cluster(peer) as cluster:
             assert ATTRIBUTE.encode() not in etree.tostring(await cluster.cib())
-            problems = problems_of(await read_with_daemon_state(cluster))
+            problems = problems_of(await read_current_status(cluster))
         return any(each.node == node and each.what.startswith("schedulerd") for each in problems)
 
     for _ in range(3):

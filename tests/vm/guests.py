@@ -10,10 +10,12 @@ from contextlib import ExitStack
 from datetime import UTC, datetime
 from pathlib import Path
 
+from tests.support.patience import DEADLINE, wait_until
 from tests.vm.lab import ADMIN_NET, Lab
 
 PORT = 7000
 _FOLLOW_LOGS = "journalctl -f -b -n all -o short-iso-precise >&2 & exec tail -F -n +1 /var/log/hashell/hashell.log"
+_FAILED_OPERATION = re.compile(r"event=operation\.result .* outcome=failed")
 
 
 class Guests:
@@ -52,6 +54,26 @@ class Guests:
         """Apply a vmlab command such as `kill` or `cut` to a node."""
         self.expect_reset(node)
         self.lab.call(fault, self.guests[node])
+
+    def shut_down_for_reboot(self, node: str) -> None:
+        """Run `systemctl reboot` on a node, and switch it off when its kernel restarts the machine."""
+        console = self.lab.home / f"nodes/{self.guests[node]}/console.log"
+        start = console.stat().st_size
+        self.expect_reset(node)
+        self.run("systemctl --no-block reboot", node)
+        wait_until(
+            lambda: b"reboot: Restarting system" in console.read_bytes()[start:] or self.has_been_reset(node),
+            f"{node} to shut down",
+            interval=0.5,
+            timeout=2 * DEADLINE,
+        )
+        self.inject("kill", node)
+        assert b"reboot: Restarting system" in console.read_bytes()[start:], f"{node} was reset while it shut down"
+
+    def list_failed_operations(self) -> list[str]:
+        """Return the log lines of all failed resource operations. Unlike a fail count, they outlast a reboot."""
+        logs = [path.read_text(errors="replace") for path in self.logs.glob("*.hashell.log")]
+        return [line for log in logs for line in log.splitlines() if _FAILED_OPERATION.search(line)]
 
     def expect_reset(self, node: str) -> None:
         """Treat a node as the victim of a fault: run no commands on it, and boot it when the cluster is restored."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import socket
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
@@ -12,7 +13,7 @@ from tests.support.patience import DEADLINE, wait_until
 from tests.vm.guests import PORT, Guests
 from tests.vm.lab import ADMIN_NET, CLUSTER_NET, REPO, Lab
 from tests.vm.workloads import MOUNTPOINT, Workload
-from tests.writecheck import fileserver
+from tests.writecheck import blockserver, fileserver
 
 DOMAIN = "example.com"
 NODES = {"node1": 1, "node2": 2}
@@ -23,6 +24,8 @@ REPLICATION_NET = "198.51.100"
 POWER_SWITCH = f"{ADMIN_NET}.254"
 #: Seconds. A recovery is a long chain of shell agents, each of which is slow in a guest.
 RECOVERY_TIMEOUT = 2 * DEADLINE
+#: How much of an export is read back. This holds the writes of four hours.
+_READ_MEGABYTES = 64
 
 # Gives the guest the names, addresses and devices of the examples, and starts the file server, at every boot.
 _CUSTOMIZE = f"""
@@ -120,6 +123,24 @@ class Pair(Guests):
         self.wait_until_redundant()
         if self.workload.mount:
             self.run(self.workload.mount, CLIENT)
+        for export in self.workload.exports:
+            script = f"/root/{export.name}.py"
+            start = f"cat >{script}; systemd-run python3 {script} 0.0.0.0 {export.port} {export.client_path}"
+            self.run(start, CLIENT, Path(blockserver.__file__).read_text())
+            self.wait_for(f"ss -Htl sport = {export.port} | grep -q .", CLIENT)
+
+    def connect(self, node: str) -> socket.socket:
+        """Connect to the file server of a guest, or to the block server of the export with that name."""
+        for export in self.workload.exports:
+            if export.name == node:
+                return self.lab.connect(f"{ADMIN_NET}.{self.guests[CLIENT]}", export.port)
+        return super().connect(node)
+
+    def list_clients(self) -> list[str]:
+        """Return the names of the writers on the client's guest. Without any, the nodes write themselves."""
+        if not self.workload.mount:
+            return []
+        return [export.name for export in self.workload.exports] or [CLIENT]
 
     def _set_up_cluster(self, token_ms: int) -> str:
         """Create the cluster's configuration, and return the script that starts it on a node."""
@@ -162,7 +183,8 @@ class Pair(Guests):
 
     def find_health_alarms(self, node: str) -> str:
         """Return the output of `cluster health` on a node if the command fails, or else ""."""
-        report = self.run("hashell cluster health 2>&1 && echo healthy || echo exit status $?", node)
+        command = f"hashell cluster health {self.workload.health_options}"
+        report = self.run(f"{command} 2>&1 && echo healthy || echo exit status $?", node)
         return "" if report.endswith("\nhealthy\n") else report
 
     def check_timeouts(self, node: str) -> dict[str, str]:
@@ -191,8 +213,14 @@ class Pair(Guests):
         return [node for node in NODES if node not in self._victims and self.succeeds(mounted, node)]
 
     def read_files(self, node: str) -> dict[str, str]:
-        """Return the names and contents of the written files, as a node sees them."""
-        output = self.lab.run(NODES[node], f"cd {self.workload.directory}; grep -r -a ''")
+        """Return the names and contents of the written files or blocks, as a node sees them."""
+        if self.workload.exports:
+            paths = " ".join(export.server_path for export in self.workload.exports)
+            script = (
+                f"for path in {paths}; do dd if=$path iflag=direct bs=1M count={_READ_MEGABYTES}; done | tr -d '\\0'"
+            )
+            return dict(line.split() for line in self.lab.run(NODES[node], script).splitlines())
+        output = self.lab.run(NODES[node], f"cd {self.workload.directory}; grep -r -a --exclude='.*' ''")
         return dict(line.split(":", 1) for line in output.splitlines())
 
 

@@ -1,4 +1,7 @@
-"""The DRBD, NFS and GFS2 recipes keep every acknowledged write. HASHELL_ROUNDS repeats the faults."""
+"""The DRBD, NFS, GFS2, Samba and iSCSI recipes keep every acknowledged write.
+
+HASHELL_ROUNDS repeats the faults of `test_recipe_survives_faults`, and HASHELL_FAULTS replaces them.
+"""
 
 from __future__ import annotations
 
@@ -7,17 +10,28 @@ from dataclasses import replace
 
 import pytest
 
+from tests.vm.nfs_locks import LockContest
 from tests.vm.pair import NODES, QuorumDevicePair, VoterPair, find_peer
 from tests.vm.trial import Trial, open_trial
-from tests.vm.workloads import DRBD, GFS2, NFS
+from tests.vm.workloads import DRBD, GFS2, LVM, NFS
 
 ROUNDS = int(os.environ.get("HASHELL_ROUNDS", "1"))
+CHOSEN_FAULTS = tuple(getattr(Trial, name) for name in os.environ.get("HASHELL_FAULTS", "").split())
 #: The recipe's timeouts of the fence-peer handler for a token timeout of 30 s, and those of release 1.3.0.
 CLOUD_HANDLER_TIMEOUT, FORMER_HANDLER_TIMEOUT = 160, 60
-COMMON = (Trial.switch_over, Trial.lose_power, Trial.rejoin, Trial.partition, Trial.rejoin, Trial.restart_all)
+COMMON = (
+    Trial.switch_over,
+    Trial.reboot,
+    Trial.lose_power,
+    Trial.rejoin,
+    Trial.partition,
+    Trial.rejoin,
+    Trial.restart_all,
+)
 CASES = {
     "drbd": (DRBD, (Trial.cut_replication, Trial.move, *COMMON, Trial.lose_secondary_and_fencing, Trial.rejoin)),
     "nfs": (NFS, COMMON),
+    "lvm": (LVM, COMMON),
     "gfs2": (GFS2, (Trial.lose_all_power, *COMMON, Trial.confirm_fencing, Trial.rejoin, Trial.kill_dlm, Trial.rejoin)),
 }
 
@@ -28,10 +42,18 @@ def test_recipe_survives_faults(clusters, record_property, case):
     workload, faults = CASES[case]
     pair = clusters.create_pair(workload)
     alarms = pair.find_health_alarms("node1")
+    locks = LockContest(pair) if workload is NFS else None
     with open_trial(pair) as trial:
-        for fault in faults * ROUNDS:
+        if locks:
+            locks.start()
+        for fault in (CHOSEN_FAULTS or faults) * ROUNDS:
             pause = trial.apply(fault)
-            record_property("failover", f"{case}-{fault.__name__}: writes paused for {pause:.0f} s")
+            for name, seconds in (trial.pauses if workload.exports else {case: pause}).items():
+                record_property("failover", f"{name}-{fault.__name__}: writes paused for {seconds:.0f} s")
+            if locks:
+                locks.check()
+        if locks:
+            locks.finish()
     alarms += pair.find_health_alarms("node2")
 
     for node in NODES:
@@ -51,6 +73,13 @@ def test_recipe_survives_faults(clusters, record_property, case):
 @pytest.mark.timeout(1800)  # This may be the case that builds the image.
 def test_drbd_fails_over_after_power_loss(clusters):
     with open_trial(clusters.create_pair(DRBD)) as trial:
+        trial.apply(Trial.lose_power)
+
+
+@pytest.mark.smoke
+@pytest.mark.timeout(1800)
+def test_samba_and_iscsi_fail_over_after_power_loss(clusters):
+    with open_trial(clusters.create_pair(LVM)) as trial:
         trial.apply(Trial.lose_power)
 
 

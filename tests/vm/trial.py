@@ -5,23 +5,27 @@ from __future__ import annotations
 import secrets
 import socket
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing, contextmanager
 from dataclasses import replace
 from itertools import pairwise
 
 from tests.support.patience import wait_until
 from tests.vm.guests import PORT
-from tests.vm.pair import CLIENT, NODES, POWER_SWITCH, RECOVERY_TIMEOUT, REPLICATION_NET, WITNESS, Pair, find_peer
+from tests.vm.pair import NODES, POWER_SWITCH, RECOVERY_TIMEOUT, REPLICATION_NET, WITNESS, Pair, find_peer
 from tests.vm.workloads import GFS2, VIRTUAL_IP
 from tests.writecheck.client import Client
 from tests.writecheck.ext4 import Ext4Store
-from tests.writecheck.history import Failover
+from tests.writecheck.history import Attempt, Failover
 from tests.writecheck.verdict import find_violations
 
 _WRITES_PER_STEP = 5
 #: For how long a stale node is watched after it has become DC. A node that may start alone does so at once.
 _STALE_SECONDS = 60
+
+
+def _find_longest_pause(writes: Iterable[Attempt]) -> float:
+    return max(later - earlier for earlier, later in pairwise(sorted(a.answered for a in writes)))
 
 
 class Trial:
@@ -31,6 +35,8 @@ class Trial:
         self.pair = pair
         self.client = client
         self.failovers: list[Failover] = []
+        #: The longest pause of each writer on the client's guest during the last fault, in seconds.
+        self.pauses: dict[str, float] = {}
         self._fenced: list[str] = []
         self._victim = ""
 
@@ -40,8 +46,11 @@ class Trial:
         self._wait_for_writes()
         fault(self)
         self._check()
-        times = sorted(a.answered for a in self.client.history if a.acknowledged and a.answered > start)
-        return max(later - earlier for earlier, later in pairwise(times))
+        writes = [a for a in self.client.history if a.acknowledged and a.answered > start]
+        self.pauses = {
+            name: _find_longest_pause(a for a in writes if a.node == name) for name in self.pair.list_clients()
+        }
+        return max(self.pauses.values(), default=_find_longest_pause(writes))
 
     def switch_over(self) -> None:
         """Put the owner in standby and bring it back."""
@@ -66,6 +75,17 @@ class Trial:
     def lose_power(self) -> None:
         """Cut the power of the owner."""
         self._fail_over("kill", self._choose_victim())
+
+    def reboot(self) -> None:
+        """Run `systemctl reboot` on the owner, which must hand over without a failed operation."""
+        node, failures = self._choose_victim(), self.pair.list_failed_operations()
+        self.pair.shut_down_for_reboot(node)
+        self._wait_for_writes(find_peer(node))
+        assert self.pair.list_fenced() == self._fenced
+        self.pair.power_on(node)
+        self.pair.wait_until_redundant()
+        self._wait_for_writes()
+        assert not set(self.pair.list_failed_operations()) - set(failures)
 
     def lose_secondary(self) -> None:
         """Cut the power of the node that is not the owner."""
@@ -251,7 +271,7 @@ class Trial:
 
     def _wait_for_writes(self, *nodes: str) -> None:
         """Wait for new writes through each of `nodes`, by default those that have the file system mounted."""
-        writers = [CLIENT] if self.pair.workload.mount else nodes or self.pair.list_owners()
+        writers = self.pair.list_clients() or nodes or self.pair.list_owners()
         assert writers, "no node has the file system mounted"
         since = time.monotonic()
 
@@ -266,18 +286,23 @@ class Trial:
         contents = pair.read_files(owners[0])
         if pair.workload is not GFS2 and not pair.workload.mount:
             violations = find_violations(history, self.failovers, contents, "")
-        else:  # GFS2 allows concurrent writers, and the NFS client cannot tell the servers apart.
+        else:  # GFS2 allows concurrent writers, and a client cannot tell the servers apart.
             violations = find_violations([replace(a, node="any") for a in history], [], contents, "")
         assert not violations, "\n".join(map(str, violations))
         assert pair.list_fenced() == self._fenced
-        if pair.workload.mount:
-            numbers = [int(a.key.rpartition("-")[2]) for a in history if a.acknowledged]
-            assert numbers == list(range(len(history))), "the NFS client got an I/O error"
-        if pair.workload is not GFS2:
+        for name in pair.list_clients():
+            attempts = [a for a in history if a.node == name]
+            numbers = [int(a.key.rpartition("-")[2]) for a in attempts if a.acknowledged]
+            assert numbers == list(range(len(attempts))), f"the writer {name} got an I/O error"
+        if pair.workload.exports:
+            assert len(owners) == 1
+            addresses = pair.run("ip -brief address show eth0", owners[0])
+            assert all(export.address in addresses for export in pair.workload.exports)
+        elif pair.workload is not GFS2:
             assert len(owners) == 1
             assert VIRTUAL_IP in pair.run("ip -brief address show eth0", owners[0])
             pair.lab.connect(VIRTUAL_IP, PORT).close()
-        assert not pair.succeeds("cibadmin -Q -o status | grep -q fail-count-", owners[0]), "a resource has failed"
+        assert "fail-count=" not in pair.lab.run(NODES[owners[0]], "hashell status xml"), "a resource has failed"
 
 
 @contextmanager
@@ -286,11 +311,11 @@ def open_trial(pair: Pair, interval: float = 1) -> Iterator[Trial]:
 
     def connect(node: str) -> socket.socket:
         connection = pair.connect(node)
-        if node == CLIENT:  # A write to a hard mount waits for the failover.
+        if node in pair.list_clients():  # A write to a hard mount waits for the failover.
             connection.settimeout(RECOVERY_TIMEOUT)
         return connection
 
-    writers = [CLIENT] if pair.workload.mount else list(NODES)
+    writers = pair.list_clients() or list(NODES)
     with closing(Ext4Store(pair.lab.shared_disk, connect)) as store, Client(store, writers, interval) as client:
         try:
             yield Trial(pair, client)

@@ -13,6 +13,17 @@ MOUNTPOINT = "/srv/data"
 
 
 @dataclass(frozen=True)
+class Export:
+    """A file or device that the client's guest writes block by block."""
+
+    name: str
+    address: str  #: the virtual IP that serves it
+    port: int  #: of its block server on the client's guest
+    client_path: str
+    server_path: str
+
+
+@dataclass(frozen=True)
 class Workload:
     example: str  #: the configuration, which is loaded unchanged
     prepare: str  #: runs on each node of the running cluster
@@ -23,6 +34,8 @@ class Workload:
     mount: str = ""  #: runs on a third guest, which then does all the writing
     packages: tuple[str, ...] = ()
     additions: str = ""  #: to the example's configuration
+    exports: tuple[Export, ...] = ()  #: written instead of files in `directory`
+    health_options: str = ""  #: for `cluster health`
 
     def with_drbd_utils_handler(self) -> Workload:
         """Return this workload with the handlers that the DRBD recipe gives for nodes that run Pacemaker."""
@@ -91,4 +104,57 @@ GFS2 = Workload(
     format="mkfs.gfs2 -q -O -K -p lock_dlm -t lab:data -j 2 /dev/mapper/shared",
     is_ready=f"mountpoint -q {MOUNTPOINT}",
     fsck=_CHECK_GFS2,
+)
+
+# LVM ignores UML's disks unless their type is listed, and UML has no IPv4 tables in nf_tables.
+_ADAPT_TO_UML = """
+    echo 'devices { types = [ "ubd", 16 ] }' >>/etc/lvm/lvmlocal.conf
+    update-alternatives --set iptables /usr/sbin/iptables-legacy
+    echo udevadm trigger -s block -c add >>/root/customize
+    udevadm trigger -s block -c add
+"""
+_DISK = "/dev/disk/by-id/DISK"
+#: The Samba and the iSCSI recipe on one cluster. The colocation makes every fault hit both.
+LVM = Workload(
+    "lvm-samba",
+    additions=(REPO / "examples/lvm-iscsi.crm").read_text() + "colocation together inf: iscsi samba\n",
+    packages=("lvm2", "samba", "targetcli-fb", "iptables", "open-iscsi", "cifs-utils", "fdisk"),
+    prepare=f"""{_ADAPT_TO_UML}
+        sed -i 's/^global {{/&\\n system_id_source = "uname"/' /etc/lvm/lvm.conf
+        mkdir /srv/share
+        cat >>/etc/samba/smb.conf <<END\n{_read_commands("lvm.md", "Samba", "ini")}END
+        systemctl disable --now smbd
+        useradd -u 1500 alice
+        printf 'lab\\nlab\\n' | smbpasswd -s -a alice
+    """,
+    format=f"""
+        printf ',240M\\n,\\n' | sfdisk -q /dev/ubdc
+        ssh node2 blockdev --rereadpt /dev/ubdc
+        {_read_commands("lvm.md", "Samba").replace(_DISK, "/dev/ubdc1")}
+        {_read_commands("lvm.md", "iSCSI").replace(_DISK, "/dev/ubdc2")}
+        vgchange -ay files
+        mount /dev/files/share /mnt
+        install -o alice /dev/null /mnt/blocks
+        umount /mnt
+        vgchange -an files
+    """,
+    is_ready="journalctl -b -u hashelld | grep -q 'result of iscsi-unblock_monitor_0'",
+    # Only the last owner sees the volume group.
+    fsck="if vgs files; then vgchange -ay files; e2fsck -fn /dev/files/share; else vgs --foreign files; fi",
+    directory="/srv/share",
+    mount=f"""
+        export PASSWD=lab
+        {_read_commands("lvm.md", "Samba clients")}
+        echo InitiatorName=iqn.2026-01.org.example:client >/etc/iscsi/initiatorname.iscsi
+        modprobe -a iscsi_tcp sd_mod
+        systemctl restart iscsid
+        {_read_commands("lvm.md", "iSCSI clients")}
+        udevadm wait --timeout 120 --initialized=no /dev/sda
+    """,
+    exports=(
+        Export("samba", "192.0.2.107", 7001, f"{MOUNTPOINT}/blocks", "/srv/share/blocks"),
+        Export("iscsi", "192.0.2.108", 7002, "/dev/sda", "/dev/luns/disk"),
+    ),
+    # In a guest, these agents can exceed health's time limit, and killing them can panic UML.
+    health_options="--no-agents",
 )

@@ -136,12 +136,17 @@ class OcfClass:
         return await self.addresses.run(job, lambda job: self._run(path, job), known)
 
     async def _run(self, path: Path, job: AgentJob) -> OperationResult:
+        from hashell.ra.systemd_agent_stops import releasing_stops
+
         try:
             process = await self._start(path, job)
         except OSError as error:
             return start_failure(error, job.agent, path)
         except ValueError as error:
             return OperationResult(OcfCode.INVALID_PARAM, ExecStatus.ERROR, f"A parameter cannot be passed: {error}")
+        if job.action in ("stop", "demote") and not self._embedded:
+            async with releasing_stops(process.pid):
+                return process_outcome(await process.wait(job.timeout), job.timeout)
         # virsh aborts its migration on SIGINT. After SIGKILL, libvirt would carry on and refuse to shut the guest down.
         ended = await process.wait(job.timeout, interrupt=job.action == "migrate_to")
         return process_outcome(ended, job.timeout)

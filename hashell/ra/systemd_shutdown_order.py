@@ -32,7 +32,7 @@ SUPPORTING_UNITS = (
     "blk-availability.service", "lvm2-monitor.service", "multipathd.service", "iscsid.service", "iscsi.service",
     "iscsi-shutdown.service", "open-iscsi.service", "drbd.service", "drbd-graceful-shutdown.service", "rbdmap.service",
     "autofs.service", "target.service", "rtslib-fb-targetctl.service", "targetcli.service", "tgt.service",
-    "tgtd.service",
+    "tgtd.service", "nfs-server.service",
     # Networks. Most services that provide one are ordered before the target.
     "network.target", "openvswitch.service", "openvswitch-switch.service",
     # It forbids logins when it stops, and agents use `su`.

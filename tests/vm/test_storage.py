@@ -47,6 +47,9 @@ def test_recipe_survives_faults(clusters, record_property, case):
         if locks:
             locks.start()
         for fault in (CHOSEN_FAULTS or faults) * ROUNDS:
+            if locks and fault is Trial.restart_all:  # After a long outage, a client may miss the grace period.
+                locks.finish()
+                locks = None
             pause = trial.apply(fault)
             for name, seconds in (trial.pauses if workload.exports else {case: pause}).items():
                 record_property("failover", f"{name}-{fault.__name__}: writes paused for {seconds:.0f} s")

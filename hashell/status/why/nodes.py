@@ -33,8 +33,7 @@ def is_node(cib: _Element, name: str) -> bool:
     If a cluster node and a resource have the same name, the resource takes precedence. A remote node always counts as a
     node, although its connection resource has the same name.
     """
-    remote = next((node for node in remote_nodes(_configuration(cib)) if node.name == name), None)
-    if remote is not None:
+    if any(node.name == name for node in remote_nodes(_configuration(cib))):
         return True
     nodes = [node.get("uname") for node in cib.iterfind("configuration/nodes/node")]
     return name in nodes and not any(name == each.get("id") for each in cib.iterfind("configuration/resources//*"))
@@ -66,7 +65,7 @@ def explain_node(
         last = None  # it belongs to an earlier loss, and would be mistaken for this one's result
     answers = []
     if last is not None and (failures := find_causes(cib, last, fencing)):
-        answers += explain_fencing(failures, last, replace(build_board(cib), shut_out=tuple(excluded)))
+        answers += explain_fencing(failures, last, replace(build_board(cib), unable_to_join=tuple(excluded)))
     if last is not None:
         answers.append(_fencing_answer(last, records, remote=node.is_pacemaker_remote(), with_reason=not answers))
     if records is not None and not node.unclean and (stall := describe_recent_stall(cib, name, last, records)):
